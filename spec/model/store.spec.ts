@@ -7,6 +7,7 @@ import { temporaryFolder } from "../support/program.ts";
 
 const model = join(import.meta.dir, "store.pml");
 const lanesModel = join(import.meta.dir, "lanes.pml");
+const linkModel = join(import.meta.dir, "link.pml");
 const spin = Bun.which("spin");
 if (spin === null) console.error("spin is missing, so the model is not checked: apt-get install spin");
 
@@ -18,6 +19,7 @@ async function mutantsOf(path: string) {
 }
 const mutants = await mutantsOf(model);
 const laneMutants = await mutantsOf(lanesModel);
+const linkMutants = await mutantsOf(linkModel);
 
 /** The mutants that only a variant of the model can find. */
 const VARIANTS: Record<string, string> = {
@@ -118,3 +120,24 @@ describe.skipIf(spin === null)("two processes in their lanes, one of which may b
     }, 300_000);
   }
 });
+
+describe.skipIf(spin === null)(
+  "a sender that may be killed at any step, and a receiver that starts and stops polling",
+  () => {
+    test("deliver every message once, whole and in order", async () => {
+      const { errors, states } = await check("0", "-O0", "", linkModel);
+      expect(errors).toBe(0);
+      expect(states).toBeGreaterThan(1e3);
+    }, 300_000);
+
+    test("the model has 8 mutants", () => expect(linkMutants.length).toBe(8));
+
+    for (const { name, number, planted } of linkMutants) {
+      test(`the model fails if ${planted} (${name})`, async () => {
+        const { errors, said } = await check(number, "-O0", "", linkModel);
+        expect(errors).toBe(1);
+        expect(said).toMatch(/^assertion violated/);
+      }, 300_000);
+    }
+  },
+);

@@ -436,3 +436,7 @@ export const gcModes = task(import.meta, "gcModes", () => [
   Pool.current.store.internals.gc.mode,
   process.env.PLASMID_GC,
 ]);
+export const pollingModes = task(import.meta, "pollingModes", () => [
+  Pool.current.store.internals.waits.polls,
+  process.env.PLASMID_POLLING,
+]);

@@ -30,7 +30,7 @@ function check(holds: boolean, what: string): void {
 }
 
 /** The first steps use only idempotent tasks, which never fail. */
-const SURE_STEPS = 2;
+const SURE_STEPS = 3;
 
 const steps: Step[] = [
   async (pool, random) => {
@@ -49,6 +49,11 @@ const steps: Step[] = [
       ),
       "map gives the wrong results",
     );
+  },
+  // Calls in quick succession, which go through shared memory.
+  async (pool, random) => {
+    for (let i = 0, count = random(200); i < count; i++)
+      check((await pool.run(sure, i, 1)) === i + 1, "one of many calls gives the wrong sum");
   },
   async (pool, random) => {
     const length = 1 + random(100_000);
@@ -71,7 +76,7 @@ const steps: Step[] = [
   },
   async (_, random) => {
     await using counter = await tasks.Counter.create({ restarts: random(3) });
-    for (let i = 0; i < 10; i++) check((await counter.add(1)) <= i + 1, "an actor counts too far");
+    for (let i = 0; i < 100; i++) check((await counter.add(1)) <= i + 1, "an actor counts too far");
   },
   async (pool, _random, file) => {
     const runs = () => (existsSync(file) ? readFileSync(file, "utf8").length : 0);

@@ -7,6 +7,7 @@ import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { type Random, randomFrom, SEED } from "../support/random.ts";
+import { EAGER_POLLING, timeoutsEnv } from "../support/timeouts.ts";
 import { heldCount } from "./kept.ts";
 
 /** The seconds that each test lasts. `verify:soak` sets 300. */
@@ -35,7 +36,9 @@ class Program {
 
   constructor(how: "open" | "connect", directory: string, seed: number, results: Results) {
     this.#results = results;
-    this.#child = new Child([process.execPath, join(TASKS, "soak-program.ts"), how, directory, directory, `${seed}`]);
+    const command = [process.execPath, join(TASKS, "soak-program.ts"), how, directory, directory, `${seed}`];
+    // Every other program polls although the machine is busy.
+    this.#child = new Child(command, { ...process.env, ...(seed % 2 === 0 && timeoutsEnv(EAGER_POLLING)) });
     this.ended = this.#listen();
   }
 

@@ -73,6 +73,9 @@ export const OUTPUT_WINDOW_MS = 1000;
 /** How often clients are sent their count of running tasks. A message per start would slow short tasks. */
 export const RUNNING_REPORT_INTERVAL_MS = 100;
 
+/** How long a server may delay the counts for a client that makes one call at a time. */
+export const COUNT_REPORT_DELAY_MS = 5;
+
 // Scaling
 
 /** The default for how long a worker beyond the pool's minimum may be idle. */

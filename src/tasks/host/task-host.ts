@@ -158,6 +158,7 @@ export class TaskHost {
         parent: process.pid,
         code,
         gc: store.internals.gc.mode,
+        polling: store.internals.waits.mayPoll,
         forwardsLines,
         takesBack: true,
         ...this.welcome,

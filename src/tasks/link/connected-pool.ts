@@ -53,6 +53,9 @@ export interface ConnectOptions extends OpenOptions {
   signal?: AbortSignal;
 }
 
+/** More calls than a client can make one at a time while a server delays its counts. */
+const AMPLE_QUEUE_ROOM = 1000;
+
 interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | keyof WaitOptions | "socket">> {
   readonly server: ServerAddress;
   readonly reconnectTimeoutMs: number;
@@ -126,6 +129,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   /** @internal */
   protected override get isQueueFull(): boolean {
     return this.#jobCount >= this.#settings.queue + this.allowance && !this.#closing.signal.aborted;
+  }
+
+  /** @internal */
+  protected override get hasAmpleQueue(): boolean {
+    return this.#settings.queue - this.#jobCount > AMPLE_QUEUE_ROOM;
   }
 
   readonly #receive = dispatcher<HostEvents>({

@@ -72,6 +72,11 @@ export class LinkedPool extends PoolClient implements ActorPool {
     return false;
   }
 
+  /** @internal Whether no call would wait or fail if the counts of finished tasks came late. */
+  protected get hasAmpleQueue(): boolean {
+    return true;
+  }
+
   /**
    * See `PoolClient.cancel`.
    *
@@ -114,7 +119,10 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    const message = { callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) } };
+    const message = {
+      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) },
+      isUnhurried: true as const,
+    };
     this.request({ message, results: [result], inputs: [args] });
   }
 
@@ -196,7 +204,8 @@ export class LinkedPool extends PoolClient implements ActorPool {
     for (let at = 0; at < submitted.length; at += MAX_CALLS) {
       const hasNewCode = this.#loadCount !== taskLoadCount() || undefined;
       this.#loadCount = taskLoadCount();
-      this.#send({ submit: submitted.slice(at, at + MAX_CALLS), hasNewCode });
+      const isUnhurried = (submitted.length === 1 && this.hasAmpleQueue) || undefined;
+      this.#send({ submit: submitted.slice(at, at + MAX_CALLS), hasNewCode, isUnhurried });
     }
   }
 }

@@ -1,14 +1,16 @@
-import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { STDERR } from "../../base/write-all.ts";
 import { launchOf } from "../../runtime/launch.ts";
 import { isExecutable, sleepSync } from "../../runtime/process.ts";
 import { type Subprocess, spawnWithIpc } from "../../runtime/subprocess.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
+import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
 import {
   type FromWorker,
   type Inherited,
@@ -16,6 +18,7 @@ import {
   TASK_PROTOCOL,
   type ToWorker,
 } from "../protocol/messages.ts";
+import { createSharedFile } from "../protocol/shared-file.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
 import { flushRelays, StderrRelay } from "./stderr-relay.ts";
@@ -160,9 +163,22 @@ function isAlive(pid: number): boolean {
 /** Index of the thread count among the fields after the state in `/proc/PID/stat`. */
 const THREAD_COUNT_FIELD = 16;
 
-/** A worker or actor process, and the IPC channel to it. It loads its code at once, and then waits for `open`. */
+interface ChildOptions {
+  readonly forwardsLines?: boolean | undefined;
+  /** Where to create the memory of the link. Default: it has none. */
+  readonly directory?: string;
+  /** A descriptor that the process inherits as fd 3. */
+  readonly file?: number;
+}
+
+/** A worker or actor process, and the link to it. It loads its code at once, and then waits for `open`. */
 export class Child {
   readonly #child: Subprocess;
+  readonly #link = new MessageLink({
+    sendByChannel: message => this.#sendByChannel(message),
+    onMessage: message => this.#receive(message),
+    onDamage: () => this.kill(),
+  });
   readonly #stderr: StderrRelay;
   /** Resolves once the process has exited and its output is copied. */
   readonly #outputEnded: Promise<void>;
@@ -176,26 +192,27 @@ export class Child {
   /** See `onWorkerStop`. */
   hasStopHooks = false;
 
-  /** `file` is a descriptor that the process inherits as fd 3. */
-  constructor(program: WorkerProgram = ownProgram(), forwardsLines = false, file?: number) {
+  constructor(program: WorkerProgram = ownProgram(), { forwardsLines = false, directory, file }: ChildOptions = {}) {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
-    this.#inherited = { ...inherited, protocol: TASK_PROTOCOL, ...(program.sharesPackage && { sharesPackage: true }) };
+    const linkFile = directory === undefined ? undefined : this.#attachLink(directory);
+    using _link = { [Symbol.dispose]: () => void (linkFile !== undefined && closeSync(linkFile)) };
+    const descriptors = [file, linkFile].filter(descriptor => descriptor !== undefined);
+    this.#inherited = {
+      ...inherited,
+      protocol: TASK_PROTOCOL,
+      ...(program.sharesPackage && { sharesPackage: true }),
+      ...(linkFile !== undefined && { linkFile: STDERR + descriptors.length }),
+    };
     this.#stderr = new StderrRelay(forwardsLines);
     this.#child = spawnWithIpc(command, {
       ...(cwd !== undefined && { cwd }),
       ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
       stderr: this.#stderr.sink,
-      descriptors: file === undefined ? [] : [file],
-      ipc: message => {
-        if (this.#startTimer !== undefined && "ready" in message) {
-          this.#startTimer.cancel();
-          this.#startTimer = undefined;
-        }
-        if ("hasStopHooks" in message) this.hasStopHooks = true;
-        this.#onMessage?.(message as FromWorker);
-      },
+      descriptors,
+      ipc: this.#link.receive,
       onExit: child => {
+        this.#link.poll();
         running.delete(this);
         // A finished task may have left a subprocess running on purpose, so an orderly exit spares the group.
         if (!this.#isEnding || child.exitCode !== 0) killGroup(child.pid);
@@ -210,6 +227,26 @@ export class Child {
     if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
+  }
+
+  /** Returns the descriptor of the link's memory, or undefined if there is no room. The link also works without it. */
+  #attachLink(directory: string): number | undefined {
+    try {
+      const { file, memory } = createSharedFile(directory, LINK_BYTES);
+      this.#link.attach(memory, "host");
+      return file;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #receive(message: object): void {
+    if (this.#startTimer !== undefined && "ready" in message) {
+      this.#startTimer.cancel();
+      this.#startTimer = undefined;
+    }
+    if ("hasStopHooks" in message) this.hasStopHooks = true;
+    this.#onMessage?.(message as FromWorker);
   }
 
   /** Tells the process which store to open. Call it in the turn that created the process, or events may be missed. */
@@ -245,7 +282,15 @@ export class Child {
 
   /** No-op if the process has exited or is stopping. */
   send(message: ToWorker): void {
-    if (this.hasEnded || this.#isEnding) return;
+    if (!this.hasEnded && !this.#isEnding) this.#link.send(message);
+  }
+
+  /** Call after sending a lone request, so that this thread may poll for the reply. */
+  expectReply(): void {
+    this.#link.expectMessage();
+  }
+
+  #sendByChannel(message: object): void {
     try {
       this.#child.send(message);
     } catch (error) {

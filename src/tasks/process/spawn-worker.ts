@@ -14,7 +14,7 @@ export interface SpawnedWorker {
 export function spawnWorker(directory: string, program?: WorkerProgram, forwardsLines?: boolean): SpawnedWorker {
   const state = new WorkerState(directory);
   try {
-    return { child: new Child(program, forwardsLines, state.file), state };
+    return { child: new Child(program, { forwardsLines, directory, file: state.file }), state };
   } finally {
     state.close();
   }

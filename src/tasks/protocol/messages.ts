@@ -113,6 +113,8 @@ export interface OpenMessage extends Welcome {
   readonly code: boolean;
   /** See `OpenOptions`. Earlier releases neither send nor read it. */
   readonly gc?: string;
+  /** See `OpenOptions`. Earlier releases neither send nor read it. */
+  readonly polling?: boolean;
   /** Set if the host handles `returnsQueue`. Earlier releases neither send nor read it. */
   readonly takesBack?: boolean;
 }
@@ -129,6 +131,8 @@ export interface Inherited {
   readonly protocol?: number;
   /** All modules get the worker's copy of this package, because they may belong to several releases of an application. */
   readonly sharesPackage?: true;
+  /** The inherited descriptor of the memory of the `MessageLink`. Earlier releases neither send nor read it. */
+  readonly linkFile?: number | undefined;
 }
 
 /** Locates an actor's class. */
@@ -335,10 +339,18 @@ const isActorRequest = is.object({
   answer: isRefWords,
 });
 
+export interface Unhurried {
+  /** The server may delay its `taken` and `ended` counts, in order to send fewer. Earlier releases ignore it. */
+  isUnhurried?: true | undefined;
+}
+
 /** Requests to a host from an application, task or actor. The host writes any reply into the object `answer`. */
 export interface ClientRequests {
-  /** `hasNewCode`: the client has loaded a module with tasks since its last such message. */
-  submit: { submit: readonly SubmitMessage[]; hasNewCode?: boolean | undefined };
+  submit: Unhurried & {
+    submit: readonly SubmitMessage[];
+    /** The client has loaded a module with tasks since its last such message. */
+    hasNewCode?: boolean | undefined;
+  };
   cancel: { cancel: RefWords };
   /** Resumes or stops a paused generator, which may be on another node. `gate` is the string form of its gate's ref. */
   gate: { gate: string; goesOn: boolean };
@@ -353,13 +365,15 @@ export interface ClientRequests {
   hasTasks: { hasTasks: true; findActor: ""; answer: RefWords };
   /** The reply is a list of `TraceEvent`s. */
   trace: { trace: true; answer: RefWords };
-  callActor: { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
+  callActor: Unhurried & { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
   endActor: { endActor: ActorAddress; answer: RefWords };
 }
 
+const isUnhurried = is.optional(is.oneOf(true));
+
 /** Validates a message that a client has sent to a server. */
 export const isClientRequest = is.tagged<ClientRequests>({
-  submit: is.object({ submit: is.array(isSubmit), hasNewCode: is.optional(is.boolean) }),
+  submit: is.object({ submit: is.array(isSubmit), hasNewCode: is.optional(is.boolean), isUnhurried }),
   cancel: is.object({ cancel: isRefWords }),
   gate: is.object({ gate: is.string, goesOn: is.boolean }),
   printed: is.never,
@@ -370,6 +384,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
   trace: is.object({ trace: is.oneOf(true), answer: isRefWords }),
   callActor: is.object({
     callActor: is.object({ actor: isActorAddress, method: is.string, args: isRefWords, result: isRefWords }),
+    isUnhurried,
   }),
   endActor: is.object({ endActor: isActorAddress, answer: isRefWords }),
 });

@@ -1,11 +1,8 @@
-import { closeSync, constants, openSync, unlinkSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import { closeSync } from "node:fs";
 import { mapFile } from "../../runtime/ffi.ts";
+import { createSharedFile } from "./shared-file.ts";
 
 const BYTES = 16_384;
-
-/** The Linux `open` flag that creates an unnamed file. `fs.constants` does not define it. */
-const O_TMPFILE = constants.O_DIRECTORY | 0o20000000;
 
 /** Index of the word that says which task's module is being imported: the task's number plus 1, or 0 for none. */
 const IMPORTING = 0;
@@ -50,15 +47,9 @@ export class WorkerState {
   #claims = 0;
 
   constructor(directory: string) {
-    this.file = openUnnamed(directory);
-    try {
-      // Allocate the pages now, so a full file system fails here rather than on first access.
-      writeSync(this.file, new Uint8Array(BYTES));
-      this.#words = mapped(this.file);
-    } catch (error) {
-      this.close();
-      throw error;
-    }
+    const { file, memory } = createSharedFile(directory, BYTES);
+    this.file = file;
+    this.#words = new Int32Array(memory);
   }
 
   /** The number of the task whose module the worker is importing, if any. */
@@ -117,7 +108,7 @@ export class WorkerStateView {
   readonly #words: Int32Array;
 
   constructor(file: number) {
-    this.#words = mapped(file);
+    this.#words = new Int32Array(mapFile(file));
   }
 
   set importing(task: number | undefined) {
@@ -164,21 +155,4 @@ export class WorkerStateView {
     const word = wordOf(claim, from);
     return claim === 0 || Atomics.compareExchange(this.#words, slotOf(claim), word, wordOf(claim, to)) === word;
   }
-}
-
-/** Creates an unnamed file, so a crash leaves nothing behind. */
-function openUnnamed(directory: string): number {
-  try {
-    return openSync(directory, O_TMPFILE | constants.O_RDWR, 0o600);
-  } catch {
-    // Not all file systems support O_TMPFILE.
-    const path = join(directory, `.worker-${process.pid}-${crypto.randomUUID()}`);
-    const file = openSync(path, "wx+", 0o600);
-    unlinkSync(path);
-    return file;
-  }
-}
-
-function mapped(file: number): Int32Array {
-  return new Int32Array(mapFile(file));
 }

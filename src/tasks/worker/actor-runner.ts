@@ -32,6 +32,9 @@ export class ActorRunner {
   readonly #send: (message: FromWorker) => void;
   readonly #message: ActorMessage;
   readonly #onFailure: () => void;
+  readonly #onIdle: (() => void) | undefined;
+  /** Whether the last message had one call, and found the actor idle. */
+  #wasLone = false;
   readonly #queue: CallMessage[] = [];
   /** Undefined until the actor is constructed, and again once it is stopping. */
   #object: Instance | undefined;
@@ -43,8 +46,15 @@ export class ActorRunner {
   readonly #done: number[] = [];
   #timer: Timeout | undefined;
 
-  /** `onFailure` is called if the actor cannot be constructed. */
-  constructor(store: Store, message: ActorMessage, send: (message: FromWorker) => void, onFailure: () => void) {
+  /** `onFailure` is called if the actor cannot be constructed, and `onIdle` when a call that arrived alone has finished. */
+  constructor(
+    store: Store,
+    message: ActorMessage,
+    send: (message: FromWorker) => void,
+    onFailure: () => void,
+    onIdle?: () => void,
+  ) {
+    this.#onIdle = onIdle;
     this.#store = store;
     this.#message = message;
     this.#send = send;
@@ -53,7 +63,7 @@ export class ActorRunner {
   }
 
   add(calls: readonly CallMessage[]): void {
-    this.#queue.push(...calls);
+    this.#wasLone = this.#queue.push(...calls) === 1 && this.#running.size === 0;
     this.#polledAt = now();
     this.#next();
   }
@@ -166,6 +176,7 @@ export class ActorRunner {
     }
     this.#report(job);
     this.#next();
+    if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
   }
 
   // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.

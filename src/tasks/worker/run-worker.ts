@@ -1,7 +1,9 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
+import { closeSync } from "node:fs";
 import { findEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { mapFile } from "../../runtime/ffi.ts";
 import { parentChannel } from "../../runtime/subprocess.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
@@ -10,6 +12,7 @@ import { proxyCounts } from "../client/actor-proxy.ts";
 import { enterPool } from "../client/current.ts";
 import { hasStopHooks, runStopHooks, whenStopHookExists } from "../client/stop-hooks.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
+import { MessageLink } from "../protocol/message-link.ts";
 import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
 import { WorkerStateView } from "../protocol/worker-state.ts";
 import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
@@ -24,8 +27,23 @@ import { catchStrayErrors } from "./stray-errors.ts";
 /** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
 const STATE_FILE = 3;
 
-let channel: ((message: FromWorker) => unknown) | undefined;
-const send = (message: FromWorker) => void channel?.(message);
+let channel: ((message: object) => unknown) | undefined;
+
+const link = new MessageLink({
+  sendByChannel: message => void channel?.(message),
+  onMessage: message => receive(message as ToWorker),
+  onDamage() {
+    console.error("The memory that this process shares with its pool is damaged.");
+    process.exit(1);
+  },
+});
+
+const send = (message: FromWorker) => link.send(message);
+
+/** Called when a lone call has finished, which the next may follow at once. */
+function onIdle(): void {
+  if (store.internals.waits.polls) link.expectMessage();
+}
 
 let settings: OpenMessage;
 let store: Store;
@@ -46,9 +64,12 @@ export function runWorker(replay?: () => Promise<void>): void {
   channel = parentChannel();
   // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
   process.send = () => true;
-  process.on("message", receive);
+  process.on("message", link.receive);
   // Exit with the host, since nothing can use this worker's results without it.
-  process.on("disconnect", stop);
+  process.on("disconnect", () => {
+    link.poll();
+    stop();
+  });
   whenStopHookExists(() => send({ hasStopHooks: true }));
   ignoreSignals();
   writeSynchronously();
@@ -86,7 +107,9 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   early = [];
   // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);
-  // As a variable, the pool's option also applies to the stores and caches that tasks open.
+  if (inherited?.linkFile !== undefined) attachLink(inherited.linkFile);
+  // As variables, the pool's options also apply to the stores and caches that tasks open.
+  if (open.polling === false) process.env.PLASMID_POLLING = "0";
   if (open.gc !== undefined && open.gc !== defaultMode()) process.env.PLASMID_GC = open.gc;
   await findEmptyContext();
   await replayed;
@@ -107,6 +130,11 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   if (!isStopping) for (const message of waiting) receive(message);
 }
 
+function attachLink(file: number): void {
+  link.attach(mapFile(file), "worker");
+  closeSync(file);
+}
+
 const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
@@ -119,13 +147,14 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
         reportsErrors,
         isNode,
         sharers,
+        onIdle,
       });
       catchStrayErrors(runner);
     }
     runner.add(message);
   },
   actor: message => {
-    actor = new ActorRunner(store, message.actor, send, () => process.exit(1));
+    actor = new ActorRunner(store, message.actor, send, () => process.exit(1), onIdle);
   },
   call: ({ call }) => actor.add(call),
   cancel: ({ cancel }) => (runner ?? actor)?.cancel(cancel),
@@ -141,9 +170,15 @@ function receive(message: ToWorker): void {
 }
 
 // Opens the pool's store. On failure, prints only the error's message, because the stack has no user code.
-function openStore({ store: name, directory, code }: OpenMessage): Store {
+function openStore({ store: name, directory, code, polling }: OpenMessage): Store {
   try {
-    const store = Store.open(name, { directory, mustExist: true, code, lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS });
+    const store = Store.open(name, {
+      directory,
+      mustExist: true,
+      code,
+      polling,
+      lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS,
+    });
     store.internals.spilled.copyWhenFull();
     return store;
   } catch (error) {

@@ -68,6 +68,8 @@ export interface RunnerSettings {
   readonly isNode: boolean;
   /** The number of workers in the pool, or 0 if the host does not take back queued tasks on request. */
   readonly sharers: number;
+  /** Called when a task that arrived alone has finished. */
+  readonly onIdle: () => void;
 }
 
 /**
@@ -82,6 +84,9 @@ export class Runner {
   readonly #origin: number;
   readonly #reportsErrors: boolean;
   readonly #isNode: boolean;
+  readonly #onIdle: () => void;
+  /** Whether the last message had one task, and found this worker idle. */
+  #wasLone = false;
   readonly #queue: QueuedCall[] = [];
   readonly #running = new Map<number, RunningCall>();
   /** Whether the running task must stay the only one. */
@@ -129,7 +134,8 @@ export class Runner {
   #timer: Timeout | undefined;
 
   constructor(store: Store, send: (message: FromWorker) => void, settings: RunnerSettings) {
-    const { state, origin, reportsErrors, isNode, sharers } = settings;
+    const { state, origin, reportsErrors, isNode, sharers, onIdle } = settings;
+    this.#onIdle = onIdle;
     this.#store = store;
     this.#send = send;
     this.#state = state;
@@ -148,6 +154,7 @@ export class Runner {
 
   add({ run, tasks, more, stamps }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
+    this.#wasLone = run.length === PACKED_WORDS && this.#running.size === 0;
     this.#batchBytes = 0;
     for (const task of tasks) this.#tasks.push(task);
     for (const module in stamps) this.#unverified.set(module, stamps[module]!);
@@ -351,6 +358,7 @@ export class Runner {
     // The next task may keep the timer from firing, and must not count as blocked meanwhile.
     if (this.#blocked > 0) this.#countBlocked();
     this.#next();
+    if (this.#wasLone && this.#running.size === 0) this.#onIdle();
   }
 
   #report(job: number, outcome: Outcome): void {
