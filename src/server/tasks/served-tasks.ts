@@ -35,9 +35,7 @@ import type { ServedStores } from "../served-stores.ts";
 import { amountsOf } from "../settings/amounts.ts";
 import type { ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
-
-/** If this many bytes are waiting to be sent to a client, the server drops its tasks' console output to save memory. */
-const MAX_BUFFERED_BYTES = 1 << 20;
+import { ClientOutbox } from "./client-outbox.ts";
 
 /** Runs clients' tasks, with one TaskHost per served store. */
 export class ServedTasks {
@@ -49,6 +47,7 @@ export class ServedTasks {
   #cluster: ClusterTasks | undefined;
   #taskNode: TaskNode | undefined;
   #lineage: Lineage | undefined;
+  readonly #outboxes = new Set<ClientOutbox>();
   readonly #ending = new AbortController();
 
   /**
@@ -151,19 +150,20 @@ export class ServedTasks {
     // The client may have started after an edit.
     this.#code!.expire();
     const connection = accept(response, "application/x-ndjson", this.#ending.signal);
-    const send = (message: object) => {
-      if (!("printed" in message && connection.bufferedBytes > MAX_BUFFERED_BYTES))
-        connection.write(jsonLineOf(message));
-    };
+    const outbox = new ClientOutbox(connection);
+    this.#outboxes.add(outbox);
+    const { send } = outbox;
     const owner = host.connect({ send, resubmits: RESUBMITS_HEADER in request.headers, executable });
     const isJoining = host.welcome.isNode && this.#cluster === undefined;
-    send({ ...host.welcome, ...(isJoining && { isJoining }) } satisfies Welcome);
+    connection.write(jsonLineOf({ ...host.welcome, ...(isJoining && { isJoining }) } satisfies Welcome));
     const receive = (message: unknown) => {
       if (!isClientRequest(message)) throw new TypeError("invalid task request");
-      host.receive(message, { send }, owner);
+      outbox.setUnhurried("isUnhurried" in message);
+      host.receive(message, outbox, owner);
     };
     connection.read(readJsonLines(receive));
     await connection.closed;
+    this.#outboxes.delete(outbox);
     host.disconnect(owner);
   }
 
@@ -197,6 +197,7 @@ export class ServedTasks {
     this.#taskNode?.stop();
     await this.#cluster?.close(end);
     this.#lineage?.stop();
+    for (const outbox of this.#outboxes) outbox.flush();
     this.#ending.abort();
   }
 }

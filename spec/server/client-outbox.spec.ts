@@ -1,0 +1,32 @@
+import { expect, test } from "bun:test";
+import { useClock } from "../../src/base/clock.ts";
+import { ClientOutbox } from "../../src/server/tasks/client-outbox.ts";
+import { SimulatedClock } from "../support/simulated-clock.ts";
+
+test("counts wait for each other while the client is unhurried, but never behind another message", async () => {
+  const clock = new SimulatedClock();
+  using _clock = useClock(clock);
+  let written = "";
+  const outbox = new ClientOutbox({ bufferedBytes: 0, write: text => void (written += text) });
+  const take = () => [written.split("\n").flatMap(line => (line ? JSON.parse(line) : [])), (written = "")][0];
+  const call = (isUnhurried: boolean) => {
+    outbox.setUnhurried(isUnhurried);
+    outbox.send({ taken: 1 });
+    outbox.send({ ended: 1 });
+  };
+  for (let i = 0; i < 3; i++) call(true);
+  expect(take()).toEqual([]);
+  await clock.advance(5);
+  expect(take()).toEqual([{ taken: 3 }, { ended: 3 }]);
+
+  const ones = [{ taken: 1 }, { ended: 1 }];
+  for (const urgent of [{ ended: 1, failed: 1 }, { stopping: true }, { taken: 1, otherWorkers: 2 }] as const) {
+    call(true);
+    outbox.send(urgent);
+    expect(take()).toEqual([...ones, urgent]);
+  }
+  outbox.send({ taken: 1, otherWorkers: 2 });
+  expect(take()).toEqual([]);
+  call(false);
+  expect(take()).toEqual([{ taken: 1 }, ...ones]);
+});
