@@ -54,12 +54,24 @@ export function tenthInTypeScript(): [base: Side, slower: Side] {
   return [withIterations(slowed, 0), withIterations(slowed, 1)];
 }
 
+/** The length of the delay loop in the first measurement: long enough to stand out from noise on any machine. */
+const FIRST_ITERATIONS = 10_000;
 /**
- * The length of the delay loop while its cost is being measured: long enough to stand out from noise on any machine.
- * The length needed for a 10% slowdown is extrapolated from that cost.
+ * The slowdowns that calibration aims at in turn. The first is close to the target, because the loop's cost is not quite
+ * proportional to its length, but still large enough to measure with few pairs.
  */
-const CALIBRATION_ITERATIONS = 400;
-const PAIRS = 3;
+const SLOWDOWNS = [0.3, 0.1];
+/** A smaller measured slowdown is noise, and must not make the loop arbitrarily long. */
+const MIN_SLOWDOWN = 0.05;
+const PAIRS = 5;
+
+/** Finds the length of the delay loop that costs 10%. `slowdownAt` measures a length, and returns 0.1 for 10%. */
+export async function calibrate(slowdownAt: (iterations: number) => Promise<number>): Promise<number> {
+  let iterations = FIRST_ITERATIONS;
+  for (const target of SLOWDOWNS)
+    iterations = Math.ceil((iterations * target) / Math.max(MIN_SLOWDOWN, await slowdownAt(iterations)));
+  return iterations;
+}
 
 /**
  * Returns two builds to compare, of which the second has a 10% regression injected in C. The delay loop is calibrated
@@ -74,17 +86,13 @@ export async function tenthInC(
 ): Promise<[base: Side, slower: Side]> {
   const slowed = await slowedInC();
   const base = withIterations(slowed, 0);
-  const ratios: number[] = [];
-  for (let i = 0; i < PAIRS; i++) {
-    ratios.push(
-      (await runPair("peek", [base, withIterations(slowed, CALIBRATION_ITERATIONS)], pin, budget, directory, random))
-        .ratio,
-    );
-  }
-  return [
-    base,
-    withIterations(slowed, Math.max(1, Math.round((CALIBRATION_ITERATIONS * 0.1) / Math.expm1(median(ratios))))),
-  ];
+  const iterations = await calibrate(async count => {
+    const ratios: number[] = [];
+    for (let i = 0; i < PAIRS; i++)
+      ratios.push((await runPair("peek", [base, withIterations(slowed, count)], pin, budget, directory, random)).ratio);
+    return Math.expm1(median(ratios));
+  });
+  return [base, withIterations(slowed, iterations)];
 }
 
 export function withIterations(side: Side, iterations: number): Side {
