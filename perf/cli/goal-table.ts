@@ -1,17 +1,19 @@
 import type { Row } from "../run/row.ts";
 import { textOf } from "../stats/format.ts";
 import { columns } from "./columns.ts";
+import { standingText } from "./floor-text.ts";
 
-/** Lists the rows that have a goal, with their results. */
+/** Lists the rows that have a goal, with their results and floors. */
 export function goalTable(rows: readonly Row[]): string[] {
   const judged = rows.filter(row => row.goal !== undefined);
   return columns(
-    ["goal", "", "reached", "speed-up"],
+    ["goal", "", "reached", "speed-up", "floor"],
     judged.map(row => [
       row.what.trim(),
       row.goal ?? "",
       verdictOf(row),
       row.ratio === undefined ? textOf(row.measured, row.unit) : textOf(row.ratio),
+      standingText(row),
     ]),
   );
 }
@@ -19,5 +21,5 @@ export function goalTable(rows: readonly Row[]): string[] {
 /** Returns whether a row reached its goal, as a label. On a busy machine the result can be inconclusive. */
 function verdictOf({ reached }: Row): string {
   if (reached === undefined) return "unsure";
-  return reached ? "reached" : "MISSED";
+  return reached ? "reached" : "missed";
 }

@@ -1,6 +1,7 @@
 import { ROW_NAMES } from "../contention/workloads.ts";
 import { collect } from "../dashboard/collect.ts";
 import { currentEnvironment } from "../history/environment.ts";
+import { type Floor, readFloors, withFloor } from "../history/floors.ts";
 import { publish, publishBlocker, publishedRun, withNewBenches } from "../history/published.ts";
 import { mergeRuns, type Recording } from "../history/recording.ts";
 import { kindOf, lastRun, saveRun } from "../history/saved-runs.ts";
@@ -9,6 +10,7 @@ import { installedVersions } from "../peers/versions.ts";
 import { RATIO } from "../run/row.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { contentionText } from "./contention-text.ts";
+import { floorCount } from "./floor-text.ts";
 import { Progress } from "./progress.ts";
 import { rowTable } from "./row-table.ts";
 import { runBench } from "./run-bench.ts";
@@ -24,6 +26,9 @@ Runs all benchmarks, or those whose names contain a pattern. An exact name selec
 shown next to a limit or peer measured in the same run. Without a pattern it is a quick run of about 3 minutes, which
 leaves the slowest benchmarks to --full.
 
+The exit code is 1 if a benchmark fails, or a row is below its floor: a ratio that the code is known to reach. Goals are
+only shown.
+
 The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. \`bun perf dashboard\`
 shows the newer one. Benchmarks that fail or are interrupted keep their rows from the previous run.
 
@@ -35,6 +40,7 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
   --readme    update the results and the chart in the documentation from build/perf/run.json, without measuring;
               with a pattern, measure benchmarks that the documentation lacks so far, and add their results
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
+  --floors F  read the floors from this file instead of perf/floors.json
   --json      print JSON lines: the environment, then each row and each failed benchmark
   --list      list the benchmarks; with --quick or --published, those of that run`;
 
@@ -54,6 +60,7 @@ export const suiteCommand: Command = {
     all: { type: "boolean" },
     list: { type: "boolean" },
     only: { type: "string" },
+    floors: { type: "string" },
     keep: { type: "boolean" },
     readme: { type: "boolean" },
   },
@@ -64,7 +71,7 @@ export const suiteCommand: Command = {
       return 0;
     }
     if (call.options.readme) {
-      const files = call.names.length === 0 ? publishSavedRun() : await publishNew(benches, call);
+      const files = call.names.length === 0 ? publishSavedRun(call) : await publishNew(benches, call);
       console.log(call.options.json ? JSON.stringify({ readme: files[0], files }) : files.join("\n"));
       return 0;
     }
@@ -83,7 +90,9 @@ export const suiteCommand: Command = {
     const hasSummary = isWholeSuite && !call.options.json;
     if (hasSummary) console.log(`\n${summaryOf({ recording, before, dashboard: await writeDashboard(collect()) })}`);
     else if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
-    return recording.failed.length > 0 ? 1 : 0;
+    const below = recording.rows.filter(({ standing }) => standing === "below");
+    if (!hasSummary) for (const { bench, what } of below) console.error(`below its floor: ${bench}: ${what.trim()}`);
+    return recording.failed.length > 0 || below.length > 0 ? 1 : 0;
   },
 };
 
@@ -118,11 +127,13 @@ function saveRecording(recording: Recording, before: Recording | undefined, isWh
 }
 
 /** Writes the last full run's results into the documentation, and returns the paths written. */
-function publishSavedRun(): string[] {
+function publishSavedRun(call: Call): string[] {
   const recording = lastRun("full");
   const blocker = recording === undefined ? "nothing was measured yet with all repetitions" : publishBlocker(recording);
   if (blocker !== undefined) throw new UsageError(`${blocker}. Run bun perf --published, and then bun perf --readme`);
-  return publishWithWarnings(recording!);
+  // The floors may have been updated since the run.
+  const floors = floorsOf(call);
+  return publishWithWarnings({ ...recording!, rows: recording!.rows.map(row => withFloor(floors, row)) });
 }
 
 /** Measures benchmarks that the published run lacks, adds them to it, and returns the paths written. */
@@ -145,6 +156,10 @@ function publishWithWarnings(recording: Recording): string[] {
   return publish(recording);
 }
 
+function floorsOf({ options }: Call): Floor[] {
+  return readFloors(options.floors as string | undefined);
+}
+
 /** Whether to run few repetitions, which is the default when running the whole suite. */
 function isQuick({ names, options }: Call): boolean {
   return options.quick === true || (names.length === 0 && !options.full && !options.published);
@@ -153,6 +168,7 @@ function isQuick({ names, options }: Call): boolean {
 /** Runs benchmarks sequentially, each in its own process. */
 export async function runSuite(benches: readonly string[], call: Call): Promise<Recording> {
   const { names, options } = call;
+  const floors = floorsOf(call);
   using session = new Session();
   const { directories, signal } = session;
   const progress = new Progress();
@@ -180,7 +196,8 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
       quick,
       signal,
       args: options.only === undefined ? [] : rowNames,
-      onRow(row) {
+      onRow(reported) {
+        const row = withFloor(floors, reported);
         recording.rows.push(row);
         if (options.json) console.log(JSON.stringify(row));
       },
@@ -213,5 +230,6 @@ function show(recording: Recording): void {
   }
   if (scaling.length > 0) console.log(`\n${contentionText(scaling)}`);
   const judged = rows.filter(row => row.reached !== undefined);
-  if (judged.length > 0) console.log(`\n${judged.filter(row => row.reached).length} of ${judged.length} goals reached`);
+  const goals = `${judged.filter(row => row.reached).length} of ${judged.length} goals reached`;
+  console.log(`\n${floorCount(rows)}${judged.length > 0 ? `; ${goals}` : ""}`);
 }

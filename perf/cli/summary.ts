@@ -5,12 +5,13 @@ import type { RecordedRow, Recording } from "../history/recording.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
 import { columns } from "./columns.ts";
+import { floorCount } from "./floor-text.ts";
 
 const WIDTH = 100;
-/** Line limits for missed goals and changed rows, so that the summary and the prompt fit on a 40-line screen. */
+/** Line limits for missed floors or goals, and for changed rows, so that the summary and the prompt fit on a 40-line screen. */
 const MAX_MISSED_LINES = 9;
 const MAX_CHANGED_LINES = 5;
-/** The width of a row's description in the list of missed goals. */
+/** The width of a row's description in the lists of missed floors and goals. */
 const DESCRIPTION_WIDTH = 42;
 
 export interface SummaryOptions {
@@ -30,7 +31,7 @@ export function summaryOf({ recording, before, dashboard }: SummaryOptions): str
     ...aligned(overviewOf(recording, before).map(line => [line.label, line.measured, line.comparison, line.change])),
     ...incomplete(recording),
     "",
-    ...missed(recording.rows),
+    ...verdicts(recording.rows),
     "",
     ...changed(recording, before),
     "",
@@ -55,11 +56,26 @@ function aligned(cells: readonly (readonly string[])[]): string[] {
   return columns(heads, cells).slice(2);
 }
 
+/** Lists the missed floors. They fail the run, so the missed goals are only listed if there are none. */
+function verdicts(rows: readonly RecordedRow[]): string[] {
+  if (rows.every(({ standing }) => standing === undefined)) return missedGoals(rows, MAX_MISSED_LINES);
+  const below = rows.filter(({ standing }) => standing === "below");
+  if (below.length === 0) return [floorCount(rows), ...missedGoals(rows, MAX_MISSED_LINES - 1)];
+  const cells = below.map(row => [
+    `  ${row.bench}`,
+    truncate(row.what.trim(), DESCRIPTION_WIDTH),
+    formatNumber(row.ratio!.median),
+    `floor: ${row.floor}`,
+  ]);
+  const names = below.map(({ bench }) => bench);
+  return [`${floorCount(rows)}; for details: bun perf floors`, ...limitLines(aligned(cells), names, MAX_MISSED_LINES)];
+}
+
 /**
  * Lists the missed goals, one line per benchmark, showing how many goals it missed and the first of them. All codec
  * data sets count as one benchmark.
  */
-function missed(rows: readonly RecordedRow[]): string[] {
+function missedGoals(rows: readonly RecordedRow[], maxLines: number): string[] {
   const judged = rows.filter(row => row.reached !== undefined);
   if (judged.length === 0) return ["no row with a goal was measured"];
   const missing = judged.filter(row => !row.reached);
@@ -78,7 +94,7 @@ function missed(rows: readonly RecordedRow[]): string[] {
   const several = groups.some(([, group]) => group.length > 1) ? ", showing the first per benchmark:" : "";
   return [
     `${missing.length} of ${judged.length} goals missed${several}`,
-    ...limitLines(aligned(cells), names, MAX_MISSED_LINES),
+    ...limitLines(aligned(cells), names, maxLines),
   ];
 }
 

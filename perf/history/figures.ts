@@ -1,4 +1,5 @@
 /** Formats a run as Markdown, for the README and the benchmarks page. */
+import { costsText } from "../run/call-costs.ts";
 import type { Row } from "../run/row.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber, textOf } from "../stats/format.ts";
@@ -13,6 +14,10 @@ export const END = "<!-- end of the figures -->";
 /** The competing serializers shown in the codec's table. */
 const CODEC_PEERS = ["msgpackr", "bun:jsc", "JSON"];
 const DIRECTIONS = ["encode", "decode"];
+
+const RESULT_HEADS = ["Operation", "Plasmid", "Compared with", "Plasmid is", "Benchmark"];
+/** Columns that a table only has if one of its rows fills them. */
+const OPTIONAL_HEADS = ["Per call", "Floor", "Goal"];
 
 /** The competitors whose versions are listed with the results. */
 const WITH_VERSION = ["Node.js", "Redis", "ioredis", "lmdb", "piscina", "bullmq", "msgpackr"];
@@ -68,9 +73,17 @@ function resultTable(rows: readonly RecordedRow[], selections: readonly Selectio
     if (row === undefined) return [];
     const comparison =
       selection.peer === undefined ? ["", ""] : [baselineText(selection, row), factorText(speedUp(row)!)];
-    return [[selection.label, textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``]];
+    const result = [selection.label, textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``];
+    // A floor or goal means nothing without the baseline that it is a ratio to.
+    const bounds = selection.peer === undefined ? ["", ""] : [`${row.floor ?? ""}`, row.goal?.split(" ").at(-1) ?? ""];
+    return [[...result, costsText(row.calls?.own), ...bounds]];
   });
-  return table(["Operation", "Plasmid", "Compared with", "Plasmid is", "Benchmark"], cells);
+  const heads = [...RESULT_HEADS, ...OPTIONAL_HEADS];
+  const isShown = (_: string, i: number) => i < RESULT_HEADS.length || cells.some(line => line[i] !== "");
+  return table(
+    heads.filter(isShown),
+    cells.map(line => line.filter(isShown)),
+  );
 }
 
 function codecTable(rows: readonly RecordedRow[]): string {

@@ -1,10 +1,11 @@
 import { exactly, quotients, type Sample, sampleOf } from "../stats/sample.ts";
+import { BUDGET } from "./floor.ts";
 import type { Row } from "./row.ts";
 import { directionOf } from "./speed-up.ts";
 
 /** A row as a benchmark states it. Without a `ratio`, it gets the ratio of the two medians. */
-export interface Result extends Omit<Row, "goal" | "reached"> {
-  /** The minimum for the median of `ratio`. Goals are never absolute, because those would describe one machine. */
+export interface Result extends Omit<Row, "goal" | "reached" | "floor" | "standing"> {
+  /** The target for the median of `ratio`. Goals are never absolute, because those would describe one machine. */
   goal?: number | undefined;
   /** Withholds the verdict, for example because other programs were busy. */
   isInconclusive?: boolean;
@@ -45,7 +46,7 @@ export function against(
 
 /** The fields of a result with a fixed bound. Only for what does not depend on the machine's speed, such as bytes. */
 export function withinBudget(budget: number, measured: Sample): Pick<Result, "measured" | "limit" | "goal"> {
-  return { measured, limit: { what: "the budget", measured: exactly(budget) }, goal: 1 };
+  return { measured, limit: { what: BUDGET, measured: exactly(budget) }, goal: 1 };
 }
 
 function speedUps(row: Pick<Row, "better" | "unit">, values: readonly number[], limits: readonly number[]): number[] {

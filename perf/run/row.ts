@@ -22,10 +22,16 @@ export interface Row {
    * it is computed round by round, so that noise affecting both cancels.
    */
   ratio?: Sample;
-  /** The goal for `ratio`, as text. A row without one is informational. */
+  /** The goal for `ratio`, as text. It is only shown, and never fails a run. */
   goal?: string;
   /** Missing if the result is inconclusive. */
   reached?: boolean;
+  /** The minimum for `ratio`, from perf/floors.json. `bun perf` adds it to the row that the benchmark reported. */
+  floor?: number;
+  /** A row that is below its floor fails the run. Missing if the result is inconclusive. */
+  standing?: Standing;
+  /** What one call costs with Plasmid and with the baseline. */
+  calls?: { own: CallCosts; peer: CallCosts };
   /** Printed below the row. */
   note?: string;
   /** If set, the dashboard's chart of throughput by size plots this result on the series `line`, at size `bytes`. */
@@ -36,6 +42,16 @@ export interface Row {
    * Set only by the `contention` benchmark: the workload and thread count that this row measured, and how it scaled.
    */
   crowd?: ScalingResult;
+}
+
+/** Where a row's ratio is, relative to its floor. */
+export type Standing = "above" | "near" | "below";
+
+/** The latency of single calls, and the CPU time per call of all processes involved. */
+export interface CallCosts {
+  medianNs?: number;
+  p99Ns?: number;
+  cpuNs?: number;
 }
 
 /** The results of several threads running the same workload concurrently. */

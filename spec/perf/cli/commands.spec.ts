@@ -14,6 +14,13 @@ import { temporaryFolder } from "../../support/program.ts";
 const saved = temporaryFolder("perf");
 afterAll(() => saved[Symbol.dispose]());
 
+/** Writes floors for `peek-held`, and returns the option for them. The real ones could fail on a busy machine. */
+function floorsAt(floor: number): string[] {
+  const file = join(saved.path, "floors.json");
+  writeFileSync(file, JSON.stringify([{ bench: "peek-held", what: "peek of a held *", floor, lowest: {} }]));
+  return ["--floors", file];
+}
+
 const TINY = ["--pairs", "2", "--most", "2", "--slices", "2", "--slice-ms", "1", "--warm-up-ms", "1"];
 
 function start(...args: string[]) {
@@ -128,7 +135,7 @@ describe("bun perf", () => {
   }, 30_000);
 
   test("runs the selected benchmark, and prints a line of JSON for the environment and for each row", async () => {
-    const { out, code } = await perf("peek-held", "--quick", "--json");
+    const { out, code } = await perf("peek-held", "--quick", "--json", ...floorsAt(0));
     expect(code).toBe(0);
     const [environment, ...rows] = out
       .trim()
@@ -142,7 +149,25 @@ describe("bun perf", () => {
     });
     expect(rows).toHaveLength(1);
     expect(rows[0]).toMatchObject({ bench: "peek-held", unit: "/s", measured: { median: expect.any(Number) } });
+    expect(rows[0]).toMatchObject({ floor: 0, standing: "above", goal: "at least 0.5" });
   }, 30_000);
+
+  test("a row below its floor fails the run, and `floors` lists it until the floors are updated", async () => {
+    expect(await perf("floors")).toMatchObject({ code: 2, err: expect.stringContaining("nothing was measured yet") });
+    const floors = floorsAt(1e9);
+    const run = await perf("peek-held", "--quick", "--keep", ...floors);
+    expect(run).toMatchObject({ code: 1, err: expect.stringContaining("below its floor: peek-held") });
+    expect(run.out).toContain("FAILED: 1 of 1 floors missed");
+    expect(await perf("floors", ...floors)).toMatchObject({ code: 1, out: expect.stringMatching(/peek-held.*BELOW/) });
+    const file = join(saved.path, "quick.json");
+    expect(await perf("floors", file, "--update", ...floors)).toMatchObject({ code: 0, out: "1 of 1 floors held\n" });
+    expect(await perf("floors", "--floors", file)).toMatchObject({ code: 2, err: expect.stringContaining("a list") });
+    expect(await perf("floors", floors[1]!)).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("not a saved run"),
+    });
+    rmSync(file);
+  }, 60_000);
 
   test("Ctrl-C shows the rows of the completed benches, and leaves no files behind", async () => {
     const child = start("peek-held", "wake", "--quick");
@@ -206,7 +231,7 @@ describe("bun perf", () => {
   }, 60_000);
 
   test("a quick run does not replace a run with all repetitions", async () => {
-    const { code } = await perf("peek-held", "--quick", "--keep");
+    const { code } = await perf("peek-held", "--quick", "--keep", ...floorsAt(0));
     expect(code).toBe(0);
     expect(existsSync(join(saved.path, "run.json"))).toBe(false);
     expect(JSON.parse(readFileSync(join(saved.path, "quick.json"), "utf8")).rows).toHaveLength(1);

@@ -35,7 +35,7 @@ test("the text has a line per task and a column per number of processes, and the
   ]);
   expect(parts[4]!.at(-1)).toEqual(["put", "1.50 µs", "1.50 µs"]);
   expect(parts[5]!.slice(2)).toEqual([
-    ["peek: 2", "1.8 times one", "MISSED", "1.25"],
+    ["peek: 2", "1.8 times one", "missed", "1.25"],
     ["put: 2", "1.6 times one", "reached", "1.90"],
   ]);
 });

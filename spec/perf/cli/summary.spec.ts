@@ -93,6 +93,15 @@ describe("the summary of a run", () => {
     expect(others).toEqual(["  and 22 more: bench-8", "  and 26 more: bench-4"]);
   });
 
+  test("lists missed floors instead of missed goals, which are no failure", () => {
+    const goal = { goal: "at least 3", reached: false, floor: 1 };
+    const held = row("wait", "a wait", 1.1, { ...goal, standing: "near" });
+    expect(summary([held])).toContain("1 of 1 floors held, 1 narrowly\n1 of 1 goals missed");
+    const text = summary([held, row("peek", "a peek", 0.5, { ...goal, standing: "below" })]);
+    expect(text).toMatch(/FAILED: 1 of 2 floors missed.*\n +peek +a peek +0\.500 +floor: 1\n\n/);
+    expect(text).not.toContain("goal");
+  });
+
   test("reports that there is no earlier run", () => {
     expect(summary([row("wait", "wait on 1,000 refs", 2)])).toContain("no earlier run to compare with");
   });

@@ -1,5 +1,6 @@
 import { overviewOf } from "../../../history/overview.ts";
 import type { RecordedRow, Recording } from "../../../history/recording.ts";
+import { costsText } from "../../../run/call-costs.ts";
 import { directionOf, speedUp } from "../../../run/speed-up.ts";
 import { type Bar, bar } from "../bars.ts";
 import { el, emptyState, heading, legend, timeText } from "../elements.ts";
@@ -10,6 +11,8 @@ import type { View } from "../view.ts";
 const TITLE = "The suite against peers and limits";
 /** Half the width of the log scale, which runs from 1/100 to 100 times the baseline's speed. */
 const RANGE = Math.log(100);
+/** Only floors colour a result. A missed goal is no regression. */
+const STANDING_CLASSES = { above: "", near: "unsure", below: "regressed" } as const;
 
 export const suite: View = {
   id: "suite",
@@ -49,8 +52,10 @@ function overview(recording: Recording, previous: Recording | undefined): HTMLEl
       name: label,
       note: comparison,
       value: measured,
-      valueNote: change,
-      valueClass: improvement === 1 ? "" : improvement > 1 ? "improved" : "regressed",
+      ...(row.standing !== "below" && {
+        valueNote: change,
+        valueClass: improvement === 1 ? "" : improvement > 1 ? "improved" : "regressed",
+      }),
     }),
   );
   const since =
@@ -75,15 +80,23 @@ function missingIn({ rows }: Recording, bench: string): HTMLElement[] {
   return names.length === 0 ? [] : [el("p", { class: "caption" }, `Not measured: ${names.join(", ")}.`)];
 }
 
+function verdictsOf({ floor, standing = "above", goal, reached }: RecordedRow): string {
+  return [
+    ...(floor === undefined ? [] : [`floor: ${floor}${standing === "above" ? "" : `, ${standing}`}`]),
+    ...(goal === undefined ? [] : [`goal: ${goal}${reached === false ? ", missed" : ""}`]),
+  ].join("; ");
+}
+
 function barOf(row: RecordedRow): Bar {
   const times = speedUp(row)!;
+  const costs = costsText(row.calls?.own);
   const at = 0.5 + Math.log(times) / RANGE / 2;
   return {
     name: row.what,
-    note: `${row.limit!.what}: ${`${threeDigits(row.limit!.measured.median)} ${row.unit}`.trim()}; ${directionOf(row)} is better`,
+    note: `${row.limit!.what}: ${`${threeDigits(row.limit!.measured.median)} ${row.unit}`.trim()}; ${directionOf(row)} is better${costs && `; per call: ${costs}`}`,
     value: `${threeDigits(row.measured.median)} ${row.unit} · ${threeDigits(times)}×`,
-    ...(row.goal !== undefined && { valueNote: `goal: ${row.goal}${row.reached === false ? ", missed" : ""}` }),
-    valueClass: row.reached === false ? "regressed" : "",
+    valueNote: verdictsOf(row),
+    valueClass: row.standing === undefined ? "" : STANDING_CLASSES[row.standing],
     from: 0.5,
     to: at,
     color: times >= 1 ? "mine" : "peer",
