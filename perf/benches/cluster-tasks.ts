@@ -4,6 +4,7 @@ import type { ObjectRef } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { BenchCluster, type BenchNode, refOn } from "../cluster/nodes.ts";
 import { rounds } from "../run/bench.ts";
+import { latencyOf } from "../run/call-costs.ts";
 import { against, report } from "../run/report.ts";
 import { nothing, serverPid } from "../tasks/defined.ts";
 
@@ -22,9 +23,10 @@ await awaitOtherNode();
 
 for (const mode of MODES) {
   const rates = { remote: [] as number[], local: [] as number[] };
+  const ns = { remote: [] as number[], local: [] as number[] };
   for (const round of rounds(20, WARM_UPS)) {
-    const remote = await perSecond(() => remoteTask.submit(), mode);
-    const local = await perSecond(() => nothing.submit(), mode);
+    const remote = await perSecond(() => remoteTask.submit(), mode, round < 0 ? [] : ns.remote);
+    const local = await perSecond(() => nothing.submit(), mode, round < 0 ? [] : ns.local);
     if (round < 0) continue;
     rates.remote.push(remote);
     rates.local.push(local);
@@ -32,6 +34,7 @@ for (const mode of MODES) {
   report({
     what: `empty tasks on another node, ${mode.what}`,
     ...against("local tasks in a server's pool", "/s", rates.remote, rates.local),
+    ...(mode.size === 1 && { calls: { own: latencyOf(ns.remote), peer: latencyOf(ns.local) } }),
     goal: 0.3,
   });
 }
@@ -45,8 +48,17 @@ async function awaitOtherNode(): Promise<void> {
   }
 }
 
-async function perSecond(submit: () => ObjectRef, { batches, size }: (typeof MODES)[number]): Promise<number> {
+/** Returns the rate of tasks, and appends the time of each batch to `ns`. */
+async function perSecond(
+  submit: () => ObjectRef,
+  { batches, size }: (typeof MODES)[number],
+  ns: number[],
+): Promise<number> {
   const start = performance.now();
-  for (let i = 0; i < batches; i++) await pool.store.get(Array.from({ length: size }, submit));
+  for (let i = 0; i < batches; i++) {
+    const submitted = performance.now();
+    await pool.store.get(Array.from({ length: size }, submit));
+    ns.push((performance.now() - submitted) * 1e6);
+  }
   return (batches * size * 1000) / (performance.now() - start);
 }

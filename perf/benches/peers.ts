@@ -1,7 +1,8 @@
 /**
  * Sends bytes to a waiting process through Plasmid and through competing transports (peers), timed until the receiver
  * has read every page. Each peer uses its fastest configuration. The order is shuffled every round, because one
- * transfer affects the CPU caches of the next. Missing peers are reported as not installed.
+ * transfer affects the CPU caches of the next. So the receiver is asleep when the bytes arrive, except in the row for
+ * messages in quick succession. Missing peers are reported as not installed.
  */
 
 import { writeFileSync } from "node:fs";
@@ -11,10 +12,12 @@ import { openLmdb } from "../peers/lmdb.ts";
 import { RedisServer } from "../peers/redis.ts";
 import { type Arrival, type Notice, sumOfPages, type Transport } from "../peers/transports.ts";
 import { destroyStore, directory, newStore, times } from "../run/bench.ts";
+import { latencyOf } from "../run/call-costs.ts";
 import { Child } from "../run/child.ts";
 import { NotInstalled } from "../run/installed.ts";
 import { nowNs } from "../run/limits.ts";
-import { report } from "../run/report.ts";
+import { against, report } from "../run/report.ts";
+import { median } from "../stats/median.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
 
@@ -29,7 +32,13 @@ const SIZES = [
   { bytes: 2 ** 20, warmUps: 20, rounds: times(200) },
   { bytes: MAX_BYTES, warmUps: times(3, 1), rounds: times(30) },
 ];
-const TOTAL = SIZES.reduce((sum, { warmUps, rounds }) => sum + warmUps + rounds, 0);
+/** Each round of messages in quick succession starts with untimed ones, because polling has stopped in between. */
+const SUCCESSION = { warmUps: 20, rounds: times(20), untimed: 200, timed: 200 };
+const TOTAL =
+  SIZES.reduce((sum, { warmUps, rounds }) => sum + warmUps + rounds, 0) +
+  (SUCCESSION.warmUps + SUCCESSION.rounds) * (SUCCESSION.untimed + SUCCESSION.timed);
+/** The goal for 1 KiB against Bun's IPC. */
+const SMALL_GOAL = 0.8;
 const NAMES = {
   plasmid: "Plasmid",
   redis: "Redis, Unix socket",
@@ -165,8 +174,37 @@ for (const name of Object.keys(NAMES) as Name[]) {
     missing.set(name, error instanceof NotInstalled ? "not installed" : `does not work: ${(error as Error).message}`);
   }
 }
+await measureSuccession();
 for (const size of SIZES) await measure(size);
 for (const sender of senders.values()) await sender.end();
+
+/** Returns the time of one transfer in ns. */
+async function transfer(name: Name, bytes: Uint8Array<ArrayBuffer>): Promise<number> {
+  const { ns, sum } = await senders.get(name)!.send(bytes);
+  if (sum !== sumOfPages(bytes)) throw new Error(`${NAMES[name]} delivered the wrong bytes`);
+  return ns;
+}
+
+/** Sends each message as soon as the receiver has confirmed the last one. */
+async function measureSuccession(): Promise<void> {
+  const { warmUps, rounds, untimed, timed } = SUCCESSION;
+  const ns = { plasmid: [] as number[][], ipc: [] as number[][] };
+  const bytes = new Uint8Array(1024);
+  for (let round = 0; round < warmUps + rounds; round++) {
+    for (const name of shuffle<keyof typeof ns>(["plasmid", "ipc"], random)) {
+      const window: number[] = [];
+      for (let i = 0; i < untimed + timed; i++) window.push(await transfer(name, bytes.fill(i % 256)));
+      if (round >= warmUps) ns[name].push(window.slice(untimed));
+    }
+  }
+  const mediansUs = (windows: number[][]) => windows.map(window => median(window) / 1e3);
+  report({
+    what: "messages of 1 KiB in quick succession",
+    ...against(NAMES.ipc, "µs", mediansUs(ns.plasmid), mediansUs(ns.ipc)),
+    calls: { own: latencyOf(ns.plasmid.flat()), peer: latencyOf(ns.ipc.flat()) },
+    goal: SMALL_GOAL,
+  });
+}
 
 async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number]): Promise<void> {
   const us = new Map<Name, number[]>([...senders.keys()].map(name => [name, []]));
@@ -174,9 +212,8 @@ async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number])
   const bytes = new Uint8Array(size);
   for (let round = 0; round < warmUps + rounds; round++) {
     bytes.fill(round % 256);
-    for (const [name, sender] of shuffle([...senders], random)) {
-      const { ns, sum } = await sender.send(bytes);
-      if (sum !== sumOfPages(bytes)) throw new Error(`${NAMES[name]} delivered the wrong bytes`);
+    for (const name of shuffle([...senders.keys()], random)) {
+      const ns = await transfer(name, bytes);
       if (round >= warmUps) us.get(name)!.push(ns / 1e3);
     }
   }
@@ -192,7 +229,11 @@ async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number])
       limit: theirs
         ? { what: NAMES[name], measured: sampleOf(theirs) }
         : { what: `${NAMES[name]}: ${missing.get(name)}`, measured: exactly(Number.NaN) },
-      ...(theirs && { ratio: sampleOf(quotients(theirs, mine)) }),
+      ...(theirs && {
+        ratio: sampleOf(quotients(theirs, mine)),
+        calls: { own: latencyOf(mine.map(us => us * 1e3)), peer: latencyOf(theirs.map(us => us * 1e3)) },
+      }),
+      goal: size === 1024 && name === "ipc" ? SMALL_GOAL : undefined,
     });
   }
 }

@@ -1,79 +1,148 @@
-/** Call rates of a no-op task and a no-op actor method, with results in the store, compared with other pools. */
+/**
+ * Call rates of a no-op task and a no-op actor method, with results in the store, compared with other pools. The CPU
+ * time is that of this process and all its descendants, of which only the current contestant's are busy.
+ */
+import { root } from "../../scripts/paths.ts";
+import { Pool } from "../../src/tasks/index.ts";
+import { BenchNode } from "../cluster/nodes.ts";
 import { rounds } from "../run/bench.ts";
-import { against, report } from "../run/report.ts";
+import { latencyOf } from "../run/call-costs.ts";
+import { Child } from "../run/child.ts";
+import { cpuClock } from "../run/cpu-time.ts";
+import { against, type Result, report } from "../run/report.ts";
+import type { CallCosts } from "../run/row.ts";
+import { median } from "../stats/median.ts";
 import { randomFrom, shuffle } from "../stats/random.ts";
 import { exactly, sampleOf } from "../stats/sample.ts";
 import { Nothing, nothing } from "../tasks/defined.ts";
-import { type Caller, MessageWorkers, startPeers } from "../tasks/peers.ts";
+import { BATCH_SIZE, type Caller, MessageWorkers, startPeers } from "../tasks/peers.ts";
 import { openPool } from "../tasks/pool.ts";
 import { RAY } from "../tasks/ray.ts";
+import { type Timing, timeBatch, timeSingleCalls, WARM_UP_MS } from "../tasks/timing.ts";
 
-const WARM_UPS = 5;
+const ROUNDS = 12;
+const WARM_UP_ROUNDS = 2;
+/** The peers run much less JavaScript per call, so the JIT finishes sooner. */
+const PEER_WARM_UP_MS = 400;
+/** Untimed calls before each window, because polling stops while the other contestants run. */
+const LEAD_IN_MS = 25;
+const WINDOW_MS = 50;
+const PACED_WINDOW_MS = 200;
 const MODES = { one: "one at a time", many: "many at once" } as const;
 type Mode = keyof typeof MODES;
 
-await using pool = await openPool({ capacity: "256MiB" });
-await using actor = await Nothing.create();
-const counts = { one: 500, many: 5000 };
-const task: Caller = {
-  name: "task",
-  counts,
-  call: () => pool.get(nothing.submit()),
-  callMany: count => pool.store.get(Array.from({ length: count }, () => nothing.submit())),
-  [Symbol.asyncDispose]: async () => undefined,
-};
-const runTask: Caller = {
-  name: "pool.run",
-  counts,
-  call: () => pool.run(nothing),
-  [Symbol.asyncDispose]: async () => undefined,
-};
-const method: Caller = {
-  name: "actor",
-  counts,
-  call: () => actor.nothing(),
-  callMany: count => pool.store.get(Array.from({ length: count }, () => actor.call.nothing())),
-  [Symbol.asyncDispose]: async () => undefined,
-};
-const peers = await startPeers();
-await using worker = new MessageWorkers("one Worker, postMessage", 1);
-const callers = [task, runTask, method, worker, ...peers];
-const rates = new Map(callers.map(caller => [caller, { one: [] as number[], many: [] as number[] }]));
 const random = randomFrom(1);
-for (const round of rounds(40, WARM_UPS)) {
-  for (const caller of shuffle([...callers], random)) {
-    for (const mode of ["one", "many"] as const) {
-      const start = performance.now();
-      await run(caller, mode);
-      if (round >= 0) rates.get(caller)![mode].push((caller.counts[mode] / (performance.now() - start)) * 1000);
+const timings = new Map<Caller, Record<Mode, Timing[]>>();
+await compareRates();
+await comparePaced();
+
+async function compareRates(): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const node = stack.use(await BenchNode.start("tasks", "256MiB", undefined, ["--workers", "2", "--modules", root]));
+  const connected = stack.use(await Pool.connect(node.store.name, { directory: node.directory }));
+  const pool = stack.use(await openPool({ capacity: "256MiB" }));
+  await using actor = await Nothing.create();
+  const task = callerOf(
+    "task",
+    () => pool.get(nothing.submit()),
+    count => pool.store.get(Array.from({ length: count }, () => nothing.submit())),
+  );
+  const runTask = callerOf("an embedded pool", () => pool.run(nothing));
+  const served = callerOf("a server's pool", () => connected.run(nothing));
+  const method = callerOf(
+    "actor",
+    () => actor.nothing(),
+    count => pool.store.get(Array.from({ length: count }, () => actor.call.nothing())),
+  );
+  const peers = (await startPeers()).map(peer => stack.use(peer));
+  const worker = stack.use(new MessageWorkers("one Worker, postMessage", 1));
+
+  const own = [task, runTask, served, method];
+  const callers = [...own, worker, ...peers];
+  for (const caller of callers) {
+    timings.set(caller, { one: [], many: [] });
+    await timeSingleCalls(
+      () => caller.call(),
+      own.includes(caller) ? WARM_UP_MS : PEER_WARM_UP_MS,
+      () => 0,
+    );
+  }
+  const cpuNs = cpuClock();
+  for (const round of rounds(ROUNDS, WARM_UP_ROUNDS)) {
+    for (const caller of shuffle([...callers], random)) {
+      const record = (mode: Mode, timing: Timing) => round >= 0 && timings.get(caller)![mode].push(timing);
+      await timeSingleCalls(() => caller.call(), LEAD_IN_MS, cpuNs);
+      record("one", await timeSingleCalls(() => caller.call(), WINDOW_MS, cpuNs));
+      // cluster-tasks measures batches in a server's pool.
+      if (caller !== served) record("many", await timeBatch(caller, cpuNs));
     }
   }
+
+  reportAll("null task", task, RAY.task, peers, { piscina: { one: 0.18, many: 2 } });
+  reportAll("null task by pool.run", runTask, RAY.task, peers, { piscina: { one: 0.9, many: 2 } });
+  reportAll("actor call", method, RAY.actor, [worker], { [worker.name]: { one: 0.75, many: 0.22 } });
+  report({ what: `null task in a server's pool, ${MODES.one}`, ...ratesOf(served, runTask, "one"), goal: 0.5 });
 }
-for (const peer of peers) await peer[Symbol.asyncDispose]();
 
-reportAll("null task", task, RAY.task, peers, { piscina: { one: 0.18, many: 2 } });
-reportAll("null task by pool.run", runTask, RAY.task, peers, { piscina: { one: 0.8, many: 2 } });
-reportAll("actor call", method, RAY.actor, [worker], { [worker.name]: { one: 0.355, many: 0.22 } });
+/** Polling must back off when calls are too far apart for it: they may cost 10% more CPU at most. */
+async function comparePaced(): Promise<void> {
+  await using polling = new Child("paced-caller");
+  await polling.receive();
+  await using sleeping = new Child("paced-caller", [], { env: { PLASMID_POLLING: "0" } });
+  await sleeping.receive();
+  const [own, others]: [Timing[], Timing[]] = [[], []];
+  for (const round of rounds(ROUNDS, 1)) {
+    for (const child of shuffle([polling, sleeping], random)) {
+      const timing = await child.request<Timing>(PACED_WINDOW_MS);
+      if (round >= 0) (child === polling ? own : others).push(timing);
+    }
+  }
+  report({
+    what: "CPU per call of pool.run, 1 ms apart",
+    ...compared("polling: false", "µs", own, others, ({ cpuNs }) => cpuNs / 1e3),
+    goal: 0.91,
+  });
+}
 
-async function run(caller: Caller, mode: Mode): Promise<void> {
-  const count = caller.counts[mode];
-  if (mode === "one") for (let i = 0; i < count; i++) await caller.call();
-  else if (caller.callMany !== undefined) await caller.callMany(count);
-  else await Promise.all(Array.from({ length: count }, () => caller.call()));
+function callerOf(name: string, call: Caller["call"], callMany?: Caller["callMany"]): Caller {
+  return { name, batchSize: BATCH_SIZE, call, ...(callMany && { callMany }), [Symbol.asyncDispose]: async () => {} };
 }
 
 function reportAll(
-  what: string,
+  name: string,
   caller: Caller,
   ray: Record<Mode, number>,
   baselines: readonly Caller[],
   goals: Record<string, Record<Mode, number>>,
 ): void {
   for (const mode of ["one", "many"] as const) {
-    const found = rates.get(caller)![mode];
-    const row = { what: `${what}, ${MODES[mode]}`, unit: "/s", measured: sampleOf(found) };
-    report({ ...row, limit: { what: "Ray, as published", measured: exactly(ray[mode]) } });
-    for (const peer of baselines)
-      report({ ...row, ...against(peer.name, "/s", found, rates.get(peer)![mode]), goal: goals[peer.name]?.[mode] });
+    const what = `${name}, ${MODES[mode]}`;
+    const measured = sampleOf(timings.get(caller)![mode].map(({ perSecond }) => perSecond));
+    report({ what, unit: "/s", measured, limit: { what: "Ray, as published", measured: exactly(ray[mode]) } });
+    for (const peer of baselines) report({ what, ...ratesOf(caller, peer, mode), goal: goals[peer.name]?.[mode] });
   }
+}
+
+function ratesOf(caller: Caller, peer: Caller, mode: Mode): Omit<Result, "what"> {
+  return compared(peer.name, "/s", timings.get(caller)![mode], timings.get(peer)![mode], ({ perSecond }) => perSecond);
+}
+
+function compared(
+  peer: string,
+  unit: string,
+  own: readonly Timing[],
+  others: readonly Timing[],
+  metric: (timing: Timing) => number,
+): Omit<Result, "what"> {
+  return {
+    ...against(peer, unit, own.map(metric), others.map(metric)),
+    calls: { own: costsOf(own), peer: costsOf(others) },
+  };
+}
+
+function costsOf(windows: readonly Timing[]): CallCosts {
+  return {
+    ...latencyOf(windows.flatMap(({ latencies }) => latencies)),
+    cpuNs: median(windows.map(({ cpuNs }) => cpuNs)),
+  };
 }

@@ -104,6 +104,15 @@ API double limits_thread_time(void) {
 	return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
 }
 
+/* Returns the CPU time of all threads of a process in ns, or -1 if it has exited. */
+API double limits_process_time(int pid) {
+	clockid_t clock;
+	struct timespec time;
+	if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &time) != 0)
+		return -1;
+	return (double)time.tv_sec * 1e9 + (double)time.tv_nsec;
+}
+
 /* Maps a temporary file at `path`, then touches each page once or copies `from` into it. Returns the ns spent touching
  * or copying, or a negative number on failure.
  */

@@ -10,6 +10,7 @@ const { symbols } = dlopen(join(buildDirectory, "libperf_limits.so"), {
   limits_copy: { args: ["ptr", "ptr", "u64", "i32"], returns: "void" },
   limits_now: { args: [], returns: "f64" },
   limits_thread_time: { args: [], returns: "f64" },
+  limits_process_time: { args: ["i32"], returns: "f64" },
   limits_fresh: { args: ["cstring", "ptr", "u64"], returns: "f64" },
 });
 
@@ -24,6 +25,9 @@ export const nowNs = symbols.limits_now;
 
 /** This thread's CPU time in ns. */
 export const threadNs = symbols.limits_thread_time;
+
+/** The CPU time of all threads of a process in ns, or -1 if it has exited. */
+export const processNs = symbols.limits_process_time;
 
 /** Copies bytes between two addresses. */
 export function copy(to: Pointer, from: Pointer, bytes: number, method: keyof typeof copies): void {

@@ -4,14 +4,15 @@ import { directory } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { installed, NotInstalled } from "../run/installed.ts";
 
+export const BATCH_SIZE = 5000;
 const WORKERS = 2;
 const TASK = join(import.meta.dir, "peer-task.ts");
 
 /** A pool or queue that runs no-op tasks. */
 export interface Caller extends AsyncDisposable {
   readonly name: string;
-  /** Calls per round: sequential (`one`) and concurrent (`many`). */
-  readonly counts: { readonly one: number; readonly many: number };
+  /** The number of concurrent calls per round. */
+  readonly batchSize: number;
   call(): Promise<unknown>;
   /** Makes `count` concurrent calls. Defaults to repeating `call`. */
   callMany?(count: number): Promise<unknown>;
@@ -36,7 +37,7 @@ async function piscina(): Promise<Caller> {
   const pool = new Piscina({ filename: TASK, minThreads: WORKERS, maxThreads: WORKERS });
   return {
     name: "piscina",
-    counts: { one: 500, many: 5000 },
+    batchSize: BATCH_SIZE,
     call: () => pool.run(0),
     [Symbol.asyncDispose]: () => pool.destroy(),
   };
@@ -47,7 +48,7 @@ async function tinypool(): Promise<Caller> {
   const pool = new Tinypool({ filename: TASK, minThreads: WORKERS, maxThreads: WORKERS });
   return {
     name: "tinypool",
-    counts: { one: 500, many: 5000 },
+    batchSize: BATCH_SIZE,
     call: () => pool.run(0),
     [Symbol.asyncDispose]: () => pool.destroy(),
   };
@@ -74,7 +75,7 @@ async function bullmq(): Promise<Caller> {
   const jobs = { removeOnComplete: 10_000 };
   return {
     name: "BullMQ",
-    counts: { one: 50, many: 500 },
+    batchSize: BATCH_SIZE / 10,
     call: async () => (await queue.add(name, 0, jobs)).waitUntilFinished(events),
     async callMany(count) {
       const added = await queue.addBulk(Array.from({ length: count }, () => ({ name, data: 0, opts: jobs })));
@@ -92,7 +93,7 @@ async function bullmq(): Promise<Caller> {
 /** Plain Workers that receive messages round-robin. */
 export class MessageWorkers implements Caller {
   readonly name: string;
-  readonly counts = { one: 500, many: 5000 };
+  readonly batchSize = BATCH_SIZE;
   readonly #workers: Worker[];
   readonly #waiting = new Map<number, () => void>();
   #nextId = 0;
