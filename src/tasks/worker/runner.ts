@@ -385,8 +385,9 @@ export class Runner {
     const bytes = outcome === "done" ? largeResultBytes(this.#store, call.results, mark) : 0;
     if (bytes > 0 && this.#noteLargeResults(job, bytes)) return;
     // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
-    const count = this.#done.length / REPORT_WORDS;
-    if (call.isAwaited || 2 * count >= this.#ahead || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
+    // After a lone task the host would take this worker for busy, and give the next to one that has gone to sleep.
+    const isDue = call.isAwaited || this.#wasLone || 2 * (this.#done.length / REPORT_WORDS) >= this.#ahead;
+    if (isDue || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
   }
 
