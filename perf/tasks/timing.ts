@@ -2,7 +2,7 @@
 import type { Caller } from "./peers.ts";
 
 /** How long to call before the JIT has compiled both sides. Polling gains nothing until then. */
-export const WARM_UP_MS = 2500;
+export const WARM_UP_MS = 4000;
 
 /** The results of one window of calls. */
 export interface Timing {

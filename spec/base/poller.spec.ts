@@ -77,7 +77,7 @@ describe("the poller", () => {
     expect(thread.longestSliceMs).toBeLessThan(0.03);
     const before = thread.polledMs;
     thread.idle(1000);
-    expect([thread.polledMs - before < 0.1, thread.isPolled]).toEqual([true, false]);
+    expect([thread.polledMs - before < 0.2, thread.isPolled]).toEqual([true, false]);
   });
 
   test.each([

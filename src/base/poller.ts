@@ -17,13 +17,14 @@ export interface Pollable {
 const SLICE_MS = 0.025;
 
 /** An exchange is quick if its message arrives within this time, which allows for waking both sides. */
-const quickWaitMs = (): number => 4 * timeouts.pollMs;
+const quickWaitMs = (): number => 2.4 * timeouts.pollMs;
 
 /** And if the thread expects the next message within this time. */
-const quickWorkMs = (): number => 1.5 * timeouts.pollMs;
+const quickWorkMs = (): number => timeouts.pollMs;
 
-/** Polling begins after this many quick exchanges in a row. */
+/** Polling begins after this many quick exchanges. A slow one takes as many off, so a long streak survives a pause. */
 const MIN_STREAK = 8;
+const MAX_STREAK = 3 * MIN_STREAK;
 
 /** A message that arrives in time earns one credit. Without credit, the thread stops polling for a while. */
 const MISS_COST = 4;
@@ -53,7 +54,7 @@ export class Poller {
   /** Call after sending a lone request, or the reply to one. The next message is likely to come from `source`. */
   expect(source: Pollable): void {
     const time = this.#clock.now();
-    if (time - this.#changedAt > (this.#isExpecting ? quickWaitMs() : quickWorkMs())) this.#streak = 0;
+    if (time - this.#changedAt > (this.#isExpecting ? quickWaitMs() : quickWorkMs())) this.#addToStreak(-MIN_STREAK);
     this.#isExpecting = true;
     this.#changedAt = time;
     if (this.#streak < MIN_STREAK || time < this.#restsUntil || !this.#hasSpareCore(time)) return;
@@ -69,7 +70,7 @@ export class Poller {
   arrived(): void {
     if (!this.#isExpecting) return;
     const time = this.#clock.now();
-    this.#streak = time - this.#changedAt > quickWaitMs() ? 0 : this.#streak + 1;
+    this.#addToStreak(time - this.#changedAt > quickWaitMs() ? -MIN_STREAK : 1);
     this.#isExpecting = false;
     this.#changedAt = time;
     if (time < this.#deadline && this.#credit < MAX_CREDIT && ++this.#credit === MAX_CREDIT)
@@ -82,6 +83,10 @@ export class Poller {
     this.#sources = this.#sources.filter(other => other !== source);
     source.setPolled(false);
     source.poll();
+  }
+
+  #addToStreak(count: number): void {
+    this.#streak = Math.min(Math.max(0, this.#streak + count), MAX_STREAK);
   }
 
   #schedule(): void {

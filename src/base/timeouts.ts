@@ -44,7 +44,7 @@ export const DEFAULT_TIMEOUTS = {
   /** Under `bun --hot`, how long old code that may still be running keeps a lock that the new code needs. */
   reloadGraceMs: 3000,
   /** How long a thread polls for one message before it sleeps. */
-  pollMs: 0.15,
+  pollMs: 0.25,
   /** Polling stops once the machine has been saturated for this long. Compiler threads cause shorter peaks. */
   saturationMs: 100,
 };
