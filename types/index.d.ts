@@ -767,7 +767,7 @@ export interface OpenOptions {
    */
   gc?: "auto" | "on-pressure" | "never";
   /**
-   * Whether a thread that waits for one result after another polls for each for 150 µs before it sleeps. A pool's
+   * Whether a thread that waits for one result after another polls for each for 250 µs before it sleeps. A pool's
    * workers and actors then also poll for their next call. Default: true, unless `PLASMID_POLLING` is 0.
    */
   polling?: boolean;

@@ -18,6 +18,7 @@
 #include "platform/process.h"
 #include "platform/random.h"
 #include "platform/socket.h"
+#include "platform/thread.h"
 #include "object/space/space_queue.h"
 #include "recovery/reap.h"
 #include "recovery/scan.h"
@@ -355,6 +356,11 @@ PLASMID_API int32_t plasmid_set_polled(plasmid_store *store, uint32_t polled) {
 
 PLASMID_API int32_t plasmid_wake_count(plasmid_store *store) {
 	return is_open(store) ? (int32_t)(pm_load(&store->client->records[store->client->slot].wake) & INT32_MAX) : 0;
+}
+
+PLASMID_API int32_t plasmid_yield(void) {
+	pm_thread_yield();
+	return 0;
 }
 
 PLASMID_API int32_t plasmid_woken(plasmid_store *store) {

@@ -757,6 +757,9 @@ PLASMID_API int32_t plasmid_set_polled(plasmid_store *store, uint32_t polled);
 /* Returns the number of times that this process was woken, modulo 2^31. */
 PLASMID_API int32_t plasmid_wake_count(plasmid_store *store);
 
+/* Lets another thread run on this core, if one is ready. Returns 0. */
+PLASMID_API int32_t plasmid_yield(void);
+
 /* Returns the bit that represents exchange.name in the mask from plasmid_woken. An object id needs no call: its bit is
  * 1 << (id[0] % 32). */
 PLASMID_API int32_t plasmid_group_of(plasmid_store *store, uint32_t name_bytes);

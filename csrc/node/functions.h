@@ -95,6 +95,7 @@
 	ROW(plasmid_events, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_set_polled, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
 	ROW(plasmid_wake_count, 1, i32, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_yield, 1, i32, ()) \
 	ROW(plasmid_woken, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_group_of, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_request_collection, 1, i32, (ARGUMENT(ptr, 0))) \

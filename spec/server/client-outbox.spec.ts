@@ -6,9 +6,15 @@ import { SimulatedClock } from "../support/simulated-clock.ts";
 test("counts wait for each other while the client is unhurried, but never behind another message", async () => {
   const clock = new SimulatedClock();
   using _clock = useClock(clock);
-  let written = "";
-  const outbox = new ClientOutbox({ bufferedBytes: 0, write: text => void (written += text) });
-  const take = () => [written.split("\n").flatMap(line => (line ? JSON.parse(line) : [])), (written = "")][0];
+  const written: string[] = [];
+  const outbox = new ClientOutbox({ bufferedBytes: 0, write: text => void written.push(String(text)) });
+  const take = () =>
+    written.splice(0).flatMap(text =>
+      text
+        .trim()
+        .split("\n")
+        .map(line => JSON.parse(line)),
+    );
   const call = (isUnhurried: boolean) => {
     outbox.setUnhurried(isUnhurried);
     outbox.send({ taken: 1 });

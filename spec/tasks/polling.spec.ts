@@ -1,7 +1,7 @@
 import { afterAll, afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import { availableParallelism } from "node:os";
-import { cpuQuota } from "../../src/base/spare-core.ts";
 import { InvalidArgumentError, type Store } from "../../src/index.ts";
+import { cpuQuota } from "../../src/store/wait/spare-core.ts";
 import { WakeLoop } from "../../src/store/wait/wake-loop.ts";
 import { Pool, type PoolOptions, WorkerDiedError } from "../../src/tasks/index.ts";
 import { MessageLink } from "../../src/tasks/protocol/message-link.ts";

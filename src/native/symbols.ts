@@ -109,6 +109,7 @@ export const SIGNATURES = {
   plasmid_events: { args: ["ptr"], returns: "i32" },
   plasmid_set_polled: { args: ["ptr", "u32"], returns: "i32" },
   plasmid_wake_count: { args: ["ptr"], returns: "i32" },
+  plasmid_yield: { args: [], returns: "i32" },
   plasmid_woken: { args: ["ptr"], returns: "i32" },
   plasmid_group_of: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_request_collection: { args: ["ptr"], returns: "i32" },

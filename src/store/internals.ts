@@ -1,6 +1,5 @@
 import { warnOnce } from "../base/arguments.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
-import { poller } from "../base/poller.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
 import type { Segment } from "../native/segment.ts";
@@ -32,6 +31,7 @@ import { SharedStructures } from "./shared/structures.ts";
 import type { Target } from "./target.ts";
 import type { Updater } from "./update/updater.ts";
 import { LockGate } from "./wait/lock-gate.ts";
+import { poller } from "./wait/poller.ts";
 import { Readiness } from "./wait/readiness.ts";
 import { SpaceReclaimer, type SpaceSettings } from "./wait/space-reclaimer.ts";
 import { WaitQueue } from "./wait/wait-queue.ts";

@@ -30,7 +30,10 @@ export class ClientOutbox {
   }
 
   readonly send = (message: ToClient): void => {
-    if (this.#isUnhurried && this.#add(message)) return this.#flushLater();
+    if (this.#isUnhurried && this.#add(message)) {
+      this.#flushLater();
+      return;
+    }
     this.flush();
     if (!("printed" in message && this.#connection.bufferedBytes > MAX_BUFFERED_BYTES))
       this.#connection.write(jsonLineOf(message));

@@ -1,9 +1,9 @@
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import type { PlasmidError } from "../../base/errors.ts";
-import { poller } from "../../base/poller.ts";
 import { whenAborted } from "../../base/race.ts";
 import type { Weak } from "../../runtime/collector.ts";
 import type { LockGate } from "./lock-gate.ts";
+import { poller } from "./poller.ts";
 import { beginWait } from "./thread-waits.ts";
 import { aborted, checkSignal, timeoutOf, type WaitOptions } from "./wait-options.ts";
 import type { WakeHandler, WakeLoop } from "./wake-loop.ts";

@@ -1,11 +1,11 @@
 import { now, startTimeout } from "../../base/clock.ts";
 import { type PlasmidError, SystemError } from "../../base/errors.ts";
-import type { Pollable } from "../../base/poller.ts";
 import { checkForReload } from "../../engine/hot-reload.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
+import type { Pollable } from "./poller.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";
 
 export interface WakeHandler {
@@ -102,9 +102,9 @@ export class WakeLoop implements WakeTarget, Pollable {
     return true;
   }
 
-  /** Whether the socket is that of a copy of this package that can be polled. */
+  /** False for the in-process backend, and if an earlier release in this thread has created the socket. */
   get isPollable(): boolean {
-    return "wakeAll" in this.#socket;
+    return this.segment.core.host === undefined && "wakeAll" in this.#socket;
   }
 
   /** Handles the events since the last wake-up. */

@@ -8,7 +8,7 @@
  *   after it has stopped.
  * - A message that is half written is never read, because one store publishes it.
  */
-import { type Pollable, poller } from "../../base/poller.ts";
+import { type Pollable, poller } from "../../store/wait/poller.ts";
 
 const SLOTS = 8;
 const SLOT_BYTES = 496;

@@ -2,8 +2,8 @@ import { describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Clock } from "../../src/base/clock.ts";
-import { Poller } from "../../src/base/poller.ts";
-import { cpuQuota, SpareCore } from "../../src/base/spare-core.ts";
+import { Poller } from "../../src/store/wait/poller.ts";
+import { cpuQuota, SpareCore } from "../../src/store/wait/spare-core.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 const POLL_COST_MS = 0.001;
@@ -16,12 +16,13 @@ class Thread {
   polledMs = 0;
   longestSliceMs = 0;
   isPolled = false;
+  onYield = () => {};
   #arrivesAt = Number.POSITIVE_INFINITY;
   readonly #turns: (() => void)[] = [];
-  readonly poller = new Poller(
-    { now: () => this.time, inNextTurn: work => void this.#turns.push(work) } as Clock,
-    () => this.hasSpareCore,
-  );
+  readonly poller = new Poller({ now: () => this.time, inNextTurn: work => void this.#turns.push(work) } as Clock, {
+    hasSpare: () => this.hasSpareCore,
+    yield: () => this.onYield(),
+  });
 
   setPolled(isPolled: boolean): void {
     this.isPolled = isPolled;
@@ -111,6 +112,21 @@ describe("the poller", () => {
     const thread = new Thread();
     thread.call(100, 0.1);
     for (let i = 0; i < 20; i++) expect([thread.call(1, 0.3), thread.call(10, 0.1)]).toEqual([0, 10]);
+  });
+
+  test("goes on at once after a long pause in a long series", () => {
+    const thread = new Thread();
+    thread.call(100, 0.1, 0);
+    thread.idle(5);
+    expect(thread.call(10, 0.1)).toBe(10);
+  });
+
+  test("offers its core to other threads between two polls", () => {
+    const thread = new Thread();
+    let yields = 0;
+    thread.onYield = () => void yields++;
+    const found = thread.call(100, 0.1);
+    expect(yields + found).toBe(Math.round(thread.polledMs / POLL_COST_MS));
   });
 
   test("does not poll without a spare core", () => {

@@ -2,8 +2,9 @@
  * Keeps a thread awake while it exchanges requests and replies in quick succession. Waking a sleeping process takes
  * longer than a short call, so after each request or reply the thread polls shared memory for a moment.
  */
-import { type Clock, realClock } from "./real-clock.ts";
-import { timeouts } from "./timeouts.ts";
+import { type Clock, realClock } from "../../base/real-clock.ts";
+import { timeouts } from "../../base/timeouts.ts";
+import { symbols } from "../../native/symbols.ts";
 
 /** Something in shared memory through which a message can arrive. */
 export interface Pollable {
@@ -11,6 +12,13 @@ export interface Pollable {
   setPolled(isPolled: boolean): void;
   /** Handles what has arrived, and returns whether anything had. */
   poll(): boolean;
+}
+
+/** The processor, as the poller sees it. */
+export interface Cores {
+  hasSpare(time: number): boolean;
+  /** Lets another thread run on this core, if one is ready. */
+  yield(): void;
 }
 
 /** Timers and I/O run between slices of this length. */
@@ -33,7 +41,7 @@ const REST_MS = { initial: 1, max: 256 };
 
 export class Poller {
   readonly #clock: Clock;
-  readonly #hasSpareCore: (time: number) => boolean;
+  readonly #cores: Cores;
   /** The sources that are marked as polled. */
   #sources: Pollable[] = [];
   #isScheduled = false;
@@ -46,9 +54,9 @@ export class Poller {
   #restMs = REST_MS.initial;
   #restsUntil = 0;
 
-  constructor(clock: Clock, hasSpareCore: (time: number) => boolean) {
+  constructor(clock: Clock, cores: Cores) {
     this.#clock = clock;
-    this.#hasSpareCore = hasSpareCore;
+    this.#cores = cores;
   }
 
   /** Call after sending a lone request, or the reply to one. The next message is likely to come from `source`. */
@@ -57,7 +65,7 @@ export class Poller {
     if (time - this.#changedAt > (this.#isExpecting ? quickWaitMs() : quickWorkMs())) this.#addToStreak(-MIN_STREAK);
     this.#isExpecting = true;
     this.#changedAt = time;
-    if (this.#streak < MIN_STREAK || time < this.#restsUntil || !this.#hasSpareCore(time)) return;
+    if (this.#streak < MIN_STREAK || time < this.#restsUntil || !this.#cores.hasSpare(time)) return;
     this.#deadline = time + timeouts.pollMs;
     if (!this.#sources.includes(source)) {
       this.#sources.push(source);
@@ -102,8 +110,11 @@ export class Poller {
     this.#schedule();
     const { now } = this.#clock;
     const end = Math.min(this.#deadline, now() + SLICE_MS);
-    do if (this.#pollAll()) return;
-    while (now() < end);
+    do {
+      if (this.#pollAll()) return;
+      // The kernel often wakes the peer on this very core, where spinning would keep it from answering.
+      this.#cores.yield();
+    } while (now() < end);
     if (end === this.#deadline) this.#stop();
   };
 
@@ -130,7 +141,10 @@ export class Poller {
 let spareCore: import("./spare-core.ts").SpareCore | undefined;
 
 /** This thread's poller. Tests may simulate the clock of clock.ts, on which a slice would never end. */
-export const poller: Poller = new Poller(realClock, time => {
-  spareCore ??= new (require("./spare-core.ts") as typeof import("./spare-core.ts")).SpareCore();
-  return spareCore.exists(time);
+export const poller: Poller = new Poller(realClock, {
+  hasSpare(time) {
+    spareCore ??= new (require("./spare-core.ts") as typeof import("./spare-core.ts")).SpareCore();
+    return spareCore.exists(time);
+  },
+  yield: () => void symbols().plasmid_yield(),
 });
