@@ -5,7 +5,8 @@
  *   - Messages arrive in order, at most once, and whole.
  *   - When nothing can wake the receiver any more, it has every message that was sent, or published before the kill.
  *
- * Waiting gets use the same hand-over, with a counter for the ring and a datagram for the channel.
+ * Waiting gets use the same hand-over, with a counter for the ring and a datagram for the doorbell. Their sender does
+ * not check the flag before it writes, so here it may skip that step.
  *
  * MUTANT is the number of a planted error. The tests check that the model finds each of them. */
 
@@ -17,6 +18,7 @@
 #define PUBLISH_FIRST 6  /* a message is published before it is written */
 #define OVERFLOW 7       /* a full ring is written to */
 #define NO_POLL_AT_EXIT 8 /* the ring of a dead sender is not read */
+#define SKIP_AT_START 9  /* a receiver that starts to poll expects a doorbell for all that is already written */
 #ifndef MUTANT
 #define MUTANT 0
 #endif
@@ -43,7 +45,10 @@ active proctype sender() {
 	do
 	:: message > MESSAGES -> break
 	:: else ->
-		STEP(uses_ring = is_polled);
+		if
+		:: STEP(uses_ring = is_polled)
+		:: uses_ring = true
+		fi;
 		STEP(uses_ring = uses_ring && (channel_read == sent || MUTANT == NO_GATE));
 		STEP(uses_ring = uses_ring && (written - read < SLOTS || MUTANT == OVERFLOW));
 		if
@@ -85,7 +90,7 @@ inline poll() {
 }
 
 active proctype receiver() {
-	byte message, taken, count, polls;
+	byte message, taken, count, polls, skipped;
 	bool has_seen_exit;
 	do
 	:: channel?message ->
@@ -103,12 +108,14 @@ active proctype receiver() {
 			deliver(message)
 		:: else
 		fi
-	:: !is_polled && polls < 3 -> polls++; is_polled = true
-	:: is_polled && written != read -> poll()
+	:: !is_polled && polls < 3 -> polls++;
+		skipped = (MUTANT == SKIP_AT_START -> written : 0);
+		is_polled = true
+	:: is_polled && written != read && written != skipped -> poll()
 	:: is_polled ->
 		is_polled = false;
 		if
-		:: MUTANT != NO_LAST_POLL -> poll()
+		:: MUTANT != NO_LAST_POLL && written != skipped -> poll()
 		:: else
 		fi
 	:: is_dead && !has_seen_exit ->

@@ -130,7 +130,7 @@ describe.skipIf(spin === null)(
       expect(states).toBeGreaterThan(1e3);
     }, 300_000);
 
-    test("the model has 8 mutants", () => expect(linkMutants.length).toBe(8));
+    test("the model has 9 mutants", () => expect(linkMutants.length).toBe(9));
 
     for (const { name, number, planted } of linkMutants) {
       test(`the model fails if ${planted} (${name})`, async () => {

@@ -87,10 +87,8 @@ export class WakeLoop implements WakeTarget, Pollable {
   }
 
   setPolled(isPolled: boolean): void {
-    const { core, at } = this.segment;
-    // Earlier wake-ups have gone to the socket.
-    if (isPolled) this.#wakeCount = core.plasmid_wake_count(at);
-    core.plasmid_set_polled(at, +isPolled);
+    // The count stays as it is: a process that has just increased it may yet see the mark, and skip its datagram.
+    this.segment.core.plasmid_set_polled(this.segment.at, +isPolled);
   }
 
   poll(): boolean {
