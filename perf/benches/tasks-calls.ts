@@ -26,7 +26,7 @@ const WARM_UP_ROUNDS = 2;
 const PEER_WARM_UP_MS = 400;
 /** Untimed calls before each window, because polling stops while the other contestants run. */
 const LEAD_IN_MS = 25;
-const WINDOW_MS = 50;
+const WINDOW_MS = 100;
 const PACED_WINDOW_MS = 200;
 const MODES = { one: "one at a time", many: "many at once" } as const;
 type Mode = keyof typeof MODES;
@@ -68,20 +68,32 @@ async function compareRates(): Promise<void> {
     );
   }
   const cpuNs = cpuClock();
-  for (const round of rounds(ROUNDS, WARM_UP_ROUNDS)) {
-    for (const caller of shuffle([...callers], random)) {
-      const record = (mode: Mode, timing: Timing) => round >= 0 && timings.get(caller)![mode].push(timing);
-      await timeSingleCalls(() => caller.call(), LEAD_IN_MS, cpuNs);
-      record("one", await timeSingleCalls(() => caller.call(), WINDOW_MS, cpuNs));
-      // cluster-tasks measures batches in a server's pool.
-      if (caller !== served) record("many", await timeBatch(caller, cpuNs));
-    }
-  }
+  // The batches come last, because collecting their garbage would fall into the windows of single calls.
+  await measure("one", callers, async caller => {
+    await timeSingleCalls(() => caller.call(), LEAD_IN_MS, cpuNs);
+    return await timeSingleCalls(() => caller.call(), WINDOW_MS, cpuNs);
+  });
+  // cluster-tasks measures batches in a server's pool.
+  const batched = callers.filter(caller => caller !== served);
+  await measure("many", batched, caller => timeBatch(caller, cpuNs));
 
   reportAll("null task", task, RAY.task, peers, { piscina: { one: 0.18, many: 2 } });
   reportAll("null task by pool.run", runTask, RAY.task, peers, { piscina: { one: 0.9, many: 2 } });
   reportAll("actor call", method, RAY.actor, [worker], { [worker.name]: { one: 0.75, many: 0.22 } });
   report({ what: `null task in a server's pool, ${MODES.one}`, ...ratesOf(served, runTask, "one"), goal: 0.5 });
+}
+
+async function measure(
+  mode: Mode,
+  callers: readonly Caller[],
+  time: (caller: Caller) => Promise<Timing>,
+): Promise<void> {
+  for (const round of rounds(ROUNDS, WARM_UP_ROUNDS)) {
+    for (const caller of shuffle([...callers], random)) {
+      const timing = await time(caller);
+      if (round >= 0) timings.get(caller)![mode].push(timing);
+    }
+  }
 }
 
 /** Polling must back off when calls are too far apart for it: they may cost 10% more CPU at most. */
