@@ -35,4 +35,8 @@ test("counts wait for each other while the client is unhurried, but never behind
   expect(take()).toEqual([]);
   call(false);
   expect(take()).toEqual([{ taken: 1 }, ...ones]);
+  outbox.send({ taken: 1, otherWorkers: 5 });
+  outbox.setUnhurried(true);
+  outbox.send({ taken: 1, otherWorkers: 2 });
+  expect(take().map(({ otherWorkers }) => otherWorkers)).toEqual([5, 2]);
 });

@@ -436,6 +436,14 @@ export const gcModes = task(import.meta, "gcModes", () => [
   Pool.current.store.internals.gc.mode,
   process.env.PLASMID_GC,
 ]);
+let channelMessages: number | undefined;
+/** The number of IPC messages since the first call in this process. */
+export const channelMessageCount = task(import.meta, "channelMessageCount", () => {
+  if (channelMessages === undefined) process.on("message", () => channelMessages!++);
+  channelMessages ??= 0;
+  return channelMessages;
+});
+
 export const pollingModes = task(import.meta, "pollingModes", () => [
   Pool.current.store.internals.waits.polls,
   process.env.PLASMID_POLLING,

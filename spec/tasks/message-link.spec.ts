@@ -3,7 +3,7 @@ import { LINK_BYTES, MessageLink } from "../../src/tasks/protocol/message-link.t
 import fc from "../support/fast-check.ts";
 
 /** A link from a host to a worker, whose channel delivers a message only on request. */
-function connect() {
+function connect(foreign: unknown[] = []) {
   const memory = new ArrayBuffer(LINK_BYTES);
   const state = { memory, channel: [] as object[], received: [] as object[], damages: 0 };
   const ends = {
@@ -14,6 +14,8 @@ function connect() {
   const [host, worker] = [new MessageLink(ends), new MessageLink(ends)];
   host.attach(memory, "host");
   worker.attach(memory, "worker");
+  for (const message of [...foreign, ...state.channel.splice(0)]) host.receive(message);
+  state.received.length = 0;
   return Object.assign(state, { host, worker });
 }
 
@@ -27,6 +29,16 @@ test("messages bypass the channel only while the receiver polls and has read all
   host.send({ n: 3 });
   expect([channel.length, worker.poll(), worker.poll()]).toEqual([0, true, false]);
   expect(received).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }]);
+});
+
+test("messages that a preload has sent do not let the ring overtake the channel", () => {
+  const { host, worker, channel, received } = connect(["ready", { metrics: 1 }]);
+  host.setPolled(true);
+  const large = { text: "x".repeat(1000) };
+  for (const message of [{ n: 1 }, large, { n: 2 }]) worker.send(message);
+  expect(channel).toHaveLength(2);
+  for (const message of channel) host.receive(message);
+  expect(received).toEqual([{ n: 1 }, large, { n: 2 }]);
 });
 
 test("a receiver that stops polling during a write is woken through the channel", () => {

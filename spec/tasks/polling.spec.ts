@@ -51,6 +51,15 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
     expect(await pool.run(tasks.add, 2, 2)).toBe(4);
   });
 
+  test("a worker polls for its next call", async () => {
+    await using pool = await openPool();
+    await until(async () => {
+      const before = await pool.run(tasks.channelMessageCount);
+      for (let i = 0; i < 50; i++) await pool.run(tasks.add, i, 1);
+      return (await pool.run(tasks.channelMessageCount)) - before < 25;
+    });
+  });
+
   test("a get polls for the result of an actor, whose calls stay in order", async () => {
     await using _pool = await openPool();
     await using counter = await tasks.Counter.create();
@@ -75,7 +84,7 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
   });
 
   test("the other Stores of the thread miss no wake-up, even if the polled one is closed", async () => {
-    const other = freshStore();
+    const other = freshStore({ polling: false });
     const [polled, writer] = [sameStore(other), sameStore(other)];
     const handOver = async (reader: Store, name: string) => {
       const value = reader.get(name, { timeoutMs: 30_000 });
@@ -91,6 +100,18 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
     writer.put(3, { name: "after", pin: true });
     expect(await after).toBe(3);
   });
+});
+
+test("a wake-up is found even if it was counted just before polling began", async () => {
+  const store = freshStore({ polling: false });
+  const holds = spyOn(WakeLoop.prototype, "hold");
+  const value = store.get("name", { timeoutMs: 30_000 });
+  const loop = holds.mock.contexts[0] as WakeLoop;
+  store.put(1, { name: "name", pin: true });
+  loop.setPolled(true);
+  expect(loop.poll()).toBe(true);
+  loop.setPolled(false);
+  expect(await value).toBe(1);
 });
 
 test("with polling: false, neither the host nor its workers poll", async () => {

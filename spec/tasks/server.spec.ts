@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../../src/base/errors.ts";
 import { capture } from "../../src/codec/index.ts";
+import { Connection } from "../../src/rpc/connection.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import {
   type ActorProxy,
@@ -216,6 +217,16 @@ test("the `queue` option limits the number of a program's tasks", async () => {
   expect(() => on.submit(1)).toThrow(TaskQueueFullError);
   const third = await on.submitAsync(3);
   expect(await small.store.get([...first, third])).toEqual([20, 1, 3]);
+});
+
+test("only a client with room in its queue lets the server delay its counts", async () => {
+  for (const queue of [2, 10_000]) {
+    await using client = await Pool.connect("main", { directory: folder.path, queue });
+    await using counter = await tasks.Counter.create();
+    using writes = spyOn(Connection.prototype, "write");
+    expect([await client.run(tasks.add, 1, 1), await counter.add(1)]).toEqual([2, 1]);
+    expect(writes.mock.calls.map(([line]) => String(line).includes("isUnhurried"))).toEqual([queue > 2, queue > 2]);
+  }
 });
 
 test("the report of a server lists its tasks, workers and actors", async () => {

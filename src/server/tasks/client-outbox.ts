@@ -30,7 +30,11 @@ export class ClientOutbox {
   }
 
   readonly send = (message: ToClient): void => {
-    if (this.#isUnhurried && this.#add(message)) {
+    // A client that spreads work needs to know at once when this number changes.
+    const otherWorkers = ("taken" in message ? message.otherWorkers : undefined) ?? this.#otherWorkers;
+    const mayWait = this.#isUnhurried && otherWorkers === this.#otherWorkers;
+    this.#otherWorkers = otherWorkers;
+    if (mayWait && this.#add(message)) {
       this.#flushLater();
       return;
     }
@@ -49,14 +53,8 @@ export class ClientOutbox {
 
   /** Returns false for a message that must not wait. */
   #add(message: ToClient): boolean {
-    if ("taken" in message) {
-      // A client that spreads work needs to know at once.
-      if (message.otherWorkers !== undefined && message.otherWorkers !== this.#otherWorkers) {
-        this.#otherWorkers = message.otherWorkers;
-        return false;
-      }
-      this.#taken += message.taken;
-    } else if ("ended" in message && message.failed === undefined) this.#ended += message.ended;
+    if ("taken" in message) this.#taken += message.taken;
+    else if ("ended" in message && message.failed === undefined) this.#ended += message.ended;
     else return false;
     return true;
   }

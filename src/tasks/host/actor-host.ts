@@ -197,7 +197,11 @@ export class ActorHost {
     const { program, open, code } = this.#workers;
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
-      : new Child(program, open).open(open, onMessage, onExit);
+      : new Child(program, { forwardsLines: open.forwardsLines, directory: open.directory }).open(
+          open,
+          onMessage,
+          onExit,
+        );
     const { args, restarts: _, detached, ...settings } = this.#settings;
     settings.module = code?.rules.successorOf(settings.module) ?? settings.module;
     // A restart loads the current files. A bundle from another node has no files here to compare it with.

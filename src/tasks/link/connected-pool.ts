@@ -154,7 +154,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   });
 
   /**
-   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old.
+   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old, the others 5 ms.
    *
    * @example
    * ```ts
@@ -337,7 +337,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#connectError = undefined;
     for (const request of this.takeUnacknowledged())
       if (!this.#isResubmittable(request))
-        rejectRequest(request, "died", what => `the pool's server stopped before it accepted ${what}`);
+        rejectRequest(
+          request,
+          "died",
+          what => `the pool's server stopped before it confirmed ${what}, which may have run`,
+        );
     const held = [...this.#resubmissions.takeAll(hasCrashed), ...this.#held.takeAll()];
     for (const request of held) this.#held.add(request);
     // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.

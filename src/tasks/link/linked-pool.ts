@@ -121,7 +121,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
     const message = {
       callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) },
-      isUnhurried: true as const,
+      isUnhurried: this.hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });
   }

@@ -28,8 +28,11 @@ const MAX_CHARACTER_BYTES = 4;
 /** The words of a ring's header. The sender writes the first, and the receiver the others, in another cache line. */
 const Word = { WRITTEN: 0, READ: 16, IS_POLLED: 17, CHANNEL_READ: 18 } as const;
 
-/** Makes the receiver look at its ring. Only a receiver that has polled gets it, so earlier releases never do. */
-const DOORBELL = { doorbell: true };
+/** Makes the receiver read its ring. It goes only to a peer that uses the shared memory, so not to earlier releases. */
+interface Doorbell {
+  /** The number of other messages that the link has sent through the channel. */
+  readonly doorbell: number;
+}
 
 interface Ring {
   readonly words: Int32Array;
@@ -68,13 +71,15 @@ export class MessageLink implements Pollable {
   attach(memory: ArrayBufferLike, side: "host" | "worker"): void {
     this.#outgoing = ringAt(memory, side === "host" ? 0 : 1);
     this.#incoming = ringAt(memory, side === "host" ? 1 : 0);
-    Atomics.store(this.#incoming.words, Word.CHANNEL_READ, this.#channelRead);
+    this.#setChannelRead(this.#channelRead);
+    // Corrects the host's count, which includes any message that a preload has sent with `process.send`.
+    if (side === "worker") this.#ringDoorbell();
   }
 
   send(message: object): void {
     const ring = this.#outgoing;
     if (ring !== undefined && this.#write(ring, message)) {
-      if (Atomics.load(ring.words, Word.IS_POLLED) === 0) this.#ends.sendByChannel(DOORBELL);
+      if (Atomics.load(ring.words, Word.IS_POLLED) === 0) this.#ringDoorbell();
       return;
     }
     this.#ends.sendByChannel(message);
@@ -87,11 +92,12 @@ export class MessageLink implements Pollable {
   }
 
   /** Call with each message of the channel. */
-  readonly receive = (message: object): void => {
+  readonly receive = (message: unknown): void => {
+    if (typeof message !== "object" || message === null) return;
     this.poll();
-    if ("doorbell" in message) return;
-    this.#channelRead = (this.#channelRead + 1) | 0;
-    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.CHANNEL_READ, this.#channelRead);
+    const { doorbell } = message as Partial<Doorbell>;
+    this.#setChannelRead(doorbell ?? this.#channelRead + 1);
+    if (doorbell !== undefined) return;
     poller.arrived();
     this.#ends.onMessage(message);
   };
@@ -113,9 +119,25 @@ export class MessageLink implements Pollable {
         this.#ends.onDamage();
         break;
       }
-      this.#ends.onMessage(message);
+      try {
+        this.#ends.onMessage(message);
+      } catch (error) {
+        // Nothing would wake this thread again for the other messages.
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
     }
     return true;
+  }
+
+  #ringDoorbell(): void {
+    this.#ends.sendByChannel({ doorbell: this.#channelSent } satisfies Doorbell);
+  }
+
+  #setChannelRead(count: number): void {
+    this.#channelRead = count | 0;
+    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.CHANNEL_READ, this.#channelRead);
   }
 
   #write({ words, bytes }: Ring, message: object): boolean {

@@ -1,6 +1,6 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
 import { closeSync } from "node:fs";
-import { findEmptyContext } from "../../engine/empty-context.ts";
+import { findEmptyContext, inEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { mapFile } from "../../runtime/ffi.ts";
@@ -31,7 +31,8 @@ let channel: ((message: object) => unknown) | undefined;
 
 const link = new MessageLink({
   sendByChannel: message => void channel?.(message),
-  onMessage: message => receive(message as ToWorker),
+  // The poller runs in the context of whichever task has started it.
+  onMessage: message => inEmptyContext(() => receive(message as ToWorker)),
   onDamage() {
     console.error("The memory that this process shares with its pool is damaged.");
     process.exit(1);
