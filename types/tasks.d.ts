@@ -244,7 +244,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    */
   get isConnected(): boolean;
   /**
-   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old.
+   * Counts this client's tasks, excluding nested ones. The count of running tasks can be up to 100 ms old, the others 5 ms.
    *
    * @example
    * ```ts

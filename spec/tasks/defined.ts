@@ -445,6 +445,6 @@ export const channelMessageCount = task(import.meta, "channelMessageCount", () =
 });
 
 export const pollingModes = task(import.meta, "pollingModes", () => [
-  Pool.current.store.internals.waits.polls,
+  Pool.current.store.internals.waits.usesPoller,
   process.env.PLASMID_POLLING,
 ]);

@@ -46,8 +46,7 @@ export interface Listener {
 /** A store's pending waits. Each settles once: on success, error, timeout, abort, or when the store closes. */
 export class WaitQueue implements WakeHandler {
   readonly lock: LockGate;
-  /** The option `polling`. */
-  readonly mayPoll: boolean;
+  readonly pollingOption: boolean;
   readonly #pending = new Set<PendingWait>();
   readonly #listeners = new Set<Weak<Listener>>();
   readonly #store: string;
@@ -56,9 +55,9 @@ export class WaitQueue implements WakeHandler {
   readonly #ended: (closed: boolean) => PlasmidError;
 
   /** `ended` creates the error for waits still pending when the store is closed (true) or destroyed (false). */
-  constructor(store: string, lock: LockGate, mayPoll: boolean, ended: (closed: boolean) => PlasmidError) {
+  constructor(store: string, lock: LockGate, pollingOption: boolean, ended: (closed: boolean) => PlasmidError) {
     this.lock = lock;
-    this.mayPoll = mayPoll;
+    this.pollingOption = pollingOption;
     this.#store = store;
     this.#ended = ended;
   }
@@ -68,8 +67,8 @@ export class WaitQueue implements WakeHandler {
   }
 
   /** Whether this thread uses the poller. A server has other work, and leaves the cores to its clients and workers. */
-  get polls(): boolean {
-    return this.mayPoll && !this.lock.isServer && this.#wakeLoop.isPollable;
+  get usesPoller(): boolean {
+    return this.pollingOption && !this.lock.isServer && this.#wakeLoop.isPollable;
   }
 
   /** Delay between polls. Each poll checks every awaited object, so constant polling could starve the application. */
@@ -117,7 +116,7 @@ export class WaitQueue implements WakeHandler {
           else reject(error);
         },
       };
-      if (this.#pending.add(pending).size === 1 && this.polls && count() === 1) poller.expect(this.#wakeLoop);
+      if (this.#pending.add(pending).size === 1 && this.usesPoller && count() === 1) poller.expect(this.#wakeLoop);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
       if (timeoutMs <= MAX_TIMER_MS)
         timer = startUserTimeout(() => pending.finish(this.lock.briefly(() => outcome(onTimeout))), timeoutMs);

@@ -158,7 +158,7 @@ export class TaskHost {
         parent: process.pid,
         code,
         gc: store.internals.gc.mode,
-        polling: store.internals.waits.mayPoll,
+        polling: store.internals.waits.pollingOption,
         forwardsLines,
         takesBack: true,
         ...this.welcome,

@@ -95,7 +95,7 @@ export class WorkerProcess implements Executor {
     const tasks = this.#tasks.slice(knownCount);
     const message = more.length > 0 ? { run, tasks, more } : { run, tasks };
     this.#child.send(stamps === undefined ? message : { ...message, stamps });
-    if (this.#sent.size === 1 && this.#store.internals.waits.polls) this.#child.expectReply();
+    if (this.#sent.size === 1 && this.#store.internals.waits.usesPoller) this.#child.expectReply();
   }
 
   #stampsFor(jobs: readonly Job[], { code }: VersionHost): Record<string, readonly Stamp[]> | undefined {

@@ -43,7 +43,7 @@ const send = (message: FromWorker) => link.send(message);
 
 /** Called when a lone call has finished, which the next may follow at once. */
 function onIdle(): void {
-  if (store.internals.waits.polls) link.expectMessage();
+  if (store.internals.waits.usesPoller) link.expectMessage();
 }
 
 let settings: OpenMessage;
