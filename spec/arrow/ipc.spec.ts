@@ -6,7 +6,7 @@ import { useArrow } from "../../src/arrow/index.ts";
 import { decompressLz4 } from "../../src/arrow/ipc/lz4.ts";
 import { writeIpc } from "../../src/arrow/ipc/write.ts";
 import { messageFor } from "../../src/base/advice.ts";
-import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/formats/arrow.ts";
 import { scaled } from "../support/long.ts";
 import { columnsOf, compressed, fileOf, int64Bytes, plain, through } from "./support.ts";
 

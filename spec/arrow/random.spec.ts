@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import * as f from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
-import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";

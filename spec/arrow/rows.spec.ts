@@ -5,8 +5,8 @@ import { IpcReader } from "../../src/arrow/ipc/read.ts";
 import { writeSchema } from "../../src/arrow/ipc/schema.ts";
 import { writeIpc } from "../../src/arrow/ipc/write.ts";
 import type { Elements, StoredArray, StoredField } from "../../src/arrow/stored.ts";
-import { fromArrow, loadArrow, toArrow } from "../../src/forms/arrow.ts";
-import { toJson } from "../../src/forms/to-json.ts";
+import { fromArrow, loadArrow, toArrow } from "../../src/formats/arrow.ts";
+import { toJson } from "../../src/formats/to-json.ts";
 import { scaled } from "../support/long.ts";
 import { fileOf } from "./support.ts";
 

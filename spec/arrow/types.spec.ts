@@ -3,7 +3,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { encode } from "../../src/codec/index.ts";
-import { StoredStream } from "../../src/forms/arrow.ts";
+import { StoredStream } from "../../src/formats/arrow.ts";
 import { plain, through } from "./support.ts";
 
 const columnOf = (table: unknown) => plain((table as flechette.Table).getChildAt(0));

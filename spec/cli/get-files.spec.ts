@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { tableFromIPC } from "apache-arrow";
-import { fromArrow, loadArrow } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow } from "../../src/formats/arrow.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -12,7 +12,7 @@ cleanUpAfterEach();
 precompileProgram();
 
 await loadArrow();
-const table = fromArrow(readFileSync(join(import.meta.dir, "../forms/output/join.arrows")));
+const table = fromArrow(readFileSync(join(import.meta.dir, "../formats/output/join.arrows")));
 const ROW = '{"id":1,"v":"x","id_1":1,"v_1":"y"}';
 
 /** Returns a function that puts a value and gets it into a file. */

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { SharedMap } from "../../src/collections/index.ts";
 import { Store } from "../../src/index.ts";
-import { damaged, MARK } from "../forms/damaged-collection.ts";
+import { damaged, MARK } from "../formats/damaged-collection.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { onTerminal } from "./on-terminal.ts";

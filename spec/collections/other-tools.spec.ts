@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { REDUCE } from "../../src/codec/classes/serializers.ts";
 import { decode, encode, inspectSerializability, register } from "../../src/codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { toJson } from "../../src/forms/to-json.ts";
+import { toJson } from "../../src/formats/to-json.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { ALWAYS, comparisons, lodash, NEVER } from "../support/comparisons.ts";

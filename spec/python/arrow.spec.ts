@@ -5,7 +5,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { root } from "../../scripts/paths.ts";
 import { tableOf, useArrow } from "../../src/arrow/index.ts";
-import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow, StoredStream, toArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { output } from "../cli/plasmid.ts";
 import { TestServer } from "../server/client.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
-import { loadArrow } from "../../src/forms/arrow.ts";
+import { loadArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { type Body, bodyOf } from "../../src/server/http/forms.ts";
 import { compressed, fileOf } from "../arrow/support.ts";

@@ -2,10 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { tableFromArrays } from "@uwdata/flechette";
 import { decode, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { loadArrow, toArrow } from "../../src/forms/arrow.ts";
+import { loadArrow, toArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { fromNpy } from "../../src/tensor/index.ts";
-import { damaged, MARK } from "../forms/damaged-collection.ts";
+import { damaged, MARK } from "../formats/damaged-collection.ts";
 import { TestServer } from "./client.ts";
 
 let server: TestServer;

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fromArrow, loadArrow } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
 import { TestServer } from "./client.ts";
 
@@ -18,7 +18,7 @@ test("JSON responses keep every digit and every column", async () => {
     const json = '{"id":1234567890123456789,"double":1.152921504606847e+18}';
     expect(await get("numbers", accept)).toEqual(["application/json", json]);
   }
-  const table = fromArrow(readFileSync(join(import.meta.dir, "../forms/output/join.arrows")));
+  const table = fromArrow(readFileSync(join(import.meta.dir, "../formats/output/join.arrows")));
   store.put({ table }, { name: "nested" });
   const json = '{"table":[{"id":1,"v":"x","id_1":1,"v_1":"y"}]}';
   expect(await get("nested", "application/json")).toEqual(["application/json", json]);

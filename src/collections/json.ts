@@ -1,4 +1,4 @@
-// `forms/to-json.ts` writes the same JSON as text, but is in a higher layer. spec/collections/other-tools.spec.ts checks
+// `formats/to-json.ts` writes the same JSON as text, but is in a higher layer. spec/collections/other-tools.spec.ts checks
 // that the two agree.
 
 import * as types from "node:util/types";

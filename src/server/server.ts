@@ -3,7 +3,7 @@ import { messageFor } from "../base/advice.ts";
 import { now } from "../base/clock.ts";
 import { WaitGroup } from "../base/wait-group.ts";
 import { Drain } from "../cluster/drain/drain.ts";
-import { loadArrow } from "../forms/arrow.ts";
+import { loadArrow } from "../formats/arrow.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext, ServerRoute } from "./context.ts";
 import { EventFeeds } from "./event-feeds.ts";

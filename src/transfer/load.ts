@@ -1,4 +1,4 @@
-import { SNIFF_BYTES } from "../forms/file-formats.ts";
+import { SNIFF_BYTES } from "../formats/file-formats.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteReader } from "./bytes.ts";
 import { ObjectLoader, type ObjectSettings } from "./load-objects.ts";

@@ -7,7 +7,7 @@ import {
   convertMessages,
   openExistingChannel,
 } from "../../channel/tools.ts";
-import { toJson } from "../../forms/to-json.ts";
+import { toJson } from "../../formats/to-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { withParts } from "../../transfer/stored-parts.ts";

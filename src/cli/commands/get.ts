@@ -1,11 +1,11 @@
 import { NotSealedError } from "../../base/errors.ts";
 import { DecodeError } from "../../codec/index.ts";
-import { isTable, toArrow } from "../../forms/arrow.ts";
-import { isCollection } from "../../forms/collections.ts";
-import { entryAt } from "../../forms/entry.ts";
-import { FORMS, type Form } from "../../forms/forms.ts";
-import { collectionJson, collectionLines, type JsonOptions, toJson } from "../../forms/to-json.ts";
-import { writeJson } from "../../forms/write-json.ts";
+import { isTable, toArrow } from "../../formats/arrow.ts";
+import { isCollection } from "../../formats/collections.ts";
+import { DATA_FORMATS, type DataFormat } from "../../formats/data-formats.ts";
+import { entryAt } from "../../formats/entry.ts";
+import { collectionJson, collectionLines, type JsonOptions, toJson } from "../../formats/to-json.ts";
+import { writeJson } from "../../formats/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
@@ -200,15 +200,15 @@ function bytesOf(value: unknown, option: Kind | undefined, file: string): Output
   }
   if (kind === "arrowFile" && isTable(value)) return toArrow(value, "file");
   const source = kind === "npy" ? (plainBytes(value) ?? value) : value;
-  const isWanted = ({ name }: Form) =>
+  const isWanted = ({ name }: DataFormat) =>
     kind === undefined ? name !== "encoded" : name === kind || (kind === "raw" && name === "text");
-  const form = FORMS.find(form => isWanted(form) && form.fits(source));
+  const form = DATA_FORMATS.find(form => isWanted(form) && form.fits(source));
   if (form?.name === "json" && isCollection(value)) return streamedJson(collectionJson(value));
   if (form?.name === "json") return Buffer.from(`${asJson(() => printable(writeJson(value)))}\n`);
   // Async, because the value may contain Blobs.
   if (form?.name === "encoded") return Promise.resolve(form.pieces!(value)).then(pieces => Buffer.concat(pieces));
   if (form !== undefined) return form.write(source);
-  const forms = FORMS.filter(form => form.fits(source));
+  const forms = DATA_FORMATS.filter(form => form.fits(source));
   const options = ["json", ...forms.map(({ name }) => name).filter(name => name !== "json" && name !== "text")];
   const wanted = option === undefined ? `a ${extensionOf(file)} file` : `--${option}`;
   const what =

@@ -3,7 +3,7 @@ import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { formatOf } from "../../codec/wire/header.ts";
-import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
+import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
 import { type CollectionSummary, summarizeCollections, summaryLines } from "../shared/collection-summary.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";

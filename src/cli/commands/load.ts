@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { CapacityError, NameTakenError, SpillOptionsError, StoreNotFoundError } from "../../base/errors.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { loadCacheState } from "../../cache/saved-state.ts";
-import { explainFormat } from "../../forms/file-formats.ts";
+import { explainFormat } from "../../formats/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { SnapshotFile } from "../../snapshot/file.ts";
 import { type LoadResult, type LoadSettings, loadFile, loadRecords } from "../../snapshot/load.ts";

@@ -2,8 +2,8 @@ import { fstatSync } from "node:fs";
 import { Option } from "commander";
 import { NameTakenError, StoreNotFoundError } from "../../base/errors.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
-import { loadArrow } from "../../forms/arrow.ts";
-import { merged } from "../../forms/change-collection.ts";
+import { loadArrow } from "../../formats/arrow.ts";
+import { merged } from "../../formats/change-collection.ts";
 import {
   CHUNK_BYTES,
   type Chunks,
@@ -13,13 +13,13 @@ import {
   limited,
   openInput,
   readAll,
-} from "../../forms/chunks.ts";
-import { explainFormat, reasonOf } from "../../forms/file-formats.ts";
-import { FORMS } from "../../forms/forms.ts";
-import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../forms/json-parser.ts";
-import { RecordError } from "../../forms/json-records.ts";
-import { parseJsonLines } from "../../forms/parse-json.ts";
-import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../forms/read-collection.ts";
+} from "../../formats/chunks.ts";
+import { DATA_FORMATS } from "../../formats/data-formats.ts";
+import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
+import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../formats/json-parser.ts";
+import { RecordError } from "../../formats/json-records.ts";
+import { parseJsonLines } from "../../formats/parse-json.ts";
+import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../formats/read-collection.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
@@ -206,7 +206,7 @@ async function readValue(kind: Kind | undefined, reader: ByteReader, file: strin
 async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unknown> {
   if (kind === "arrow") await loadArrow();
   try {
-    return kind === "jsonLines" ? parseJsonLines(bytes) : FORMS.find(({ name }) => name === kind)!.read(bytes);
+    return kind === "jsonLines" ? parseJsonLines(bytes) : DATA_FORMATS.find(({ name }) => name === kind)!.read(bytes);
   } catch (error) {
     const explanation = explainFormat(bytes, kind, format =>
       format === "save" ? useCommandFor(format) : `use ${optionOf(format)}`,

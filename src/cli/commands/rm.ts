@@ -64,7 +64,7 @@ async function removeEntries(names: string[], keys: string[], options: StoreOpti
   if (names.length > 1) throw new UsageError("--key changes one object: for several keys, repeat --key");
   const name = names[0]!;
   // Removing whole objects should not have to load the collections.
-  const { withoutSpelled } = await import("../../forms/change-collection.ts");
+  const { withoutSpelled } = await import("../../formats/change-collection.ts");
   using store = openStore(options);
   const change = (old: unknown) => withoutSpelled(old, keys, { store: store.name, name });
   await interruptible(signal => updateName(store, name, change, { signal }));

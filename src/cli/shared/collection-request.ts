@@ -1,7 +1,7 @@
 /** The options with which `plasmid put` builds a collection. */
 import { basename } from "node:path";
-import type { OwnFormat } from "../../forms/file-formats.ts";
-import { type CollectionRequest, pathOf, requestProblem } from "../../forms/read-collection.ts";
+import type { OwnFormat } from "../../formats/file-formats.ts";
+import { type CollectionRequest, pathOf, requestProblem } from "../../formats/read-collection.ts";
 import { UsageError } from "./command.ts";
 import { inputName, optionOf, useCommandFor } from "./files.ts";
 import { report } from "./output.ts";

@@ -2,8 +2,8 @@
 import { grouped } from "../../codec/inspect/print-tree.ts";
 import { elementStep, entryStep, memberStep } from "../../codec/wire/path.ts";
 import { SharedMap } from "../../collections/index.ts";
-import { describeCollection, isCollection } from "../../forms/collections.ts";
-import { isPlainObject } from "../../forms/entry.ts";
+import { describeCollection, isCollection } from "../../formats/collections.ts";
+import { isPlainObject } from "../../formats/entry.ts";
 import { readableLine } from "./readable.ts";
 
 export interface CollectionSummary {

@@ -1,5 +1,5 @@
 import { Decoder } from "../../codec/index.ts";
-import { loadArrow } from "../../forms/arrow.ts";
+import { loadArrow } from "../../formats/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
 

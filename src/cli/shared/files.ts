@@ -1,5 +1,5 @@
 import { closeSync, fstatSync, openSync, statSync } from "node:fs";
-import type { OwnFormat } from "../../forms/file-formats.ts";
+import type { OwnFormat } from "../../formats/file-formats.ts";
 import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
 import { replaceFile } from "../../transfer/replace-file.ts";
 import { Failure } from "./command.ts";

@@ -1,10 +1,10 @@
 import { type InspectOptions, inspect, types } from "node:util";
 import { padCells } from "../../base/table.ts";
 import { OpaqueValue } from "../../codec/index.ts";
-import { isTable } from "../../forms/arrow.ts";
-import { type Group, rowsOf } from "../../forms/cells.ts";
-import { opaqueParts } from "../../forms/opaque-parts.ts";
-import { cellText, elementAt, isTemporal, primitiveText } from "../../forms/value-text.ts";
+import { isTable } from "../../formats/arrow.ts";
+import { type Group, rowsOf } from "../../formats/cells.ts";
+import { opaqueParts } from "../../formats/opaque-parts.ts";
+import { cellText, elementAt, isTemporal, primitiveText } from "../../formats/value-text.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { printable, printableLines } from "./output.ts";
 

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { DecodeError, EncodeError } from "../../codec/index.ts";
-import { isTable, toArrow, toArrowPieces } from "../../forms/arrow.ts";
-import { explainFormat, type OwnFormat, reasonOf } from "../../forms/file-formats.ts";
-import { encodedForm, FORMS, type Form } from "../../forms/forms.ts";
-import type { Pieces } from "../../forms/pieces.ts";
-import { toJson } from "../../forms/to-json.ts";
+import { isTable, toArrow, toArrowPieces } from "../../formats/arrow.ts";
+import { DATA_FORMATS, type DataFormat, encodedFormat } from "../../formats/data-formats.ts";
+import { explainFormat, type OwnFormat, reasonOf } from "../../formats/file-formats.ts";
+import type { Pieces } from "../../formats/pieces.ts";
+import { toJson } from "../../formats/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
 import { accepted, acceptedFormat } from "./accept.ts";
 import { decodeExactly } from "./charset.ts";
@@ -20,13 +20,13 @@ export const ARROW = "application/vnd.apache.arrow.stream";
 export const ARROW_FILE = "application/vnd.apache.arrow.file";
 
 /** A format in which the server can send a value. */
-export interface Offer extends Pick<Form, "type" | "fits" | "write" | "pieces"> {
-  readonly name: Form["name"] | "arrow-file";
+export interface Offer extends Pick<DataFormat, "type" | "fits" | "write" | "pieces"> {
+  readonly name: DataFormat["name"] | "arrow-file";
 }
 
 /** The response formats, most preferred first. Arrow files are last, because any table can be sent as a stream. */
 export const OFFERS: readonly Offer[] = [
-  ...FORMS,
+  ...DATA_FORMATS,
   {
     name: "arrow-file",
     type: ARROW_FILE,
@@ -37,7 +37,7 @@ export const OFFERS: readonly Offer[] = [
 ];
 
 const offersWith = (encoded: Offer) => OFFERS.map(offer => (offer.name === "encoded" ? encoded : offer));
-const OFFERS_BY_FORMAT = { 1: OFFERS, 2: offersWith(encodedForm(2)), 3: offersWith(encodedForm(3)) };
+const OFFERS_BY_FORMAT = { 1: OFFERS, 2: offersWith(encodedFormat(2)), 3: offersWith(encodedFormat(3)) };
 
 export const FORM_TYPES: readonly string[] = OFFERS.map(({ type }) => type);
 
@@ -49,7 +49,7 @@ const JSON_LINES_TYPES = /^(?:application|text)\/(?:x-)?(?:ndjson|jsonl|json-?li
 /** Decodes a request body. @throws HttpError if the media type is unsupported or the body doesn't match it */
 export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
   const type = typeOf(request);
-  const form = FORMS.find(form => form.type === type);
+  const form = DATA_FORMATS.find(form => form.type === type);
   if (form === undefined) {
     const message = `unsupported media type ${type}: send ${BODY_TYPES.join(", ")}`;
     const explanation = explainFormat(body, undefined, howToSend);
@@ -77,13 +77,13 @@ export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
 
 export function formatOfType(type: string): OwnFormat | undefined {
   if (type === JSON_LINES) return "jsonLines";
-  return type === ARROW_FILE ? "arrow" : (FORMS.find(form => form.type === type)?.name as OwnFormat | undefined);
+  return type === ARROW_FILE ? "arrow" : (DATA_FORMATS.find(form => form.type === type)?.name as OwnFormat | undefined);
 }
 
 export function howToSend(format: OwnFormat): string {
   if (format === "save") return "use plasmid load on the server's machine";
   if (format === "jsonLines") return `send it as ${JSON_LINES}`;
-  return `send it as ${FORMS.find(({ name }) => name === format)!.type}`;
+  return `send it as ${DATA_FORMATS.find(({ name }) => name === format)!.type}`;
 }
 
 /** Returns the body's media type without parameters. Form data, which is curl's default, is treated as bytes. */

@@ -1,4 +1,4 @@
-import { elementAt, primitiveText } from "../../forms/value-text.ts";
+import { elementAt, primitiveText } from "../../formats/value-text.ts";
 import type { Tensor } from "../../tensor/index.ts";
 import type { Histogram, Preview } from "./types.ts";
 

@@ -1,10 +1,10 @@
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
-import { isTable } from "../../forms/arrow.ts";
-import { isCollection } from "../../forms/collections.ts";
-import { entryAt } from "../../forms/entry.ts";
-import { isNumeric } from "../../forms/forms.ts";
+import { isTable } from "../../formats/arrow.ts";
+import { isCollection } from "../../formats/collections.ts";
+import { isNumeric } from "../../formats/data-formats.ts";
+import { entryAt } from "../../formats/entry.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";

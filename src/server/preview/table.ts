@@ -1,6 +1,6 @@
 import type { Table } from "@uwdata/flechette";
-import { type Group, rowsOf } from "../../forms/cells.ts";
-import { cellText } from "../../forms/value-text.ts";
+import { type Group, rowsOf } from "../../formats/cells.ts";
+import { cellText } from "../../formats/value-text.ts";
 import { MAX_TEXT_LENGTH, truncate } from "./text.ts";
 import type { Preview } from "./types.ts";
 

@@ -1,6 +1,6 @@
 import { types } from "node:util";
-import { isNumeric } from "../../forms/forms.ts";
-import { elementAt, isTemporal, primitiveText } from "../../forms/value-text.ts";
+import { isNumeric } from "../../formats/data-formats.ts";
+import { elementAt, isTemporal, primitiveText } from "../../formats/value-text.ts";
 import { Tensor } from "../../tensor/index.ts";
 
 export const MAX_TEXT_LENGTH = 200;

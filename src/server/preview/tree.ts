@@ -1,9 +1,9 @@
 import { formatBytes } from "../../base/size-text.ts";
 import { OpaqueValue } from "../../codec/index.ts";
-import { isTable } from "../../forms/arrow.ts";
-import { Group, rowsOf } from "../../forms/cells.ts";
-import { type Collection, describeCollection, isCollection, lazyEntries } from "../../forms/collections.ts";
-import { Scalar } from "../../forms/scalars.ts";
+import { isTable } from "../../formats/arrow.ts";
+import { Group, rowsOf } from "../../formats/cells.ts";
+import { type Collection, describeCollection, isCollection, lazyEntries } from "../../formats/collections.ts";
+import { Scalar } from "../../formats/scalars.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { textOf, truncate } from "./text.ts";
 import type { TreePart } from "./types.ts";

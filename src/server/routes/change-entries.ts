@@ -1,10 +1,10 @@
 /** PUT and DELETE requests that change some entries of a map or set, and keep the others. */
 import { TimedOutError } from "../../base/errors.ts";
 import { SharedMap } from "../../collections/index.ts";
-import { checkKeyed } from "../../forms/change-collection.ts";
-import { isGzip } from "../../forms/chunks.ts";
-import { keyToSet } from "../../forms/entry.ts";
-import { fieldOf } from "../../forms/members.ts";
+import { checkKeyed } from "../../formats/change-collection.ts";
+import { isGzip } from "../../formats/chunks.ts";
+import { keyToSet } from "../../formats/entry.ts";
+import { fieldOf } from "../../formats/members.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";

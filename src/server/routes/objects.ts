@@ -1,5 +1,5 @@
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../base/errors.ts";
-import { withoutSpelled } from "../../forms/change-collection.ts";
+import { withoutSpelled } from "../../formats/change-collection.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";

@@ -1,5 +1,5 @@
 import { formatBytes } from "../../base/size-text.ts";
-import { type ArrowInput, openArrow, StoredStream } from "../../forms/arrow.ts";
+import { type ArrowInput, openArrow, StoredStream } from "../../formats/arrow.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../../store/options.ts";

@@ -2,10 +2,10 @@ import { NameTakenError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
-import { merged } from "../../forms/change-collection.ts";
-import { chunksIn, GzipError, type Input, isGzip, limited, openInput, readAll } from "../../forms/chunks.ts";
-import { RecordError } from "../../forms/json-records.ts";
-import { parseJsonLines } from "../../forms/parse-json.ts";
+import { merged } from "../../formats/change-collection.ts";
+import { chunksIn, GzipError, type Input, isGzip, limited, openInput, readAll } from "../../formats/chunks.ts";
+import { RecordError } from "../../formats/json-records.ts";
+import { parseJsonLines } from "../../formats/parse-json.ts";
 import {
   COLLECTION_KINDS,
   type CollectionRequest,
@@ -13,7 +13,7 @@ import {
   type ReadValue,
   readCollection,
   requestProblem,
-} from "../../forms/read-collection.ts";
+} from "../../formats/read-collection.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ConditionalPutOptions } from "../../store/write/put-condition.ts";

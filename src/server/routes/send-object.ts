@@ -1,8 +1,8 @@
 import type { Release } from "../../base/budget.ts";
 import { now } from "../../base/clock.ts";
 import { NotSealedError } from "../../base/errors.ts";
-import { entryAt } from "../../forms/entry.ts";
-import { bytesIn } from "../../forms/pieces.ts";
+import { entryAt } from "../../formats/entry.ts";
+import { bytesIn } from "../../formats/pieces.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";

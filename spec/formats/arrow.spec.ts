@@ -3,7 +3,7 @@ import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { decode, encode } from "../../src/codec/index.ts";
-import { fromArrow, loadArrow, toArrow } from "../../src/forms/arrow.ts";
+import { fromArrow, loadArrow, toArrow } from "../../src/formats/arrow.ts";
 import { compressed, int64Bytes } from "../arrow/support.ts";
 import { scaled } from "../support/long.ts";
 

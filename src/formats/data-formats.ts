@@ -14,7 +14,7 @@ import type { Pieces } from "./pieces.ts";
 import { writeJson } from "./write-json.ts";
 
 /** A serialization format for values. */
-export interface Form {
+export interface DataFormat {
   readonly name: "raw" | "text" | "json" | "npy" | "arrow" | "encoded";
   /** The media type. */
   readonly type: string;
@@ -23,7 +23,7 @@ export interface Form {
   write(value: unknown): Uint8Array;
   /** Like `write`, but returns views of large arrays, not copies. Returns a promise if the value contains Blobs. */
   pieces?(value: unknown): Pieces | Promise<Pieces>;
-  /** @throws if the bytes are not of this form */
+  /** @throws if the bytes are not in this format */
   read(body: Uint8Array): unknown;
 }
 
@@ -58,7 +58,7 @@ function piecesForEarlierRelease(value: unknown, format: MessageFormat): Pieces 
 }
 
 /** Plasmid's own encoding. It writes for a reader of this format, but never an envelope, and reads all. */
-export function encodedForm(readerFormat: StoredFormat): Form {
+export function encodedFormat(readerFormat: StoredFormat): DataFormat {
   const format = readerFormat === 1 ? 1 : 2;
   return {
     name: "encoded",
@@ -72,7 +72,7 @@ export function encodedForm(readerFormat: StoredFormat): Form {
 }
 
 /** All formats, in order of preference. */
-export const FORMS: readonly Form[] = [
+export const DATA_FORMATS: readonly DataFormat[] = [
   { name: "raw", type: "application/octet-stream", fits: isBinary, write: bytesOf, read: body => body },
   {
     name: "text",
@@ -105,5 +105,5 @@ export const FORMS: readonly Form[] = [
     read: fromArrow,
   },
   // Whoever reads a file or a response may run an earlier release.
-  encodedForm(1),
+  encodedFormat(1),
 ];

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "bun:test";
 import type { PlasmidError } from "../../src/base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { isCollection } from "../../src/forms/collections.ts";
-import { entryAt, entryOf } from "../../src/forms/entry.ts";
-import { isJson } from "../../src/forms/is-json.ts";
-import { collectionJson, toJson } from "../../src/forms/to-json.ts";
+import { isCollection } from "../../src/formats/collections.ts";
+import { entryAt, entryOf } from "../../src/formats/entry.ts";
+import { isJson } from "../../src/formats/is-json.ts";
+import { collectionJson, toJson } from "../../src/formats/to-json.ts";
 import fc from "../support/fast-check.ts";
 import { damaged, MARK } from "./damaged-collection.ts";
 

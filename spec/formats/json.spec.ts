@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { JsonParser, MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../src/forms/json-parser.ts";
-import { parseJson, parseJsonLines } from "../../src/forms/parse-json.ts";
+import { JsonParser, MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../src/formats/json-parser.ts";
+import { parseJson, parseJsonLines } from "../../src/formats/parse-json.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import * as arrow from "@uwdata/flechette";
 import { findPython } from "../../scripts/tools/python.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { loadArrow, toArrow } from "../../src/forms/arrow.ts";
-import { chunksIn, openInput } from "../../src/forms/chunks.ts";
-import { type CollectionRequest, pathOf, readCollection } from "../../src/forms/read-collection.ts";
-import { collectionLines } from "../../src/forms/to-json.ts";
+import { loadArrow, toArrow } from "../../src/formats/arrow.ts";
+import { chunksIn, openInput } from "../../src/formats/chunks.ts";
+import { type CollectionRequest, pathOf, readCollection } from "../../src/formats/read-collection.ts";
+import { collectionLines } from "../../src/formats/to-json.ts";
 import fc from "../support/fast-check.ts";
 import { temporaryFolder } from "../support/program.ts";
 

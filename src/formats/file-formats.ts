@@ -1,10 +1,10 @@
 import { decodeText, encodingOf } from "../base/text-file.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
-import type { Form } from "./forms.ts";
+import type { DataFormat } from "./data-formats.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
 
 /** The formats that `plasmid put` and `plasmid load` read. */
-export type OwnFormat = Exclude<Form["name"], "raw"> | "jsonLines" | "save";
+export type OwnFormat = Exclude<DataFormat["name"], "raw"> | "jsonLines" | "save";
 
 /** A file format, and how to import it into a store. */
 interface FileFormat {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { FORMS } from "../../src/forms/forms.ts";
-import type { Pieces } from "../../src/forms/pieces.ts";
+import { DATA_FORMATS } from "../../src/formats/data-formats.ts";
+import type { Pieces } from "../../src/formats/pieces.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 
 const data = Float64Array.from({ length: 10_000 }, (_, i) => i);
@@ -11,11 +11,11 @@ test.each([
   ["npy", "a typed array", data],
   ["encoded", "an object", { before: 1, data, bytes: new Uint8Array(20_000).fill(3), after: "z" }],
   ["encoded", "a graph", [twice, twice, new Map([[1, twice]])]],
-])("the %s form of %s references its array without copying", (name, _, value) => {
-  const form = FORMS.find(form => form.name === name)!;
-  const pieces = form.pieces!(value) as Pieces;
+])("the %s format of %s references its array without copying", (name, _, value) => {
+  const format = DATA_FORMATS.find(format => format.name === name)!;
+  const pieces = format.pieces!(value) as Pieces;
   // The pieces must outlast the next call.
-  form.pieces!(new Float64Array(5000));
+  format.pieces!(new Float64Array(5000));
   expect(pieces.some(({ buffer }) => buffer === data.buffer)).toBe(true);
-  expect(Buffer.concat(pieces).equals(form.write(value))).toBe(true);
+  expect(Buffer.concat(pieces).equals(format.write(value))).toBe(true);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { decodeTextStream } from "../../src/base/text-file.ts";
-import { type InputRecord, JsonRecordReader } from "../../src/forms/json-records.ts";
+import { type InputRecord, JsonRecordReader } from "../../src/formats/json-records.ts";
 import fc from "../support/fast-check.ts";
 
 async function* chunksOf(bytes: Uint8Array, size: number) {
