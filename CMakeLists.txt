@@ -21,7 +21,7 @@ set(CMAKE_C_FLAGS_DEBUG "-O1 -g -fno-omit-frame-pointer")
 find_package(Threads REQUIRED)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wvla -Werror -fno-plt)
-# Locals that an unwind clobbers are never read afterwards: see PM_UNWIND_POINT in csrc/segment/lock.h.
+# Locals that an unwind clobbers are never read afterwards: see PM_UNWIND_POINT in csrc/segment/lock/lock.h.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-Wno-clobbered>)
 add_compile_definitions(_GNU_SOURCE)
 if(PLASMID_DEBUG_CHECK)

@@ -24,16 +24,16 @@ function structs(text: string): Map<string, string[]> {
 
 test("every field of every struct in a segment is in the fingerprint", () => {
   const listed = new Map(
-    [...read("segment/fingerprint.c").matchAll(/#define T (\w+)\n[^;]*?\{\s*ALL,\s*([^;]*)\};/g)].map(
+    [...read("segment/layout/fingerprint.c").matchAll(/#define T (\w+)\n[^;]*?\{\s*ALL,\s*([^;]*)\};/g)].map(
       ([, name, facts]) => [name!, [...facts!.matchAll(/(?:F|BIT|ADDED)\((\w+)\)/g)].map(match => match[1]!)] as const,
     ),
   );
-  const all = [...structs(read("segment/layout.h")), ...structs(read("base/heap_records.h")).entries()];
+  const all = [...structs(read("segment/layout/layout.h")), ...structs(read("base/heap_records.h")).entries()];
   // The input of a heap rebuild is on the stack.
   const shared = all.filter(([name]) => name !== "pm_used");
   expect(shared.length).toBeGreaterThan(9);
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(shared));
-  expect(read("segment/fingerprint.c").match(/FOLD\(of_/g)).toHaveLength(shared.length);
+  expect(read("segment/layout/fingerprint.c").match(/FOLD\(of_/g)).toHaveLength(shared.length);
 });
 
 test("every field of every struct in a shared structure has a frozen offset", () => {
@@ -63,9 +63,9 @@ test("every field of every struct in a shared structure has a frozen offset", ()
     plasmid_limit_overflow: structs(read("include/plasmid.h")).get("plasmid_limit_overflow")!,
     ...Object.fromEntries(declared.filter(([name]) => !onStack.includes(name))),
   });
-  expect(read("api/structure.c")).toContain('#include "object/structures/structure_formats.h"');
+  expect(read("api/structures/structure.c")).toContain('#include "object/structures/structure_formats.h"');
 });
 
 test("the task protocol declares the layout of this build", () => {
-  expect(read("segment/layout.h")).toContain(`#define PM_LAYOUT_VERSION ${protocol.layout}u`);
+  expect(read("segment/layout/layout.h")).toContain(`#define PM_LAYOUT_VERSION ${protocol.layout}u`);
 });

@@ -66,12 +66,12 @@ describe("this repository", () => {
     expect(systemIncludes(cSources(join(root, "csrc")), layers[1]![0]!)).toEqual([]);
   });
 
-  test("the core prefetches only through platform/prefetch.h, whose calls are not optimized away", () => {
+  test("the core prefetches only through platform/cpu/prefetch.h, whose calls are not optimized away", () => {
     const paths = cSources(join(root, "csrc")).map(({ path }) => path);
     const prefetching = paths.filter(path =>
       readFileSync(join(root, "csrc", path), "utf8").includes("__builtin_prefetch"),
     );
-    expect(prefetching).toEqual(["platform/prefetch.h"]);
+    expect(prefetching).toEqual(["platform/cpu/prefetch.h"]);
   });
 });
 

@@ -114,7 +114,7 @@ test.skipIf(typeof zig !== "string")(
       "prebuilds/memory/plasmid.wasm",
       "prebuilds/node/plasmid.cjs",
     ]);
-    expect(packed).toContain("csrc/api/put.c");
+    expect(packed).toContain("csrc/api/write/put.c");
     expect(packed).toContain("src/index.js");
     expect(readdirSync(join(checkout, "src"))).not.toContain("index.js");
     const [tarball] = readdirSync(checkout).filter(name => name.endsWith(".tgz"));

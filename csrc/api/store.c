@@ -6,8 +6,8 @@
 #include "recovery/verify.h"
 #include "recovery/truncation.h"
 #include "object/lifecycle/lifecycle.h"
-#include "segment/waiters.h"
-#include "segment/lock.h"
+#include "segment/wait/waiters.h"
+#include "segment/lock/lock.h"
 #include "object/eviction/policy.h"
 #include "object/holders/token.h"
 

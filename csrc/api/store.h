@@ -2,13 +2,13 @@
 #ifndef PM_API_STORE_H
 #define PM_API_STORE_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 #include "base/error.h"
-#include "segment/lock.h"
-#include "segment/postponed.h"
+#include "segment/lock/lock.h"
+#include "segment/lock/postponed.h"
 #include "object/eviction/policy.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 /* Returns 0 if the store can be used, otherwise CLOSED, FORKED or DESTROYED. */
 static inline int32_t pm_usable(const plasmid_store *store) {

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/racy.h"
-#include "platform/atomic.h"
-#include "platform/processor.h"
+#include "platform/cpu/atomic.h"
+#include "platform/cpu/processor.h"
 
 #define LOW 0xffffffffull
 #define WIDE_STEPS 16u /* add_steps_wide (AVX2) is faster only from this many steps on */

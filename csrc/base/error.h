@@ -15,7 +15,7 @@ int32_t pm_fail(int32_t code, const char *format, ...) __attribute__((format(pri
  * to NO_SPACE, ENOMEM to NO_MEMORY, and everything else to SYSTEM. */
 int32_t pm_fail_errno(const char *what);
 
-/* Set from a timeout of the store's lock until this thread calls plasmid_detail; see segment/lock.h. */
+/* Set from a timeout of the store's lock until this thread calls plasmid_detail; see segment/lock/lock.h. */
 extern _Thread_local bool pm_timeout_unread;
 
 #endif

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "platform/atomic.h"
-#include "platform/process.h"
+#include "platform/cpu/atomic.h"
+#include "platform/process/process.h"
 
 #ifdef PLASMID_DEBUG_CHECK
 static char armed_name[64];

@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #include "base/progress.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 #define PM_INTERRUPT_BIT 0x80000000u
 

@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 #define STEPS_PER_REPORT 2048u /* about a millisecond of the slowest steps */
 

@@ -1,5 +1,6 @@
 /* progress.h - lets a long critical section show that it advances, so that the lock's waiters don't time out
- * (segment/lock.h). The counter is thread-local, because sort callbacks and the heap know nothing of the segment. */
+ * (segment/lock/lock.h). The counter is thread-local, because sort callbacks and the heap know nothing of the
+ * segment. */
 #ifndef PM_BASE_PROGRESS_H
 #define PM_BASE_PROGRESS_H
 

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "platform/atomic.h"
-#include "platform/process.h"
-#include "platform/signal.h"
+#include "platform/cpu/atomic.h"
+#include "platform/process/process.h"
+#include "platform/process/signal.h"
 
 __thread pm_unwind pm_unwind_here;
 

@@ -5,12 +5,12 @@
  *   truncated   The file was truncated (recovery/truncation.h). The lock is never released, so that no client sees
  *               half-updated tables. Threads waiting for it detect the truncation themselves.
  *   damaged     A table holds an impossible value, from a bit flip or a stray write to the file. The lock word is
- *               marked so that the next owner rebuilds the derived tables, as after a crash (segment/lock.c). */
+ *               marked so that the next owner rebuilds the derived tables, as after a crash (segment/lock/lock.c). */
 #ifndef PM_BASE_UNWIND_H
 #define PM_BASE_UNWIND_H
 
-#include "platform/jump.h"
-#include "platform/thread.h"
+#include "platform/process/jump.h"
+#include "platform/threads/thread.h"
 
 typedef struct pm_unwind {
 	pm_jump step;

@@ -7,7 +7,7 @@
 #include "base/failpoint.h"
 #include "heap/heap.h"
 #include "base/unwind.h"
-#include "platform/prefetch.h"
+#include "platform/cpu/prefetch.h"
 
 /* Indexes of a node's links; base/heap_records.h has the table of their meanings. */
 enum {

@@ -1,7 +1,7 @@
 /* heap.h - the allocator. It tracks a store's used and free granules and chooses where each allocation goes.
  *
  * Terms
- *   granule   the unit of all sizes and offsets here: 64 bytes, except in very large stores (segment/layout.h)
+ *   granule   the unit of all sizes and offsets here: 64 bytes, except in very large stores (segment/layout/layout.h)
  *   page      64 granules. Where granules are larger, the system's pages are an alignment below this
  *   extent    a run of granules, either all used or all free
  *   node      an extent's descriptor, stored in a slot of a side table. The allocator never touches payload memory

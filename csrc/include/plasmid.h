@@ -708,7 +708,8 @@ PLASMID_API int32_t plasmid_watch_rebound(plasmid_store *store, uint32_t name_by
 PLASMID_API int32_t plasmid_unwatch(plasmid_store *store);
 
 /* Call this after reading the objects that plasmid_events or plasmid_block announced. Until this call, an object whose
- * name this thread waited for is protected from eviction, within the limits described in segment/awaited_names.h. */
+ * name this thread waited for is protected from eviction, within the limits described in
+ * segment/wait/awaited_names.h. */
 PLASMID_API int32_t plasmid_lookup_done(plasmid_store *store);
 
 /* Blocks until plasmid_watch would return 0, or fails with TIMED_OUT after `timeout_ms`. Returns 1 if a garbage

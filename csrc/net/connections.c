@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "platform/clock.h"
-#include "platform/socket.h"
+#include "platform/time/clock.h"
+#include "platform/sockets/socket.h"
 
 #define EACH(entry, connections) \
 	for (pm_idle_connection *entry = (connections)->slots; entry < (connections)->slots + PM_MAX_CONNECTIONS; entry++)

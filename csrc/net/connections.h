@@ -2,7 +2,7 @@
 #ifndef PM_NET_CONNECTIONS_H
 #define PM_NET_CONNECTIONS_H
 
-#include "platform/file.h"
+#include "platform/files/file.h"
 
 #define PM_HOST_BYTES 256u /* maximum host name length, including the NUL */
 #define PM_MAX_CONNECTIONS 16u

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "platform/socket.h"
+#include "platform/sockets/socket.h"
 
 #define LINE_BYTES 64u   /* bytes to receive at a time when reading the size lines of a chunked body */
 #define BATCH_MS 50u     /* receive timeout while batching; short, so that a stalled sender is detected soon */

@@ -7,9 +7,9 @@
 #include "base/error.h"
 #include "net/connections.h"
 #include "net/transfer.h"
-#include "platform/atomic.h"
-#include "platform/process.h"
-#include "platform/thread.h"
+#include "platform/cpu/atomic.h"
+#include "platform/process/process.h"
+#include "platform/threads/thread.h"
 
 #define MAX_REQUEST_BYTES 65536u
 #define MAX_DESTINATIONS (1u << 20) /* maximum number of memory ranges that one download fills */

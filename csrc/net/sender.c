@@ -6,11 +6,11 @@
 
 #include "base/checksum.h"
 #include "base/error.h"
-#include "platform/atomic.h"
-#include "platform/file.h"
-#include "platform/process.h"
-#include "platform/socket.h"
-#include "platform/thread.h"
+#include "platform/cpu/atomic.h"
+#include "platform/files/file.h"
+#include "platform/process/process.h"
+#include "platform/sockets/socket.h"
+#include "platform/threads/thread.h"
 
 #define MAX_PARTS (1u << 20)    /* maximum number of memory ranges in one payload */
 #define IDLE_MS 10000u          /* default timeout for a connection that makes no progress */

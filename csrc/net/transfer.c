@@ -5,8 +5,8 @@
 #include "base/checksum.h"
 #include "base/error.h"
 #include "net/reader.h"
-#include "platform/atomic.h"
-#include "platform/file.h"
+#include "platform/cpu/atomic.h"
+#include "platform/files/file.h"
 
 /* Maximum bytes per socket read. Small enough that the received data is still in the L2 cache when it is
  * checksummed. */

@@ -7,8 +7,8 @@
 #define PM_NET_TRANSFER_H
 
 #include "plasmid.h"
-#include "platform/socket.h"
-#include "platform/thread.h"
+#include "platform/sockets/socket.h"
+#include "platform/threads/thread.h"
 
 #define PM_MAX_ADDRESSES 4u /* maximum addresses per host; they are tried in order */
 

@@ -6,9 +6,9 @@
 #include "node/values.h"
 #include "node/watcher.h"
 #include "plasmid.h"
-#include "platform/file.h"
-#include "platform/memory.h"
-#include "segment/view_mapping.h"
+#include "platform/files/file.h"
+#include "platform/memory/memory.h"
+#include "segment/views/view_mapping.h"
 
 #define ARGUMENT(type, index) pm_to_##type(env, args[index])
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "node/values.h"
-#include "platform/file.h"
-#include "platform/wake_socket.h"
+#include "platform/files/file.h"
+#include "platform/sockets/wake_socket.h"
 
 typedef struct watcher {
 	napi_env env;

@@ -2,23 +2,23 @@
 
 #include <errno.h>
 
-#include "segment/descriptors.h"
+#include "segment/client/descriptors.h"
 #include "base/error.h"
-#include "segment/lock.h"
-#include "segment/release_queue.h"
+#include "segment/lock/lock.h"
+#include "segment/lock/release_queue.h"
 #include "recovery/repair.h"
-#include "platform/atomic.h"
-#include "platform/wake_socket.h"
-#include "platform/bytelock.h"
-#include "platform/clock.h"
-#include "platform/memory.h"
-#include "platform/random.h"
+#include "platform/cpu/atomic.h"
+#include "platform/sockets/wake_socket.h"
+#include "platform/files/bytelock.h"
+#include "platform/time/clock.h"
+#include "platform/memory/memory.h"
+#include "platform/process/random.h"
 #include "object/holders/token.h"
 #include "recovery/reap.h"
 #include "process/clean_mark.h"
 #include "process/housekeeping.h"
 #include "process/segment.h"
-#include "segment/settings.h"
+#include "segment/settings/settings.h"
 
 #define REMOVAL_ATTEMPTS 20u
 #define REMOVAL_PAUSE_NS 1000000u

@@ -2,7 +2,7 @@
 #ifndef PM_PROCESS_ATTACH_H
 #define PM_PROCESS_ATTACH_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Attaches this process to the store as a client. Locks a free client slot, increments the slot's epoch, cleans up
  * after the slot's previous owner if that process died, and fills in the client record. Errors: CLIENTS_FULL,

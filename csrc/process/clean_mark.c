@@ -2,11 +2,11 @@
 
 #include <stddef.h>
 
-#include "platform/atomic.h"
-#include "platform/bytelock.h"
-#include "platform/process.h"
-#include "segment/descriptors.h"
-#include "segment/fingerprint.h"
+#include "platform/cpu/atomic.h"
+#include "platform/files/bytelock.h"
+#include "platform/process/process.h"
+#include "segment/client/descriptors.h"
+#include "segment/layout/fingerprint.h"
 
 #define ALWAYS_CHECKED 16384u /* a check of this many slots takes a few milliseconds */
 

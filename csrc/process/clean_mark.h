@@ -10,7 +10,7 @@
 #ifndef PM_PROCESS_CLEAN_MARK_H
 #define PM_PROCESS_CLEAN_MARK_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns false for a store so small that it is checked anyway. Lock-free. */
 bool pm_clean_mark_applies(const pm_client *client);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 #include "object/holders/token.h"
 
 /* Lock-free stack of stores that the garbage collector has finalized. Any thread may push. */

@@ -8,7 +8,7 @@
 #ifndef PM_PROCESS_CLOSED_STORES_H
 #define PM_PROCESS_CLOSED_STORES_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns a blank client, recycled if possible, or NULL if out of memory. */
 pm_client *pm_client_new(void);

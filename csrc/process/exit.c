@@ -1,11 +1,11 @@
 #include "process/exit.h"
 
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "process/attach.h"
-#include "platform/atomic.h"
-#include "platform/process.h"
-#include "segment/release_queue.h"
-#include "segment/registry.h"
+#include "platform/cpu/atomic.h"
+#include "platform/process/process.h"
+#include "segment/lock/release_queue.h"
+#include "segment/client/registry.h"
 
 /* Maximum wait for the registry mutex or a store's lock, if nothing is lost by giving up. */
 #define EXIT_TIMEOUT_MS 500u

@@ -4,19 +4,19 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 #include "recovery/truncation.h"
-#include "segment/waiters.h"
+#include "segment/wait/waiters.h"
 #include "object/table/name_index.h"
-#include "segment/lock.h"
-#include "platform/atomic.h"
-#include "platform/page.h"
-#include "platform/process.h"
-#include "platform/signal.h"
-#include "segment/write_fault.h"
-#include "segment/capacity.h"
-#include "segment/copy_on_write.h"
-#include "segment/mapping_table.h"
+#include "segment/lock/lock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/memory/page.h"
+#include "platform/process/process.h"
+#include "platform/process/signal.h"
+#include "segment/views/write_fault.h"
+#include "segment/settings/capacity.h"
+#include "segment/views/copy_on_write.h"
+#include "segment/views/mapping_table.h"
 
 static pm_once once = PM_ONCE_INIT;
 

@@ -4,12 +4,12 @@
 #include "object/space/reservation.h"
 #include "object/space/stray_pages.h"
 #include "object/space/trim.h"
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 #include "recovery/reap.h"
-#include "segment/descriptors.h"
-#include "segment/lock.h"
-#include "segment/registry.h"
-#include "segment/settings.h"
+#include "segment/client/descriptors.h"
+#include "segment/lock/lock.h"
+#include "segment/client/registry.h"
+#include "segment/settings/settings.h"
 
 #define CHILDREN_PER_SECTION 1024u
 #define LOCK_WAIT_NS 10000000u

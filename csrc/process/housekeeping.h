@@ -3,7 +3,7 @@
 #ifndef PM_PROCESS_HOUSEKEEPING_H
 #define PM_PROCESS_HOUSEKEEPING_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Free pages are returned to the system after one to two of these intervals. */
 #define PM_SWEEP_INTERVAL_MS 5000u

@@ -6,7 +6,7 @@
 #ifndef PM_PROCESS_NOTIFIER_H
 #define PM_PROCESS_NOTIFIER_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Starts the notifier thread. Returns 0 or SYSTEM. The caller holds the registry mutex. */
 int32_t pm_notifier_start(pm_client *client);

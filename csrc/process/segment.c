@@ -10,28 +10,28 @@
 #include "heap/heap.h"
 #include "object/table/name_index.h"
 #include "object/space/space.h"
-#include "platform/atomic.h"
-#include "platform/bytelock.h"
-#include "platform/clock.h"
-#include "platform/file.h"
-#include "platform/memory.h"
-#include "platform/process.h"
-#include "platform/random.h"
+#include "platform/cpu/atomic.h"
+#include "platform/files/bytelock.h"
+#include "platform/time/clock.h"
+#include "platform/files/file.h"
+#include "platform/memory/memory.h"
+#include "platform/process/process.h"
+#include "platform/process/random.h"
 #include "process/migrate/migrate.h"
 #include "process/segment_plan.h"
 #include "process/store_directory.h"
-#include "segment/capacity.h"
-#include "segment/descriptors.h"
-#include "segment/map_for_write.h"
-#include "segment/table_offsets.h"
-#include "segment/mapping_table.h"
-#include "segment/waiters.h"
-#include "spill/directories.h"
-#include "spill/directory_identity.h"
-#include "spill/orphan_directories.h"
-#include "segment/settings.h"
-#include "segment/lane_lock.h"
-#include "platform/barrier.h"
+#include "segment/settings/capacity.h"
+#include "segment/client/descriptors.h"
+#include "segment/pages/map_for_write.h"
+#include "segment/layout/table_offsets.h"
+#include "segment/views/mapping_table.h"
+#include "segment/wait/waiters.h"
+#include "spill/directories/directories.h"
+#include "spill/directories/directory_identity.h"
+#include "spill/directories/orphan_directories.h"
+#include "segment/settings/settings.h"
+#include "segment/lock/lane_lock.h"
+#include "platform/threads/barrier.h"
 
 #define LOCK_TIMEOUT_MS 5000u
 #define MAX_ATTEMPTS 64 /* bounds retries when open races with another process's create or destroy */
@@ -453,7 +453,7 @@ static int32_t open_once(const char *directory, int dir_fd, const plasmid_option
 }
 
 /* Opens the store's file twice more: `lock_fd` to hold byte locks, and `probe_fd` to test for them. A lock is only
- * visible through a different open file description (see platform/bytelock.h). */
+ * visible through a different open file description (see platform/files/bytelock.h). */
 static int32_t open_lock_files(int dir_fd, pm_client *client) {
 	pm_file_id id = pm_client_file_id(client);
 	client->file.lock_fd = open_named(dir_fd, client);

@@ -5,7 +5,7 @@
 #ifndef PM_PROCESS_SEGMENT_H
 #define PM_PROCESS_SEGMENT_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Builds the path of a store's file and sets *path to it; the caller must free it. On error (BAD_NAME, NO_MEMORY),
  * *path is unchanged. */

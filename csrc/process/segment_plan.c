@@ -4,16 +4,16 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "platform/file.h"
-#include "platform/page.h"
-#include "platform/process.h"
-#include "platform/processor.h"
-#include "platform/random.h"
-#include "segment/capacity.h"
-#include "segment/fingerprint.h"
-#include "segment/table_offsets.h"
-#include "spill/directories.h"
-#include "segment/settings.h"
+#include "platform/files/file.h"
+#include "platform/memory/page.h"
+#include "platform/process/process.h"
+#include "platform/cpu/processor.h"
+#include "platform/process/random.h"
+#include "segment/settings/capacity.h"
+#include "segment/layout/fingerprint.h"
+#include "segment/layout/table_offsets.h"
+#include "spill/directories/directories.h"
+#include "segment/settings/settings.h"
 
 #define MAX_OBJECTS (1u << 30)
 #define CLIENTS_PER_PROCESSOR 4u

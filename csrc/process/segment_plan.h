@@ -3,7 +3,7 @@
 #ifndef PM_PROCESS_SEGMENT_PLAN_H
 #define PM_PROCESS_SEGMENT_PLAN_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns INVALID if no store can have this capacity in bytes. */
 int32_t pm_check_capacity(uint64_t capacity);

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "platform/file.h"
-#include "segment/descriptors.h"
+#include "platform/files/file.h"
+#include "segment/client/descriptors.h"
 
 const char *pm_store_file_name(const pm_client *client) {
 	return strrchr(client->file.path, '/') + 1;

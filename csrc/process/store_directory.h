@@ -3,7 +3,7 @@
 #ifndef PM_PROCESS_STORE_DIRECTORY_H
 #define PM_PROCESS_STORE_DIRECTORY_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 typedef struct pm_store_directory {
 	int dir_fd, lock;

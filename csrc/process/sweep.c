@@ -6,14 +6,14 @@
 #include <string.h>
 
 #include "process/migrate/migrate.h"
-#include "platform/atomic.h"
-#include "platform/bytelock.h"
-#include "platform/clock.h"
-#include "platform/directory.h"
-#include "platform/file.h"
+#include "platform/cpu/atomic.h"
+#include "platform/files/bytelock.h"
+#include "platform/time/clock.h"
+#include "platform/files/directory.h"
+#include "platform/files/file.h"
 #include "process/segment.h"
-#include "spill/orphan_directories.h"
-#include "segment/settings.h"
+#include "spill/directories/orphan_directories.h"
+#include "segment/settings/settings.h"
 
 #define SUFFIX ".plasmid"
 #define INTERVAL_NS 60000000000ull

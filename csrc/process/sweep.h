@@ -6,7 +6,7 @@
 #ifndef PM_PROCESS_SWEEP_H
 #define PM_PROCESS_SWEEP_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Removes the named store if it is abandoned or destroyed. Otherwise removes the subdirectories that dead stores left
  * in its spill directories. Bit 0 of the result is set if the store was removed; the higher bits count the

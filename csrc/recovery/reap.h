@@ -6,7 +6,7 @@
 #ifndef PM_RECOVERY_REAP_H
 #define PM_RECOVERY_REAP_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Releases all leases, handles, unsealed objects and pins of the dead client with index `record`. Stops if the record's
  * epoch is no longer `epoch`, which means that a new client has taken it over. Call without the lock. Returns 0 or

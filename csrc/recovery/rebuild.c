@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/failpoint.h"
 #include "base/error.h"
 #include "base/progress.h"
@@ -15,17 +15,17 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "object/eviction/policy.h"
 #include "object/holders/pin.h"
 #include "object/lifecycle/promise.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 #include "object/space/quota.h"
 #include "object/structures/channel_rows.h"
 #include "object/table/object_table.h"
-#include "segment/waiters.h"
-#include "segment/capacity.h"
+#include "segment/wait/waiters.h"
+#include "segment/settings/capacity.h"
 
 /* The new state of each slot:
  *

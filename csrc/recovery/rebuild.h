@@ -2,7 +2,7 @@
 #ifndef PM_RECOVERY_REBUILD_H
 #define PM_RECOVERY_REBUILD_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Removes dead clients' unsealed objects, discards damaged objects, and rebuilds the indexes, lists and allocator state
  * from the object entries. Requires the lock. Idempotent: after a crash, the next lock holder starts over. Returns 0,

@@ -1,13 +1,13 @@
 #include "recovery/repair.h"
 
 #include "recovery/verify.h"
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/error.h"
 #include "base/progress.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 #include "recovery/rebuild.h"
 #include "object/space/space.h"
-#include "segment/capacity.h"
+#include "segment/settings/capacity.h"
 
 /* Raises the reserved table sizes to cover the slots in use. A size that is too low would hide entries; one that is too
  * high only wastes pages. */

@@ -7,7 +7,7 @@
 #ifndef PM_RECOVERY_REPAIR_H
 #define PM_RECOVERY_REPAIR_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Verifies and repairs the store. Requires the lock, with no other client active. Returns 0, or CORRUPT or NO_MEMORY,
  * in which case the store must not be used. */

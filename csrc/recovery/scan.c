@@ -1,13 +1,13 @@
 #include "recovery/scan.h"
 
 #include "object/structures/claims.h"
-#include "platform/atomic.h"
-#include "platform/bytelock.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/files/bytelock.h"
+#include "platform/time/clock.h"
 #include "recovery/reap.h"
-#include "segment/descriptors.h"
-#include "segment/lock.h"
-#include "segment/waiters.h"
+#include "segment/client/descriptors.h"
+#include "segment/lock/lock.h"
+#include "segment/wait/waiters.h"
 
 #define INTERVAL_NS 100000000ull
 #define SERVER_INTERVAL_NS 50000000ull

@@ -9,15 +9,15 @@
 #ifndef PM_RECOVERY_SCAN_H
 #define PM_RECOVERY_SCAN_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Cleans up after dead clients, unless some process has checked for them recently: within 100 ms, 50 ms for a server, or
  * 10 ms while this process waits for a claim. Every wait calls this before sleeping. Returns the nanoseconds until the
  * next check is due, which is the longest that the caller may sleep. */
 uint64_t pm_scan_when_due(pm_client *client);
 
-/* Returns true, once per scan, if the last scan found a client with undelivered wake-ups (segment/waiters.h). For the
- * notifier thread. */
+/* Returns true, once per scan, if the last scan found a client with undelivered wake-ups (segment/wait/waiters.h). For
+ * the notifier thread. */
 bool pm_scan_found_wakeups(pm_client *client);
 
 #endif

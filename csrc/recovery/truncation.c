@@ -4,17 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "segment/capacity.h"
-#include "segment/chunk_map.h"
-#include "segment/copy_on_write.h"
-#include "segment/descriptors.h"
-#include "segment/lock.h"
-#include "segment/table_offsets.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
-#include "platform/memory.h"
-#include "platform/page.h"
-#include "segment/waiters.h"
+#include "segment/settings/capacity.h"
+#include "segment/pages/chunk_map.h"
+#include "segment/views/copy_on_write.h"
+#include "segment/client/descriptors.h"
+#include "segment/lock/lock.h"
+#include "segment/layout/table_offsets.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
+#include "platform/memory/memory.h"
+#include "platform/memory/page.h"
+#include "segment/wait/waiters.h"
 
 #define MAX_FAULTS 10000u
 #define PAUSE_NS 1000000

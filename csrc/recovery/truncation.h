@@ -4,11 +4,11 @@
  *               that the thread can continue; its current call may see those zeros, and all later calls fail with
  *               DESTROYED. A disk read error is treated the same way.
  *               Tables must not turn to zeros under the lock holder, so other threads wait for it to release the lock.
- *               If the holder itself faults, it unwinds to the call that acquired the lock (segment/lock.h).
+ *               If the holder itself faults, it unwinds to the call that acquired the lock (segment/lock/lock.h).
  *   unlinked    Also covers a moved file. Other processes can no longer open the store and would create a new one
  *               with its name. The first process to notice marks the store as destroyed for all clients.
  *   oversize    The file of one oversize object was truncated. The store keeps working, and the object reads as zeros
- *               until the next get (segment/view_mapping.h).
+ *               until the next get (segment/views/view_mapping.h).
  *   hole        No data is lost: a trim freed pages that a lock-free reader is accessing, and the file system is full.
  *               The handler maps zero pages, which fail that reader's validation. From then on, `hole_seen`
  *               invalidates all lock-free reads, and new views remap their pages. Returned rows of the tables are
@@ -16,7 +16,7 @@
 #ifndef PM_RECOVERY_TRUNCATION_H
 #define PM_RECOVERY_TRUNCATION_H
 
-#include "segment/mapping_table.h"
+#include "segment/views/mapping_table.h"
 
 /* Handles a SIGBUS at `address` within the mapping. Returns true if the instruction can be retried. Returns false if
  * this thread holds the store's lock, or if another thread holds it and does not release it within a few seconds. */

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/error.h"
 #include "base/interrupt.h"
 #include "object/lanes/recycle.h"
@@ -11,14 +11,14 @@
 #include "object/eviction/policy.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 #include "object/holders/pin.h"
 #include "object/lifecycle/promise.h"
 #include "object/table/spill_location.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
-#include "segment/lock.h"
-#include "segment/capacity.h"
+#include "segment/lock/lock.h"
+#include "segment/settings/capacity.h"
 
 #define FAULT(...) return pm_fail(PLASMID_E_CORRUPT, __VA_ARGS__)
 

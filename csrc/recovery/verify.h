@@ -2,7 +2,7 @@
 #ifndef PM_RECOVERY_VERIFY_H
 #define PM_RECOVERY_VERIFY_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Checks the store's consistency. Requires the lock. Returns 0, NO_MEMORY, or CORRUPT with the first problem found as
  * the error detail. */

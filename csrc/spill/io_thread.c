@@ -6,15 +6,15 @@
 
 #include "base/error.h"
 #include "object/holders/holder_bits.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "object/table/lookup.h"
-#include "platform/thread.h"
-#include "spill/restore.h"
-#include "spill/oversize.h"
-#include "spill/compaction.h"
+#include "platform/threads/thread.h"
+#include "spill/read/restore.h"
+#include "spill/write/oversize.h"
+#include "spill/files/compaction.h"
 #include "object/holders/token.h"
-#include "segment/waiters.h"
-#include "segment/view_mapping.h"
+#include "segment/wait/waiters.h"
+#include "segment/views/view_mapping.h"
 
 #define RESTORE_TIMEOUT_NS 60000000000ull /* includes waiting for another process to restore the same object */
 #define MAX_ATTEMPTS 8u                   /* another process may spill a restored object again before we lease it */

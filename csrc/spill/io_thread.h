@@ -10,7 +10,7 @@
 #ifndef PM_SPILL_IO_THREAD_H
 #define PM_SPILL_IO_THREAD_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define PM_IO_ORDERS 64u
 
@@ -27,7 +27,7 @@ void pm_io_thread_end_order(pm_client *client, uint32_t store, uint32_t order);
 /* Frees all restore requests of a store, waiting for any that is running. */
 void pm_io_thread_end_orders(pm_client *client, uint32_t store);
 
-/* Asks the I/O thread to compact the spill files (spill/compaction.h). */
+/* Asks the I/O thread to compact the spill files (spill/files/compaction.h). */
 void pm_io_thread_compact(pm_client *client);
 
 /* Returns whether a compaction, which may free disk space, is pending or running. */

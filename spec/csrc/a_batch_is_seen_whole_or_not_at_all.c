@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "object/lifecycle/batch.h"
 #include "object/table/name_index.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 
 #define LARGE (PM_ITEMS_PER_SECTION + 2)
 #define SMALL 4u

@@ -3,7 +3,7 @@
 
 #include "support.h"
 
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 
 static plasmid_store *open_store(const char *name) {
 	plasmid_options options = {.capacity = 4u << 20};

@@ -3,7 +3,7 @@
 #include "support.h"
 
 #include "object/table/name_index.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 
 #define TRIED (1u << 19) /* names; about 32 pairs of them collide */
 #define LABEL_BYTES 8u

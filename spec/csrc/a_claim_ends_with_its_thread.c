@@ -5,7 +5,7 @@
 #include "support.h"
 
 #include "object/structures/claims.h"
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define BYTES (PM_CLAIMS_AT + 2 * PLASMID_CLAIM_GROUP * PLASMID_CLAIM_BYTES)
 #define MOST 8

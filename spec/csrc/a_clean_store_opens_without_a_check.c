@@ -5,7 +5,7 @@
 
 #include "no_housekeeping.h"
 #include "puppets.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 
 #define OBJECTS 17000u
 #define SECTION 2048u

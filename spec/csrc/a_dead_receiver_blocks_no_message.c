@@ -5,7 +5,7 @@
 #include "support.h"
 
 #include "object/structures/channel_rows.h"
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define CAPACITY 4u
 

@@ -2,8 +2,8 @@
  * draft. */
 #include "support.h"
 
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 #include "recovery/rebuild.h"
 
 #define BYTES (256u << 10)

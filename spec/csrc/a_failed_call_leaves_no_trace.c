@@ -6,10 +6,10 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 #include "base/error.h"
-#include "segment/lock.h"
-#include "platform/atomic.h"
+#include "segment/lock/lock.h"
+#include "platform/cpu/atomic.h"
 #include "base/racy.h"
 
 /* The children open stores, and the thread sanitizer does not support new threads after a fork. */

@@ -3,7 +3,7 @@
 #include "lanes.h"
 #include "spilling.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define OBJECTS 20u
 #define BATCH 100u     /* flips per child process */

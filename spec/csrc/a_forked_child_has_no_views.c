@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 
-#include "segment/lane_lock.h"
+#include "segment/lock/lane_lock.h"
 #include "support.h"
 
 #define BYTES (1u << 20)

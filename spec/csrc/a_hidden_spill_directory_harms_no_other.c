@@ -6,7 +6,7 @@
 #include "spilling.h"
 
 #include "recovery/truncation.h"
-#include "spill/orphan_directories.h"
+#include "spill/directories/orphan_directories.h"
 
 #define WORDS 50000u
 #define OBJECTS 4u

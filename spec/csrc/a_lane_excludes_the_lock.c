@@ -4,7 +4,7 @@
 #include "stepper.h"
 
 #include "process/notifier.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 
 static const char *name;
 

@@ -4,7 +4,7 @@
 
 #include "support.h"
 
-#include "platform/copy.c"
+#include "platform/memory/copy.c"
 
 #define MOST 4096u
 #define ROOM (MOST + 512u)

@@ -4,8 +4,8 @@
 
 #include "support.h"
 
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 
 #define HELD_MS 600
 

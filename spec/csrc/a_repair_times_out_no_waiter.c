@@ -3,7 +3,7 @@
 #include "base/progress.h"
 #include "no_housekeeping.h"
 #include "puppets.h"
-#include "segment/lock_queue.h"
+#include "segment/lock/lock_queue.h"
 
 #define OBJECTS 4000u
 #define TIMEOUT_MS 100u

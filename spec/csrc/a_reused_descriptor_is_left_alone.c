@@ -9,9 +9,9 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 #include "recovery/truncation.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 #define VICTIM_BYTES 10000
 #define LARGE (3u << 20)

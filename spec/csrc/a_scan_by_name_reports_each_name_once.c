@@ -4,7 +4,7 @@
 
 #include "object/table/name_index.h"
 #include "recovery/rebuild.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 
 enum {
 	STABLE = 300,

@@ -4,9 +4,9 @@
 
 #include "support.h"
 
-#include "segment/client.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 
 /* The children open stores, and the thread sanitizer does not support new threads after a fork. */
 #ifdef __SANITIZE_THREAD__

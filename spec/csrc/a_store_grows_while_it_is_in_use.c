@@ -11,8 +11,8 @@
 
 #include "spilling.h"
 
-#include "segment/capacity.h"
-#include "segment/entry.h"
+#include "segment/settings/capacity.h"
+#include "segment/layout/entry.h"
 
 #define MIB (1u << 20)
 #define LARGE (3 * MIB)

@@ -4,7 +4,7 @@
 #include "api/store.h"
 #include "object/lifecycle/create.h"
 #include "recovery/repair.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "spilling.h"
 #include "worker.h"
 

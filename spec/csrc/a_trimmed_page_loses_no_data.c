@@ -9,7 +9,7 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define LARGE (1u << 20)
 

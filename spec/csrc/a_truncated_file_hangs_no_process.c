@@ -9,7 +9,7 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define LARGE (40u << 10)
 #define PROCESSES 2

@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "platform/wake_socket.h"
+#include "platform/sockets/wake_socket.h"
 #include "support.h"
 
 static const uint64_t KEY = 0x8123456789abcdefull;

@@ -5,9 +5,9 @@
 #include "spilling.h"
 #include "worker.h"
 
-#include "segment/client.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 
 #define SHARED 64u
 #define SMALL_WORDS 40u

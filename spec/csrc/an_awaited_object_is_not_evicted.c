@@ -4,9 +4,9 @@
 
 #include "support.h"
 
-#include "segment/awaited_names.h"
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/wait/awaited_names.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 
 #define CAPACITY (4u << 20)
 

@@ -7,7 +7,7 @@
 
 #include "support.h"
 
-#include "platform/file.h"
+#include "platform/files/file.h"
 
 #define BYTES (40u << 20)
 #define BETWEEN_SIGNALS 300000 /* bytes that the kernel reserves between two signals */

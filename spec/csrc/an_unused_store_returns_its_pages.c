@@ -4,8 +4,8 @@
 
 #include "allocated.h"
 
-#include "platform/clock.h"
-#include "segment/waiters.h"
+#include "platform/time/clock.h"
+#include "segment/wait/waiters.h"
 
 static const char *name;
 static plasmid_store *store;

@@ -6,7 +6,7 @@
 
 #include "lanes.h"
 #include "object/holders/holder_bits.h"
-#include "platform/bytelock.h"
+#include "platform/files/bytelock.h"
 #include "process/notifier.h"
 #include "support.h"
 

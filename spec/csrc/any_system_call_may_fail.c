@@ -7,8 +7,8 @@
 #include <sys/resource.h>
 
 #include "object/table/tombstones.h"
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 
 #define MAX_CALLS 300u
 

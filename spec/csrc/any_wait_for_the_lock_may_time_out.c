@@ -10,10 +10,10 @@
 #include "leftovers.h"
 #include "spilling.h"
 
-#include "platform/clock.h"
-#include "segment/lock.h"
-#include "segment/lock_queue.h"
-#include "segment/postponed.h"
+#include "platform/time/clock.h"
+#include "segment/lock/lock.h"
+#include "segment/lock/lock_queue.h"
+#include "segment/lock/postponed.h"
 
 #define TIMEOUT_MS 5000u
 #define SLEEP_NS 250000000u

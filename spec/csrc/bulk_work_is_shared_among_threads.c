@@ -6,10 +6,10 @@
 #include "support.h"
 
 #include "base/checksum.h"
-#include "platform/atomic.h"
-#include "platform/copy.h"
-#include "platform/parallel.h"
-#include "platform/processor.h"
+#include "platform/cpu/atomic.h"
+#include "platform/memory/copy.h"
+#include "platform/threads/parallel.h"
+#include "platform/cpu/processor.h"
 
 #define UNITS 1000u
 #define MIB (1u << 20)

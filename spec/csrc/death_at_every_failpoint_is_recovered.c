@@ -10,7 +10,7 @@
 #include "lanes.h"
 #include "promised.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define SEALED 40
 

@@ -6,10 +6,10 @@
 #include "promised.h"
 #include "stepper.h"
 
-#include "segment/client.h"
-#include "segment/entry.h"
-#include "segment/lock.h"
-#include "segment/lock_queue.h"
+#include "segment/client/client.h"
+#include "segment/layout/entry.h"
+#include "segment/lock/lock.h"
+#include "segment/lock/lock_queue.h"
 #include "object/eviction/list.h"
 #include "object/holders/holder_bits.h"
 #include "object/structures/channel_rows.h"
@@ -18,7 +18,7 @@
 #include "object/structures/structure.h"
 #include "process/housekeeping.h"
 #include "process/notifier.h"
-#include "segment/chunk_map.h"
+#include "segment/pages/chunk_map.h"
 
 #define MOST 160
 #define SURVIVOR 0u /* client records are allocated in order */

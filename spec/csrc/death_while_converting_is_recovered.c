@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "object/holders/holder_bits.h"
 #include "process/migrate/released.h"
 #include "api/store.h"

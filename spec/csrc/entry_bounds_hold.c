@@ -1,7 +1,7 @@
 /* An entry with impossible offsets or sizes is corrupt, even if its checksum matches. */
 #include "support.h"
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 
 #define COMMITTED 4096u                    /* granules */
 #define LARGEST_SMALL (PM_LARGE_BYTES - 8) /* references and names begin at multiples of 8 */

@@ -1,7 +1,7 @@
 /* When space is needed, both policies evict expired objects first. Retained objects stay. */
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define CAPACITY (1u << 20)
 #define BYTES 4000u

@@ -6,7 +6,7 @@
 
 #include "allocated.h"
 
-#include "segment/chunk_map.h"
+#include "segment/pages/chunk_map.h"
 
 static const char *name;
 static plasmid_store *store;

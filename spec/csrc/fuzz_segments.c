@@ -18,15 +18,15 @@
 #include "lanes.h"
 #include "promised.h"
 
-#include "segment/client.h"
-#include "segment/entry.h"
-#include "segment/fingerprint.h"
+#include "segment/client/client.h"
+#include "segment/layout/entry.h"
+#include "segment/layout/fingerprint.h"
 #include "object/table/spill_location.h"
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 #include "base/checksum.h"
-#include "spill/directories.h"
-#include "spill/file_format.h"
-#include "segment/mapping_table.h"
+#include "spill/directories/directories.h"
+#include "spill/files/file_format.h"
+#include "segment/views/mapping_table.h"
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/common_interface_defs.h>

@@ -4,7 +4,7 @@
 
 #include "no_housekeeping.h"
 #include "object/holders/token.h"
-#include "segment/lane_lock.h"
+#include "segment/lock/lane_lock.h"
 
 /* Makes the store use its lane from now on, as if it had met another process at the lock. */
 static inline void use_lane(plasmid_store *store) {

@@ -4,8 +4,8 @@
 #include "lanes.h"
 #include "stepper.h"
 
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 #include "recovery/rebuild.h"
 
 #define BYTES 200u

@@ -5,7 +5,7 @@
 #include "api/store.h"
 #include "base/error.h"
 #include "no_housekeeping.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "support.h"
 
 #define BATCH 3000u

@@ -5,7 +5,7 @@
 
 #include "object/holders/holder_bits.h"
 #include "object/lifecycle/lifecycle.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "promised.h"
 
 #define REFS 1000000u

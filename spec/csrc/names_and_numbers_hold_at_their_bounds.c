@@ -3,7 +3,7 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 #include "object/table/name_index.h"
 
 static plasmid_store *store;

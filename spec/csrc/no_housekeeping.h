@@ -2,7 +2,7 @@
 #ifndef SPEC_NO_HOUSEKEEPING_H
 #define SPEC_NO_HOUSEKEEPING_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 static inline void stop_housekeeping(plasmid_store *store) {
 	pm_store(&store->client->notifier.first_sweep_ms, UINT64_MAX);

@@ -3,7 +3,7 @@
 #include "support.h"
 
 #include "object/structures/limits.h"
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define WINDOW_MS 60u
 #define KEYS (3 * PLASMID_LIMIT_GROUP_KEYS)

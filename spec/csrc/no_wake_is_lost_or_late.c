@@ -11,12 +11,12 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 #include "process/notifier.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
-#include "segment/registry.h"
-#include "segment/waiters.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
+#include "segment/client/registry.h"
+#include "segment/wait/waiters.h"
 
 #define POPULATE_READ 22
 #define AHEAD_MIB 160u

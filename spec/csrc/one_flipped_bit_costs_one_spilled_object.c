@@ -4,7 +4,7 @@
 #include "spilling.h"
 #include "stepper.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define OBJECTS 30u
 #define WORDS 7000u

@@ -5,7 +5,7 @@
 #include "stepper.h"
 #include "worker.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define MOST 256u
 #define BATCH 256u     /* flips per child process */

@@ -9,8 +9,8 @@
 #include "leftovers.h"
 #include "support.h"
 
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 
 static bool slow;
 

@@ -4,7 +4,7 @@
 
 #include "support.h"
 
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 #define CAPACITY (16u << 20)
 #define SIZES 8

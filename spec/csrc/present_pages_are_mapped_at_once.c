@@ -4,7 +4,7 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define BYTES (8u << 20)
 #define PAGES (BYTES / 4096)

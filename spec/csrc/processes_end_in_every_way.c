@@ -8,8 +8,8 @@
 
 #include "support.h"
 
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 #include "recovery/reap.h"
 
 /* The children open stores, and the thread sanitizer does not support new threads after a fork. */

@@ -4,7 +4,7 @@
 
 #include "promised.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 static plasmid_options options = {.capacity = 1u << 20, .max_objects = 4096};
 static char name[64];

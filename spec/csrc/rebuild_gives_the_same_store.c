@@ -1,8 +1,8 @@
 /* A rebuild computes the derived data from the primary data alone. After any history, it changes nothing visible, and the store continues to work. */
 #include "worker.h"
 
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 #include "recovery/rebuild.h"
 
 static uint32_t list(plasmid_store *store, plasmid_object_row *rows) {

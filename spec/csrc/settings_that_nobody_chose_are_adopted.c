@@ -4,7 +4,7 @@
 
 #include "spilling.h"
 
-#include "segment/settings.h"
+#include "segment/settings/settings.h"
 
 static plasmid_store *open_first(const spilling *s, uint64_t capacity) {
 	const plasmid_options options = {.capacity = capacity, .flags = PLASMID_OPEN_DEFAULT_CAPACITY};

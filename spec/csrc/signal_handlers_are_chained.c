@@ -6,9 +6,9 @@
 
 #include "support.h"
 
-#include "platform/clock.h"
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "platform/time/clock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 
 /* An unmapped address in the first pages. */
 static volatile uint32_t *volatile nowhere = (volatile uint32_t *)64;

@@ -3,8 +3,8 @@
  * waiter that has not retried for a while delays nobody. */
 #include "support.h"
 
-#include "segment/client.h"
-#include "platform/clock.h"
+#include "segment/client/client.h"
+#include "platform/time/clock.h"
 #include "object/space/space_queue.h"
 
 #define CAPACITY (4u << 20)

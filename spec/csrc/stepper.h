@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <sys/user.h>
 
-#include "segment/layout.h"
+#include "segment/layout/layout.h"
 #include "no_housekeeping.h"
 #include "support.h"
 

@@ -4,8 +4,8 @@
 #include <sched.h>
 #include <time.h>
 
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 #include "recovery/rebuild.h"
 #include "worker.h"
 

@@ -2,7 +2,7 @@
  * objects. */
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 enum {
 	OBJECTS = 3000, /* several calls */

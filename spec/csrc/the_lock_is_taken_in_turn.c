@@ -7,7 +7,7 @@
 
 #include "api/store.h"
 #include "no_housekeeping.h"
-#include "segment/lock.h"
+#include "segment/lock/lock.h"
 #include "support.h"
 
 #define WAITERS 6

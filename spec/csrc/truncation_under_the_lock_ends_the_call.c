@@ -5,8 +5,8 @@
 #include "stepper.h"
 
 #include "recovery/verify.h"
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 #include "recovery/rebuild.h"
 
 #define POINTS 8u /* truncation points per operation and length, spread over its changes */

@@ -6,7 +6,7 @@
 
 #include "support.h"
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 #define BYTES (200u * 1024u)
 #define ANY UINT64_MAX

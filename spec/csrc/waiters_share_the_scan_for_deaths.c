@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "no_housekeeping.h"
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 #include "puppets.h"
 #include "recovery/scan.h"
 

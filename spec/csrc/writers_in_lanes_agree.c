@@ -8,9 +8,9 @@
 #include "lanes.h"
 #include "object/lanes/lane.h"
 #include "object/table/object_table.h"
-#include "platform/futex.h"
+#include "platform/threads/futex.h"
 #include "process/notifier.h"
-#include "segment/waiters.h"
+#include "segment/wait/waiters.h"
 #include "support.h"
 
 #define WRITERS 4u

@@ -1,8 +1,8 @@
 /* checker.h - the common parts of the models of lock-free protocols.
  *
  * Relacy runs each model in all orders of its threads. A load may return an older value, unless a barrier forbids it. The
- * operations are those of csrc/platform/atomic.h. Relacy orders loads as C11 does, but never moves a store before an
- * earlier load.
+ * operations are those of csrc/platform/cpu/atomic.h. Relacy orders loads as C11 does, but never moves a store before
+ * an earlier load.
  *
  * The barriers of a model are numbered. It must pass with all of them, and fail without any one of them. */
 #ifndef MEMORY_ORDER_CHECKER_H
@@ -50,7 +50,7 @@ inline void fence_release() {
 	rl::atomic_thread_fence(rl::mo_release, $);
 }
 
-/* membarrier: see csrc/platform/barrier.h */
+/* membarrier: see csrc/platform/threads/barrier.h */
 inline void barrier_everywhere() {
 	rl::systemwide_fence($);
 }

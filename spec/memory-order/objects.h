@@ -1,4 +1,4 @@
-/* objects.h - models of the protocols of csrc/object and csrc/api/read.c */
+/* objects.h - models of the protocols of csrc/object and csrc/api/read/read.c */
 #ifndef MEMORY_ORDER_OBJECTS_H
 #define MEMORY_ORDER_OBJECTS_H
 

@@ -1,4 +1,4 @@
-/* process.h - models of the protocols of csrc/process/notifier.c and csrc/api/wait_calls.c */
+/* process.h - models of the protocols of csrc/process/notifier.c and csrc/api/wait/wait_calls.c */
 #ifndef MEMORY_ORDER_PROCESS_H
 #define MEMORY_ORDER_PROCESS_H
 

@@ -9,7 +9,7 @@
 #include "leftovers.h"
 #include "worker.h"
 
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 
 #define WORKERS 3
 #define SURVIVOR WORKERS

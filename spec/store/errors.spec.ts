@@ -18,7 +18,7 @@ function fileOf(name: string): string {
   return join(directory, `${encodeURIComponent(name)}.plasmid`);
 }
 
-/** Offsets and sizes from csrc/segment/layout.h, in bytes. */
+/** Offsets and sizes from csrc/segment/layout/layout.h, in bytes. */
 const VERSION_AT = 8;
 const ENTRIES_AT_AT = 72;
 const ENTRY_BYTES = 128;

@@ -2,9 +2,9 @@
 
 #include "object/eviction/evict.h"
 #include "object/lifecycle/lifecycle.h"
-#include "platform/memory.h"
-#include "segment/entry.h"
-#include "segment/lock.h"
+#include "platform/memory/memory.h"
+#include "segment/layout/entry.h"
+#include "segment/lock/lock.h"
 
 #define NEEDED UINT32_MAX /* in `released`, once the region is chosen: the object has to go */
 #define REMOVABLE (PM_BY_EVICTION | PM_BY_DROPPING_COPY)

@@ -4,7 +4,7 @@
 #ifndef PM_OBJECT_EVICTION_COPIES_H
 #define PM_OBJECT_EVICTION_COPIES_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Drops one local copy of a remote object that has no views. If `own` is set, considers only copies charged to this
  * client's quota. Returns false if it found none. Requires the lock. */

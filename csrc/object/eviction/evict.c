@@ -10,8 +10,8 @@
 #include "object/lifecycle/promise.h"
 #include "object/space/quota.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
-#include "segment/awaited_names.h"
+#include "platform/cpu/atomic.h"
+#include "segment/wait/awaited_names.h"
 
 #define AWAITED_MAX 1024u /* maximum number of objects that one eviction skips because a thread is waiting for them */
 

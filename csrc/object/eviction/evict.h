@@ -1,12 +1,12 @@
 /* evict.h - removes unreferenced objects to reclaim their space.
  *
- * policy.h decides the order. Spilling to disk has its own policy, in spill/victims.c.
+ * policy.h decides the order. Spilling to disk has its own policy, in spill/write/victims.c.
  *
  * All functions require the lock. */
 #ifndef PM_OBJECT_EVICTION_EVICT_H
 #define PM_OBJECT_EVICTION_EVICT_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns the object that pm_evict would evict, or 0. */
 uint32_t pm_evict_next(pm_client *client);

@@ -1,7 +1,7 @@
 #include "object/eviction/expiry.h"
 
 #include "object/eviction/list.h"
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 
 #define SLOTS_PER_SEARCH 1024u
 #define UNIT_SHIFT 4u                  /* times have a resolution of 16 ms, and wrap around after two years */

@@ -5,7 +5,7 @@
 #ifndef PM_OBJECT_EVICTION_EXPIRY_H
 #define PM_OBJECT_EVICTION_EXPIRY_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Sets the object to expire in `ttl_ms`. All functions here require the lock. */
 void pm_expiry_set(pm_client *client, uint32_t slot, uint32_t ttl_ms);

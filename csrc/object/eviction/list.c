@@ -1,7 +1,7 @@
 #include "object/eviction/list.h"
 
 #include "base/failpoint.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 /* If this is its creator's only evictable object, stores its slot in the creator's `oldest` field. When that client
  * exceeds its quota, the search for an object to evict starts there (object/space/quota.h). */

@@ -3,8 +3,8 @@
 #ifndef PM_OBJECT_EVICTION_LIST_H
 #define PM_OBJECT_EVICTION_LIST_H
 
-#include "platform/atomic.h"
-#include "segment/client.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 /* Values of pm_entry.evictable. MARKED means evictable but recently read. Readers change EVICTABLE to MARKED without
  * the lock; every other change requires the lock. */

@@ -5,9 +5,9 @@
 #include "object/holders/pin.h"
 #include "object/lifecycle/promise.h"
 #include "object/table/spill_location.h"
-#include "segment/awaited_names.h"
-#include "segment/entry.h"
-#include "segment/copy_on_write.h"
+#include "segment/wait/awaited_names.h"
+#include "segment/layout/entry.h"
+#include "segment/views/copy_on_write.h"
 
 bool pm_can_spill(const pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
@@ -19,7 +19,7 @@ bool pm_can_spill(const pm_client *client, uint32_t slot) {
 	PM_VERIFY(pm_entry_intact(client, entry));
 	/* The object's references and name (`rest` granules) stay in memory, so spilling helps only if the object is larger
 	 * than that. They must also fit at the front of the extent without overlapping their current position (see
-	 * move_within in spill/evict_to_disk.c). */
+	 * move_within in spill/write/evict_to_disk.c). */
 	uint32_t rest = pm_trailer_granules(client, entry);
 	return rest < entry->granules && pm_to_granules(client, pm_references_at(entry->bytes)) >= rest;
 }

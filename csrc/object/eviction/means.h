@@ -2,14 +2,14 @@
 #ifndef PM_OBJECT_EVICTION_MEANS_H
 #define PM_OBJECT_EVICTION_MEANS_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Flags, in the order in which a put that needs space resorts to them. */
 enum pm_means {
 	PM_BY_EVICTION = 1,      /* it is evictable, or a preallocated entry */
 	PM_BY_DROPPING_COPY = 2, /* it is a copy of another node's object (copies.h) */
 	PM_BY_CONTAINERS = 4,    /* only containers retain it, which may or may not be evictable (containers.h) */
-	PM_BY_IGNORING_WAIT = 8, /* it is evictable, but a thread waits for its name (segment/awaited_names.h) */
+	PM_BY_IGNORING_WAIT = 8, /* it is evictable, but a thread waits for its name (segment/wait/awaited_names.h) */
 	PM_BY_SPILLING = 16,
 	PM_BY_MOVING_VIEWS = 32, /* to this process's private memory (object/space/privatize.h) */
 	PM_BY_ENDING_WEAK_PINS = 64,

@@ -1,7 +1,7 @@
 #include "object/eviction/policy.h"
 
 #include "object/eviction/list.h"
-#include "platform/prefetch.h"
+#include "platform/cpu/prefetch.h"
 
 /* Maximum number of recently used (marked) objects that one search for a victim skips. Each may cost a cache miss under
  * the lock. */

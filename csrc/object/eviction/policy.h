@@ -18,7 +18,7 @@
 
 #include "object/eviction/expiry.h"
 #include "object/eviction/list.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 static inline bool pm_eviction_exact(const pm_client *client) {
 	return (pm_load_relaxed(&client->plan.flags) & PLASMID_OPEN_LRU) != 0;

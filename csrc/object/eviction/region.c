@@ -2,9 +2,9 @@
 
 #include "heap/heap.h"
 #include "object/eviction/policy.h"
-#include "segment/chunk_map.h"
-#include "segment/entry.h"
-#include "segment/lock.h"
+#include "segment/pages/chunk_map.h"
+#include "segment/layout/entry.h"
+#include "segment/lock/lock.h"
 
 #define BLOCKED UINT64_MAX
 #define STEPS_WITHOUT_YIELD 65536u

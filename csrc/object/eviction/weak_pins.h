@@ -3,7 +3,7 @@
 #ifndef PM_OBJECT_EVICTION_WEAK_PINS_H
 #define PM_OBJECT_EVICTION_WEAK_PINS_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Releases a batch of the oldest weak pins to relieve `shortage` (enum plasmid_shortage). May release the lock
  * temporarily. Returns the number released, or LOCK_TIMEOUT with *locked false. */

@@ -1,8 +1,8 @@
 #include "object/holders/collectable.h"
 
 #include "base/racy.h"
-#include "segment/entry.h"
-#include "segment/lock.h"
+#include "segment/layout/entry.h"
+#include "segment/lock/lock.h"
 
 /* Only small objects have inline handles, so the scan reads no entry of an object that is not held. */
 static uint64_t holder_bits(const pm_client *client, uint32_t slot, uint32_t word) {

@@ -1,12 +1,12 @@
 /* collectable.h - finds objects whose memory only waits for a garbage collection.
  *
  * An object is collectable if only leases and handles keep its bytes, and they will be released with the last of those:
- * it has been freed, or it is transient (segment/entry.h). The core cannot know whether the application still uses the
- * refs and views, so it reports such objects, and the binding decides when to collect garbage. */
+ * it has been freed, or it is transient (segment/layout/entry.h). The core cannot know whether the application still
+ * uses the refs and views, so it reports such objects, and the binding decides when to collect garbage. */
 #ifndef PM_OBJECT_COLLECTABLE_H
 #define PM_OBJECT_COLLECTABLE_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Smaller objects are ignored, because the garbage of their refs triggers collections often enough. */
 #define PM_COLLECTABLE_GRANULES 64u

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 static void set(uint64_t *words, uint32_t record) {
 	pm_store(&words[record / 64], pm_load_relaxed(&words[record / 64]) | 1ull << (record % 64));

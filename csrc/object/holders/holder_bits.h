@@ -10,8 +10,8 @@
 #ifndef PM_OBJECT_HOLDER_BITS_H
 #define PM_OBJECT_HOLDER_BITS_H
 
-#include "platform/atomic.h"
-#include "segment/client.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count);
 /* Like pm_lease_add, for a caller that accesses the object through the core's writable mapping (PM_MAPPING_FIXED). The

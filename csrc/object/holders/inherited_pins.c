@@ -1,7 +1,7 @@
 #include "object/holders/inherited_pins.h"
 
-#include "platform/atomic.h"
-#include "segment/entry.h"
+#include "platform/cpu/atomic.h"
+#include "segment/layout/entry.h"
 
 /* pm_entry.version_pins is a count with this tag, which the field's earlier use as `cold` cannot leave behind. */
 #define TAG 0xe9000000u

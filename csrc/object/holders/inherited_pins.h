@@ -6,7 +6,7 @@
 #ifndef PM_OBJECT_INHERITED_PINS_H
 #define PM_OBJECT_INHERITED_PINS_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Call it before adding a counted pin by ref. */
 void pm_version_pin_note(pm_entry *entry);

@@ -1,8 +1,8 @@
 #include "object/holders/peer_pins.h"
 
 #include "object/lifecycle/lifecycle.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 
 void pm_peer_pin_set(pm_client *client, uint32_t slot, bool pinned) {
 	pm_entry *entry = pm_entry_at(client, slot);

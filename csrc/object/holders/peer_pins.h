@@ -7,7 +7,7 @@
 #ifndef PM_OBJECT_PEER_PINS_H
 #define PM_OBJECT_PEER_PINS_H
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 
 /* Unlike other pins, a peer pin can be set on a draft, because another node may get its ref before it is sealed. */
 static inline bool pm_entry_takes_peer_pin(const pm_entry *entry) {

@@ -4,8 +4,8 @@
 
 #include "base/failpoint.h"
 #include "base/progress.h"
-#include "segment/entry.h"
-#include "platform/clock.h"
+#include "segment/layout/entry.h"
+#include "platform/time/clock.h"
 #include "base/mix.h"
 #include "object/table/object_table.h"
 #include "object/lifecycle/promise.h"

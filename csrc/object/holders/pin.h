@@ -16,9 +16,9 @@
 #define PM_OBJECT_PIN_H
 
 #include "object/eviction/policy.h"
-#include "segment/client.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 
 /* How a pin is removed. A SHARED pin is removed by `unpin`. A NAMED pin is identified by an exported ref string, and is
  * removed when a process adopts that string. */

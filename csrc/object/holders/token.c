@@ -10,11 +10,11 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/object_table.h"
-#include "platform/atomic.h"
-#include "platform/memory.h"
-#include "platform/prefetch.h"
-#include "segment/postponed.h"
-#include "segment/view_mapping.h"
+#include "platform/cpu/atomic.h"
+#include "platform/memory/memory.h"
+#include "platform/cpu/prefetch.h"
+#include "segment/lock/postponed.h"
+#include "segment/views/view_mapping.h"
 
 #define DRAIN_AHEAD 8u /* prefetch distance, in tokens */
 #define CHUNK_BYTES (PM_TOKEN_CHUNK * sizeof(pm_token))
@@ -42,7 +42,8 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 		if (!pm_tokens_reserve(client))
 			return 0;
 		token = client->tokens.high;
-		pm_store_relaxed(&client->tokens.high, token + 1); /* atomic, because api/draft.c reads `high` without the lock */
+		/* Atomic, because api/write/draft.c reads `high` without the lock. */
+		pm_store_relaxed(&client->tokens.high, token + 1);
 	}
 	pm_token *at = pm_token_at(client, token);
 	*at = (pm_token){.slot = slot, .store = store, .kind = kind};

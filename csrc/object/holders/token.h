@@ -12,7 +12,7 @@
 #ifndef PM_OBJECT_TOKEN_H
 #define PM_OBJECT_TOKEN_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Maximum number of garbage-collected handles and leases that one call drops. It is larger than a batch of preallocated
  * entries, so that dropping keeps pace with puts, but small enough to hold the lock only briefly. */
@@ -44,7 +44,7 @@ int32_t pm_token_protect(const pm_client *client, uint32_t token);
 void pm_token_recycle(pm_client *client, uint32_t token);
 
 /* Ends and recycles a token that no JavaScript buffer uses. If `locked` is false, that is postponed
- * (segment/postponed.h). */
+ * (segment/lock/postponed.h). */
 void pm_token_drop(pm_client *client, uint32_t token, bool locked);
 
 /* Queues a token whose buffer was released. Takes no lock, because buffer deallocators call it. `at` must be

@@ -17,11 +17,11 @@
 #include "object/table/object_table.h"
 #include "object/table/payload_sum.h"
 #include "object/table/tombstones.h"
-#include "platform/clock.h"
-#include "segment/entry.h"
-#include "segment/map_for_write.h"
-#include "segment/release_queue.h"
-#include "segment/waiters.h"
+#include "platform/time/clock.h"
+#include "segment/layout/entry.h"
+#include "segment/pages/map_for_write.h"
+#include "segment/lock/release_queue.h"
+#include "segment/wait/waiters.h"
 
 /* A call adds INTERRUPTION_COST to the store's debt if the lock was taken since the previous one, and otherwise repays 1.
  * At MAX_DEBT, the store's next PAUSE_CALLS calls go straight to the lock. */

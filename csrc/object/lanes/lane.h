@@ -1,7 +1,7 @@
 /* lane.h - small puts, frees and dropped handles that run in several processes at once.
  *
- * A thread in a lane (segment/lane_lock.h) excludes the lock's holder, but not other lanes. So it may read everything
- * that the lock guards, but writes only:
+ * A thread in a lane (segment/lock/lane_lock.h) excludes the lock's holder, but not other lanes. So it may read
+ * everything that the lock guards, but writes only:
  *
  *   its lane         the slots that it has freed, the slots whose retention is deferred, and its share of the statistics
  *   its own entries  the preallocated ones (object/space/reservation.h); it adds the extents that it frees to them
@@ -23,9 +23,9 @@
 #ifndef PM_OBJECT_LANES_LANE_H
 #define PM_OBJECT_LANES_LANE_H
 
-#include "segment/client.h"
-#include "segment/lane_lock.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lane_lock.h"
+#include "segment/lock/lock.h"
 
 /* Returns true if this call should try a lane. Lanes pay only while other processes write, and while the lock is rarely
  * needed, because each use of the lock costs every lane a few cache misses. */

@@ -8,7 +8,7 @@
 #include "object/space/reservation.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
-#include "platform/prefetch.h"
+#include "platform/cpu/prefetch.h"
 
 #define MAX_FREE_SLOTS 64u
 #define SETTLE_AHEAD 8u /* prefetch distance, in deferred slots */

@@ -8,7 +8,7 @@
 #ifndef PM_OBJECT_LANES_RECYCLE_H
 #define PM_OBJECT_LANES_RECYCLE_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* These two require the lane, room in its list of deferred slots, and the entry's latch. pm_lane_defer leaves it to the
  * lock's next holder to update the slot's place in the eviction list and its retention. pm_lane_recycle releases the

@@ -4,10 +4,10 @@
 #include "object/holders/token.h"
 #include "object/table/name_index.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
-#include "segment/entry.h"
-#include "segment/lock.h"
-#include "segment/postponed.h"
+#include "platform/cpu/atomic.h"
+#include "segment/layout/entry.h"
+#include "segment/lock/lock.h"
+#include "segment/lock/postponed.h"
 
 /* A draft has no use for these fields once it is written. */
 #define NEXT(entry) ((entry)->cold)

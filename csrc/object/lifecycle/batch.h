@@ -9,7 +9,7 @@
  *
  * A large batch that replaces no name lets other threads take the lock while it is being sealed. Its position is in
  * `batch_paused` meanwhile. If its process dies or cannot take the lock again, the lock's next holder rebuilds the store
- * (segment/lock.c). Only one batch can pause at a time.
+ * (segment/lock/lock.c). Only one batch can pause at a time.
  *
  * All functions require the lock. */
 #ifndef PM_OBJECT_BATCH_H

@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-#include "platform/atomic.h"
-#include "segment/client.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 #define PM_CHANGE_RUN 16u
 

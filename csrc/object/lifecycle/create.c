@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/failpoint.h"
 #include "heap/heap.h"
 #include "base/error.h"
@@ -12,18 +12,18 @@
 #include "object/lifecycle/promise.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
-#include "segment/lock.h"
-#include "segment/map_for_write.h"
+#include "segment/lock/lock.h"
+#include "segment/pages/map_for_write.h"
 #include "object/table/lookup.h"
 #include "object/eviction/policy.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 #include "object/space/quota.h"
 #include "object/space/space.h"
 #include "object/space/space_queue.h"
 #include "object/table/object_table.h"
-#include "segment/waiters.h"
+#include "segment/wait/waiters.h"
 
 #define REFS_PER_SECTION 1024u
 

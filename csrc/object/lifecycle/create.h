@@ -11,8 +11,8 @@
 #ifndef PM_OBJECT_CREATE_H
 #define PM_OBJECT_CREATE_H
 
-#include "segment/client.h"
-#include "segment/object_layout.h"
+#include "segment/client/client.h"
+#include "segment/layout/object_layout.h"
 
 /* Allocates a draft for `item` and sets *slot. `file_offset` is the payload's location on disk
  * (object/table/spill_location.h), or 0 if the payload is in the heap. */

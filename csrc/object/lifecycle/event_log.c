@@ -5,9 +5,9 @@
 
 #include "base/failpoint.h"
 #include "object/table/name_index.h"
-#include "segment/lock.h"
-#include "platform/clock.h"
-#include "segment/waiters.h"
+#include "segment/lock/lock.h"
+#include "platform/time/clock.h"
+#include "segment/wait/waiters.h"
 
 const pm_event *pm_event_at(const pm_client *client, uint64_t cell) {
 	return &client->events[cell % PM_EVENT_CELLS];

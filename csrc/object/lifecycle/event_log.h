@@ -17,8 +17,8 @@
 #ifndef PM_OBJECT_EVENT_LOG_H
 #define PM_OBJECT_EVENT_LOG_H
 
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 
 static inline bool pm_subscribed(const pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->subscribers) != 0, 0);

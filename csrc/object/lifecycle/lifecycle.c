@@ -1,10 +1,10 @@
 #include "heap/heap.h"
 #include "object/lifecycle/lifecycle.h"
 
-#include "segment/awaited_names.h"
+#include "segment/wait/awaited_names.h"
 #include "base/failpoint.h"
 #include "base/progress.h"
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "object/lifecycle/changes.h"
 #include "object/lifecycle/event_log.h"
 #include "object/holders/collectable.h"
@@ -14,13 +14,13 @@
 #include "object/holders/pin.h"
 #include "object/lifecycle/promise.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 #include "object/space/quota.h"
 #include "object/table/object_table.h"
 #include "object/table/tombstones.h"
-#include "segment/view_mapping.h"
-#include "segment/waiters.h"
+#include "segment/views/view_mapping.h"
+#include "segment/wait/waiters.h"
 
 /* Freeing a smaller object that still has views is not reported as a collectable change. A loop of such objects makes the
  * engine collect their views often enough, and more collections would only slow it down. */

@@ -13,7 +13,7 @@
 #ifndef PM_OBJECT_LIFECYCLE_H
 #define PM_OBJECT_LIFECYCLE_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Updates an object according to what still retains it: makes it evictable or not, removes it if it is transient, or
  * releases a removed object's bytes and slot. Call it after each change to its leases, handles, pins, containers or state. */

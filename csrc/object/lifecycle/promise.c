@@ -8,8 +8,8 @@
 #include "object/eviction/list.h"
 #include "object/lifecycle/changes.h"
 #include "object/table/object_table.h"
-#include "platform/clock.h"
-#include "segment/waiters.h"
+#include "platform/time/clock.h"
+#include "segment/wait/waiters.h"
 
 #define MAX_STEPS 4096u /* bounds lock-free searches, because a writer may briefly create a cycle */
 

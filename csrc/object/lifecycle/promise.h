@@ -20,7 +20,7 @@
 #ifndef PM_OBJECT_PROMISE_H
 #define PM_OBJECT_PROMISE_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns true if the promise tables are allocated. */
 static inline bool pm_promises_exist(const pm_client *client) {

@@ -5,9 +5,9 @@
 
 #include "base/error.h"
 #include "base/failpoint.h"
-#include "platform/file.h"
-#include "segment/descriptors.h"
-#include "segment/lock.h"
+#include "platform/files/file.h"
+#include "segment/client/descriptors.h"
+#include "segment/lock/lock.h"
 
 #define MIN_CHUNK (1u << PM_CHUNK_SHIFT)
 #define NEAR_END_BYTES (1u << 30) /* the heap grows in smaller steps, so few stray pages lie further beyond its end */

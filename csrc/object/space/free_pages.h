@@ -1,15 +1,15 @@
 /* free_pages.h - returns the memory of free heap space to the system, and steers allocations to memory that is still
  * there.
  *
- * Every few seconds, a sweep (process/housekeeping.h) returns the chunks (segment/chunk_map.h) that are idle, and then
- * marks the free chunks as idle. An allocation clears the mark, so space that is reused between sweeps keeps its pages.
- * Free space at the end of the heap is returned by shrinking the heap, and any other by punching holes.
+ * Every few seconds, a sweep (process/housekeeping.h) returns the chunks (segment/pages/chunk_map.h) that are idle, and
+ * then marks the free chunks as idle. An allocation clears the mark, so space that is reused between sweeps keeps its
+ * pages. Free space at the end of the heap is returned by shrinking the heap, and any other by punching holes.
  *
  * All functions require the lock. */
 #ifndef PM_OBJECT_FREE_PAGES_H
 #define PM_OBJECT_FREE_PAGES_H
 
-#include "segment/chunk_map.h"
+#include "segment/pages/chunk_map.h"
 
 /* Another process may be reserving pages without the lock. Call this before a punch, to make it start over. */
 static inline void pm_trims_count(pm_client *client) {

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 pm_private_copy *pm_private_copy_new(uint64_t bytes) {
 	pm_private_copy *copy =

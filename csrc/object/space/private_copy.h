@@ -5,7 +5,7 @@
 #include <stdalign.h>
 #include <stdint.h>
 
-#include "segment/layout.h"
+#include "segment/layout/layout.h"
 
 typedef struct pm_private_copy {
 	uint32_t views;

@@ -3,16 +3,16 @@
 
 #include "object/eviction/region.h"
 #include "base/failpoint.h"
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/error.h"
 #include "object/lifecycle/lifecycle.h"
 #include "object/holders/holder_bits.h"
-#include "segment/lock.h"
-#include "platform/atomic.h"
+#include "segment/lock/lock.h"
+#include "platform/cpu/atomic.h"
 #include "object/space/quota.h"
 #include "object/holders/token.h"
-#include "segment/copy_on_write.h"
-#include "segment/private_memory.h"
+#include "segment/views/copy_on_write.h"
+#include "segment/views/private_memory.h"
 
 #define VICTIMS 256u            /* maximum number of objects that one call moves */
 #define STEPS 65536u            /* maximum number of extents that one search examines, */

@@ -12,7 +12,7 @@
 #ifndef PM_OBJECT_QUOTA_H
 #define PM_OBJECT_QUOTA_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 static inline uint32_t pm_charged(const pm_client_record *record) {
 	return (uint32_t)record->charge;

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/failpoint.h"
 #include "object/lifecycle/create.h"
 #include "base/error.h"
@@ -11,8 +11,8 @@
 #include "object/holders/holder_bits.h"
 #include "object/eviction/policy.h"
 #include "object/table/payload_sum.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 #include "object/space/quota.h"
 #include "object/space/space.h"
 #include "object/table/object_table.h"

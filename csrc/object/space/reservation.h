@@ -19,7 +19,7 @@
 #ifndef PM_OBJECT_RESERVATION_H
 #define PM_OBJECT_RESERVATION_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns how many entries of this size a store may preallocate. Larger sizes get fewer, so that none takes more bytes. */
 static inline uint32_t pm_preallocation_batch(uint32_t granules) {

@@ -9,9 +9,9 @@
 #include "object/space/quota.h"
 #include "object/space/space_queue.h"
 #include "object/table/object_table.h"
-#include "segment/awaited_names.h"
-#include "segment/chunk_map.h"
-#include "segment/lock.h"
+#include "segment/wait/awaited_names.h"
+#include "segment/pages/chunk_map.h"
+#include "segment/lock/lock.h"
 
 #define ORDERED_TIMES 2u    /* an allocation evicts up to this many times its size in the policy's order, */
 #define ORDERED_SHARE 64u   /* but at most this part of the heap */

@@ -9,7 +9,7 @@
 #ifndef PM_OBJECT_SPACE_ROOM_H
 #define PM_OBJECT_SPACE_ROOM_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* One allocation's progress. The caller sets the first three fields, and zeroes the others. */
 typedef struct pm_room {

@@ -3,8 +3,8 @@
 
 #include "object/eviction/evict.h"
 #include "object/eviction/list.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 
 #define ABANDONED_MS 60000u /* a waiter's row can be reused after this long without a retry */
 /* How long the heap range set aside for the first waiter is kept before searching for a better one. */

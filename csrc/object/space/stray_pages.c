@@ -3,11 +3,11 @@
 #include "object/space/free_pages.h"
 #include "object/space/table_pages.h"
 #include "object/table/tombstones.h"
-#include "platform/clock.h"
-#include "segment/descriptors.h"
-#include "segment/lane_lock.h"
-#include "segment/lock.h"
-#include "segment/table_offsets.h"
+#include "platform/time/clock.h"
+#include "segment/client/descriptors.h"
+#include "segment/lock/lane_lock.h"
+#include "segment/lock/lock.h"
+#include "segment/layout/table_offsets.h"
 
 #define ROUNDING_PAGES 64u
 #define OLD_CLIENTS_PAUSE_MS 1000u

@@ -8,7 +8,7 @@
 #ifndef PM_OBJECT_STRAY_PAGES_H
 #define PM_OBJECT_STRAY_PAGES_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns the memory of the whole file, or 0 if the file system does not report it. Needs no lock. */
 uint64_t pm_allocated_bytes(const pm_client *client);

@@ -5,8 +5,8 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/space/free_pages.h"
 #include "object/table/name_index.h"
-#include "segment/table_offsets.h"
-#include "segment/lock.h"
+#include "segment/layout/table_offsets.h"
+#include "segment/lock/lock.h"
 
 #define ROWS_PER_STEP 32768u
 

@@ -12,7 +12,7 @@
 #ifndef PM_OBJECT_TABLE_PAGES_H
 #define PM_OBJECT_TABLE_PAGES_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns true for a client of 0.3, which leaves `gc_epoch` alone. */
 static inline bool pm_record_is_old(const pm_client_record *record) {

@@ -2,7 +2,7 @@
 #ifndef PM_OBJECT_TRIM_H
 #define PM_OBJECT_TRIM_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* The caller sets `idle_only`, and zeroes the rest. */
 typedef struct pm_trim {

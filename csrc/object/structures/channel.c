@@ -11,9 +11,9 @@
 #include "object/table/lookup.h"
 #include "object/table/object_table.h"
 #include "object/structures/structure.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
-#include "segment/entry.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
+#include "segment/layout/entry.h"
 #include "object/holders/holder_bits.h"
 
 /* a woken sender loses the space reserved for its message if it does not retry within this time */
@@ -26,7 +26,7 @@ static int32_t not_a_channel(void) {
 	return pm_fail(PLASMID_E_INVALID, "the structure is not a channel");
 }
 
-/* Replaces *channel by its successor; see api/channel_adopt.c. */
+/* Replaces *channel by its successor; see api/structures/channel_adopt.c. */
 static __attribute__((noinline, cold)) int32_t follow_move(pm_channel *channel) {
 	pm_client *client = channel->client;
 	plasmid_ref *successor = &channel->header->successor;

@@ -5,7 +5,7 @@
 #include "object/holders/holder_bits.h"
 #include "object/structures/structure.h"
 #include "object/table/name_index.h"
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 
 #define SUFFIX_BYTES 6u /* a zero byte, and the part's last row in five digits */
 

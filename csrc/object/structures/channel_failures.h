@@ -10,7 +10,7 @@
 #ifndef PM_OBJECT_CHANNEL_FAILURES_H
 #define PM_OBJECT_CHANNEL_FAILURES_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* Returns the slot of the failure of row `index` of the channel in slot `channel`, or 0 unless it has this tag. */
 uint32_t pm_failure_get(const pm_client *client, uint32_t channel, uint32_t index, uint32_t tag);

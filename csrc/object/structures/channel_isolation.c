@@ -1,6 +1,6 @@
 #include "object/structures/channel_isolation.h"
 
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 /* Returns the isolating receivers of `receiver`'s process that hold messages. */
 static uint64_t holders_in_process(const pm_channel *channel, uint32_t receiver) {

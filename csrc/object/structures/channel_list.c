@@ -5,7 +5,7 @@
 #include "object/structures/channel_isolation.h"
 #include "object/structures/channel_timers.h"
 #include "object/table/object_table.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 /* Counts the LEASED messages. The other messages that a receiver holds are all in its batch. */
 static uint32_t count_running(const pm_channel *channel) {

@@ -4,9 +4,9 @@
 #include "base/failpoint.h"
 #include "object/structures/channel_isolation.h"
 #include "object/structures/session.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
-#include "segment/waiters.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
+#include "segment/wait/waiters.h"
 
 /* In channels of at least this capacity, senders are woken only once the channel is mostly empty, because wake-ups are
  * slow. */

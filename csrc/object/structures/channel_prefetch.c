@@ -1,7 +1,7 @@
 #include "object/structures/channel_prefetch.h"
 
-#include "platform/prefetch.h"
-#include "segment/entry.h"
+#include "platform/cpu/prefetch.h"
+#include "segment/layout/entry.h"
 
 #define LINE 64u
 #define MAX_PREFETCH_BYTES 1088u /* the hardware prefetcher handles the rest of a longer message */

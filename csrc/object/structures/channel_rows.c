@@ -6,8 +6,8 @@
 #include "object/structures/channel_failures.h"
 #include "object/structures/structure.h"
 #include "object/table/name_index.h"
-#include "platform/atomic.h"
-#include "segment/entry.h"
+#include "platform/cpu/atomic.h"
+#include "segment/layout/entry.h"
 
 #define BINS 32
 

@@ -1,8 +1,8 @@
 #include "object/structures/channel_timers.h"
 
 #include "object/structures/channel_isolation.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 
 /* Reads the channel's clock. A store on a disk can outlive a reboot, which restarts the monotonic clock. The channel's
  * clock then continues from its latest reading. */

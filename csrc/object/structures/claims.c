@@ -3,9 +3,9 @@
 #include "base/error.h"
 #include "base/failpoint.h"
 #include "object/structures/session.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
-#include "segment/waiters.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
+#include "segment/wait/waiters.h"
 
 #define WAKE_MS 100u /* a woken waiter is skipped if it does not retry within this time */
 #define TURN_NS (PLASMID_CLAIM_TURN_MS * 1000000ull)

@@ -13,7 +13,7 @@
 #ifndef PM_OBJECT_CLAIMS_H
 #define PM_OBJECT_CLAIMS_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 typedef struct pm_claim_record {
 	uint64_t ticket;  /* a waiter's arrival time, or an owner's fencing token; 0: the row was never used */

@@ -8,7 +8,7 @@
 #include "object/structures/structure.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 
 #define NAME_SUFFIX_BYTES 17u /* "#" and 16 hexadecimal digits */
 #define EVICTABLE_SAMPLE 1024u

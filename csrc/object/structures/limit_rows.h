@@ -6,8 +6,8 @@
 #ifndef PM_OBJECT_LIMIT_ROWS_H
 #define PM_OBJECT_LIMIT_ROWS_H
 
-#include "platform/atomic.h"
-#include "segment/client.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 #define PM_LIMIT_STEPS 15u
 /* maximum window length, because times are stored in 32 bits and wrap around */

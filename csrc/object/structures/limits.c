@@ -6,7 +6,7 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/structures/limit_overflow.h"
 #include "object/table/lookup.h"
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 
 #define LAST_ROW PLASMID_LIMIT_GROUP_KEYS
 #define FIRST_MOVED_ROW 16u /* the rows from here on move to the shard */

@@ -5,8 +5,8 @@
 #ifndef PM_OBJECT_SESSION_H
 #define PM_OBJECT_SESSION_H
 
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 
 /* Returns true if the session exists. A dead client keeps its session until it is reaped. */
 static inline bool pm_session_exists(const pm_client *client, uint32_t slot, uint64_t word) {

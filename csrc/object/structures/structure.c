@@ -8,7 +8,7 @@
 #include "object/table/lookup.h"
 #include "object/table/payload_sum.h"
 #include "object/table/spill_location.h"
-#include "platform/atomic.h"
+#include "platform/cpu/atomic.h"
 
 uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *code) {
 	const pm_client *client = store->client;

@@ -6,7 +6,7 @@
 #ifndef PM_OBJECT_STRUCTURE_H
 #define PM_OBJECT_STRUCTURE_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 /* The first byte of every shared structure's name. It is never valid UTF-8, so it cannot clash with an ordinary
  * name. */

@@ -1,11 +1,11 @@
 #include "object/table/lookup.h"
 
-#include "segment/entry.h"
+#include "segment/layout/entry.h"
 #include "base/error.h"
 #include "object/table/name_index.h"
 #include "object/lifecycle/promise.h"
-#include "segment/lock.h"
-#include "platform/atomic.h"
+#include "segment/lock/lock.h"
+#include "platform/cpu/atomic.h"
 #include "object/table/object_table.h"
 #include "object/table/tombstones.h"
 

@@ -7,9 +7,9 @@
 #define PM_OBJECT_LOOKUP_H
 
 #include "object/table/object_table.h"
-#include "platform/atomic.h"
-#include "segment/client.h"
-#include "segment/entry.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
+#include "segment/layout/entry.h"
 
 /* A snapshot of an object's entry. */
 typedef struct pm_snapshot {

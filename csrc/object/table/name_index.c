@@ -4,8 +4,8 @@
 
 #include "base/interrupt.h"
 #include "base/failpoint.h"
-#include "platform/atomic.h"
-#include "platform/prefetch.h"
+#include "platform/cpu/atomic.h"
+#include "platform/cpu/prefetch.h"
 #include "base/mix.h"
 #include "base/racy.h"
 

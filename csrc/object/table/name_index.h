@@ -11,7 +11,7 @@
 #ifndef PM_OBJECT_NAME_INDEX_H
 #define PM_OBJECT_NAME_INDEX_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 void pm_index_clear(pm_client *client);
 

@@ -5,7 +5,7 @@
 #include "base/failpoint.h"
 #include "object/eviction/policy.h"
 #include "object/holders/holder_bits.h"
-#include "platform/prefetch.h"
+#include "platform/cpu/prefetch.h"
 
 /* Takes a never-used slot. No integrity check covers such slots, so it is reinitialized in case a bit has flipped. */
 static uint32_t take_unused(pm_client *client) {

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "segment/client.h"
-#include "platform/atomic.h"
+#include "segment/client/client.h"
+#include "platform/cpu/atomic.h"
 
 /* Returns true if a slot is available without growing the table. */
 static inline bool pm_slot_available(const pm_client *client) {

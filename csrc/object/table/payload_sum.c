@@ -1,7 +1,7 @@
 #include "object/table/payload_sum.h"
 
 #include "base/checksum.h"
-#include "segment/map_for_write.h"
+#include "segment/pages/map_for_write.h"
 
 #define MAPPED_FROM PM_LARGE_BYTES /* objects from this size up are prefaulted before they are checksummed */
 

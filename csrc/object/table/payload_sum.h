@@ -11,8 +11,8 @@
 #ifndef PM_OBJECT_PAYLOAD_SUM_H
 #define PM_OBJECT_PAYLOAD_SUM_H
 
-#include "platform/atomic.h"
-#include "segment/client.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 /* Returns true if checksums are enabled. They are never disabled again. */
 static inline bool pm_sums_enabled(const pm_client *client) {

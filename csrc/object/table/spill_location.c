@@ -2,8 +2,8 @@
 #include "object/table/spill_location.h"
 
 #include "base/failpoint.h"
-#include "segment/entry.h"
-#include "platform/atomic.h"
+#include "segment/layout/entry.h"
+#include "platform/cpu/atomic.h"
 
 uint64_t pm_trailer_bytes(const pm_entry *entry) {
 	return entry->references * sizeof(pm_reference) + entry->name_capacity;

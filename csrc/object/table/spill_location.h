@@ -7,7 +7,7 @@
 #ifndef PM_OBJECT_SPILL_LOCATION_H
 #define PM_OBJECT_SPILL_LOCATION_H
 
-#include "segment/client.h"
+#include "segment/client/client.h"
 
 static inline uint64_t pm_file_offset(uint32_t file, uint64_t offset) {
 	return (uint64_t)file << 48 | offset;

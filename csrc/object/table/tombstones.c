@@ -1,7 +1,7 @@
 #include "object/table/tombstones.h"
 
 #include "object/table/object_table.h"
-#include "segment/lane_lock.h"
+#include "segment/lock/lane_lock.h"
 
 void pm_tombstone_add(pm_client *client, const uint32_t id[4]) {
 	uint32_t *cell = client->super->tombstones[client->super->tombstone_cursor++ % PM_TOMBSTONES];

@@ -5,8 +5,8 @@
 #ifndef PM_OBJECT_TOMBSTONES_H
 #define PM_OBJECT_TOMBSTONES_H
 
-#include "platform/atomic.h"
-#include "segment/client.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 /* Returns true if the lane's table is allocated; see pm_space_reserve_tombstones. */
 static inline bool pm_lane_has_tombstones(const pm_client *client, uint32_t lane) {

@@ -2,15 +2,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "platform/barrier.h"
-#include "platform/copy.h"
-#include "platform/datagram.h"
-#include "platform/parallel.h"
-#include "platform/process.h"
-#include "platform/processor.h"
-#include "platform/random.h"
-#include "platform/signal.h"
-#include "platform/socket.h"
+#include "platform/threads/barrier.h"
+#include "platform/memory/copy.h"
+#include "platform/sockets/datagram.h"
+#include "platform/threads/parallel.h"
+#include "platform/process/process.h"
+#include "platform/cpu/processor.h"
+#include "platform/process/random.h"
+#include "platform/process/signal.h"
+#include "platform/sockets/socket.h"
 #include "platform/wasm/host.h"
 
 static int unsupported(void) {

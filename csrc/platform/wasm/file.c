@@ -1,13 +1,13 @@
 /* file.c - an in-memory file system for one process. Paths are flat strings, and opening a directory creates it. */
-#include "platform/file.h"
+#include "platform/files/file.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "platform/bytelock.h"
-#include "platform/directory.h"
-#include "platform/memory.h"
-#include "platform/wake_socket.h"
+#include "platform/files/bytelock.h"
+#include "platform/files/directory.h"
+#include "platform/memory/memory.h"
+#include "platform/sockets/wake_socket.h"
 #include "platform/wasm/host.h"
 #include "platform/wasm/pages.h"
 

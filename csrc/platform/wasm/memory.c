@@ -1,10 +1,10 @@
 /* memory.c - a page allocator for linear memory. Mapping a file returns a pointer to the file's own bytes, so all
  * mappings are coherent. */
-#include "platform/memory.h"
+#include "platform/memory/memory.h"
 
 #include <string.h>
 
-#include "platform/page.h"
+#include "platform/memory/page.h"
 #include "platform/wasm/host.h"
 #include "platform/wasm/pages.h"
 

@@ -1,6 +1,6 @@
-#include "platform/thread.h"
+#include "platform/threads/thread.h"
 
-#include "platform/futex.h"
+#include "platform/threads/futex.h"
 #include "platform/wasm/host.h"
 
 #define MAX_THREADS 256u

@@ -5,7 +5,7 @@
 #ifndef PM_PLATFORM_WASM_THREAD_H
 #define PM_PLATFORM_WASM_THREAD_H
 
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 #include "platform/platform.h"
 
 typedef uint32_t pm_thread;

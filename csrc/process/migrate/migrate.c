@@ -10,11 +10,11 @@
 #include "base/error.h"
 #include "process/migrate/released.h"
 #include "process/migrate/tables.h"
-#include "segment/table_offsets.h"
-#include "platform/bytelock.h"
-#include "platform/clock.h"
-#include "platform/file.h"
-#include "platform/page.h"
+#include "segment/layout/table_offsets.h"
+#include "platform/files/bytelock.h"
+#include "platform/time/clock.h"
+#include "platform/files/file.h"
+#include "platform/memory/page.h"
 #include "process/segment_plan.h"
 
 /* The steps of a conversion, which are stored in the low bits of the header's `page` field. */

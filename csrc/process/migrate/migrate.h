@@ -27,7 +27,7 @@
 
 #include <stdbool.h>
 
-#include "segment/layout.h"
+#include "segment/layout/layout.h"
 
 /* Returns whether pm_migrate can convert the store: it has a supported older layout, or its conversion was interrupted.
  * `plan` is the header read from the start of the file. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "platform/file.h"
+#include "platform/files/file.h"
 #include "process/segment_plan.h"
 
 #define FACTOR_A 0x9e3779b97f4a7c15ull

@@ -4,16 +4,16 @@
 #include <string.h>
 
 #include "base/failpoint.h"
-#include "segment/capacity.h"
-#include "segment/entry.h"
-#include "segment/fingerprint.h"
+#include "segment/settings/capacity.h"
+#include "segment/layout/entry.h"
+#include "segment/layout/fingerprint.h"
 #include "object/holders/pin.h"
 #include "object/lifecycle/promise.h"
 #include "process/segment_plan.h"
 #include "object/table/spill_location.h"
-#include "segment/table_offsets.h"
-#include "platform/file.h"
-#include "spill/directories.h"
+#include "segment/layout/table_offsets.h"
+#include "platform/files/file.h"
+#include "spill/directories/directories.h"
 
 #define BATCH 512u /* records converted at a time, to bound memory use */
 #define GROWTH 16u /* a store of layout 5, which could not grow, can grow to this many times its capacity */

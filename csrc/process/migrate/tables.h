@@ -2,7 +2,7 @@
 #ifndef PM_PROCESS_MIGRATE_TABLES_H
 #define PM_PROCESS_MIGRATE_TABLES_H
 
-#include "segment/layout.h"
+#include "segment/layout/layout.h"
 #include "process/migrate/released.h"
 
 /* Computes the sizes and offsets of the converted store. The heap stays in place, followed by room for it to grow and

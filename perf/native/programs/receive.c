@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 #include "plasmid.h"
 
 #define CHUNK PLASMID_CHUNK_BYTES

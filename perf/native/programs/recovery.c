@@ -17,11 +17,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "segment/client.h"
-#include "segment/lock.h"
+#include "segment/client/client.h"
+#include "segment/lock/lock.h"
 #include "plasmid.h"
-#include "platform/atomic.h"
-#include "platform/clock.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
 #include "recovery/reap.h"
 #include "recovery/rebuild.h"
 

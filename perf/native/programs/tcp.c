@@ -22,7 +22,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "platform/clock.h"
+#include "platform/time/clock.h"
 
 #define PART (1u << 20)
 #define MAX_CONNECTIONS 1024

@@ -1,0 +1,215 @@
+/* adopt.c - a setting that nobody chose yields to the first process that states it.
+ *
+ * Everything happens in one critical section, which ends by publishing the record of settings. If the process dies
+ * before that, it may leave an empty spill directory, or a store that looks as if it had been resized. */
+#include "api/open/adopt.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "api/open/resize.h"
+#include "api/store.h"
+#include "base/error.h"
+#include "base/failpoint.h"
+#include "object/space/free_pages.h"
+#include "object/space/table_pages.h"
+#include "process/segment.h"
+#include "process/segment_plan.h"
+#include "segment/lock/lock.h"
+#include "segment/settings/settings.h"
+#include "segment/layout/table_offsets.h"
+#include "spill/directories/directories.h"
+#include "spill/directories/orphan_directories.h"
+
+/* ---- what may be adopted ---------------------------------------------------------------------------- */
+
+/* Returns whether the store may still adopt this capacity. Resizing it counts as choosing one. */
+static bool capacity_yields(const pm_client *client, uint64_t capacity) {
+	const pm_settings *own = &client->settings;
+	return capacity != 0 && own->flags != 0 && own->capacity == 0 &&
+	       (pm_capacity(client) == own->first_capacity || pm_capacity(client) == capacity ||
+	        (own->flags & PM_SETTINGS_GROWN) != 0);
+}
+
+static bool spill_yields(const pm_client *client, const plasmid_options *options) {
+	return options->spill_count != 0 && client->settings.flags != 0 && client->spill == NULL;
+}
+
+static int32_t check_conflicts(const pm_client *client, const plasmid_options *options, uint64_t capacity) {
+	const pm_settings *own = &client->settings;
+	const uint64_t first = own->capacity != 0 ? own->capacity
+	                       : own->flags != 0  ? own->first_capacity
+	                                          : client->plan.capacity;
+	/* The capacity may match either the current one or, if the store has grown, the one that it started with. */
+	if (capacity != 0 && capacity != pm_capacity(client) && capacity != first && !capacity_yields(client, capacity))
+		return pm_fail(PLASMID_E_CAPACITY, "the store has a capacity of %llu bytes, not %llu",
+		               (unsigned long long)pm_capacity(client), (unsigned long long)options->capacity);
+	return spill_yields(client, options) ? 0 : pm_directories_match(client, options);
+}
+
+/* Returns the store's settings, completed by the stated ones that need no more than a record. */
+static pm_settings merged(const pm_settings *own, const pm_settings *stated) {
+	pm_settings next = *own;
+	if (own->flags == 0)
+		return next;
+	if ((own->flags & PM_LIFETIME_FLAGS) == 0)
+		next.flags |= stated->flags & PM_LIFETIME_FLAGS;
+	if ((own->flags & PM_EVICTION_FLAGS) == 0)
+		next.flags |= stated->flags & PM_EVICTION_FLAGS;
+	if (own->objects == 0 && stated->objects >= PM_MIN_OBJECTS)
+		next.objects = stated->objects;
+	if (own->clients == 0 && stated->clients <= PM_MAX_CLIENTS)
+		next.clients = stated->clients;
+	return next;
+}
+
+static bool has_work(const pm_client *client, const plasmid_options *options, const pm_settings *stated) {
+	const pm_settings *own = &client->settings, next = merged(own, stated);
+	return next.flags != own->flags || next.objects != own->objects || next.clients != own->clients ||
+	       capacity_yields(client, stated->capacity) || spill_yields(client, options);
+}
+
+/* ---- adopting --------------------------------------------------------------------------------------- */
+
+/* The tables for spilling take the place of rows that must not be needed, and a client of 0.3 would not find them. */
+static bool can_spill(const pm_client *client) {
+	const uint32_t slots = pm_plan_slots_with_spill(&client->plan);
+	return client->super->entries_reserved <= slots && client->super->nodes_reserved <= pm_max_nodes(slots) &&
+	       client->settings.objects <= slots && !pm_has_live_old_clients(client);
+}
+
+/* Prepares the tables and directories in `draft`, a client that no other thread knows, because that may fail. */
+static int32_t prepare_spill(pm_client *client, const plasmid_options *options, pm_client *draft, pm_settings *next) {
+	draft->base = client->base;
+	draft->super = client->super;
+	draft->plan = client->plan;
+	draft->file = client->file;
+	draft->lock_timeout_ns = client->lock_timeout_ns;
+	pm_trims_count(client); /* a process that is reserving more rows knows nothing of the new table */
+	int32_t r = pm_segment_prepare_spill(draft, options);
+	next->spill_directories = options->spill_count;
+	next->spill_sum = pm_directories_checksum(&draft->spill_settings);
+	return r;
+}
+
+/* Gives the store the capacity, or as much of it as possible. */
+static int32_t adopt_capacity(pm_client *client, uint64_t capacity, pm_settings *next) {
+	const uint64_t limit = client->plan.capacity_limit;
+	int32_t r = pm_check_capacity(capacity);
+	if (r == 0)
+		r = pm_check_file_system(client, capacity);
+	if (r == 0)
+		r = capacity < pm_capacity(client) ? pm_shrink(client, capacity)
+		                                   : pm_grow(client, capacity < limit ? capacity : limit);
+	next->capacity = capacity;
+	next->flags |= pm_capacity(client) == capacity ? PM_SETTINGS_RESIZED : 0;
+	return r == PLASMID_E_CAPACITY ? 0 : r;
+}
+
+/* Requires the lock. */
+static int32_t adopt(pm_client *client, const plasmid_options *options, const pm_settings *stated, pm_client *draft) {
+	pm_settings next = merged(&client->settings, stated);
+	int32_t r = spill_yields(client, options) && can_spill(client) ? prepare_spill(client, options, draft, &next) : 0;
+	if (r == 0 && capacity_yields(client, stated->capacity))
+		r = adopt_capacity(client, stated->capacity, &next);
+	if (r != 0) {
+		pm_directories_remove(draft);
+		return r;
+	}
+	PM_FAILPOINT("adopt:prepared");
+	pm_settings_write(client->super, &next);
+	PM_FAILPOINT("adopt:published");
+	r = pm_segment_refresh_settings(client);
+	if (r != 0)
+		return r;
+	pm_table_pages_limit(client, pm_max_objects(client));
+	if ((stated->flags & next.flags & PLASMID_OPEN_LAST_CLOSE) != 0)
+		pm_directories_attach(client, true); /* so that a sweep removes them if the store's file is lost */
+	return 0;
+}
+
+PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity) {
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	pm_client *client = store->client;
+	const uint64_t limit = client->plan.capacity_limit;
+	capacity = capacity < limit ? pm_align(capacity, PM_PAGE) : limit;
+	if (capacity > pm_capacity(client) && capacity_yields(client, capacity)) {
+		r = pm_mark_grown(client, true);
+		if (r == 0)
+			r = pm_grow(client, capacity);
+	}
+	pm_exit_call(store);
+	return r;
+}
+
+/* ---- reporting -------------------------------------------------------------------------------------- */
+
+static __attribute__((format(printf, 2, 3))) void note(char *unmet, const char *format, ...) {
+	char text[PM_UNMET_BYTES];
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+	const size_t at = strlen(unmet);
+	snprintf(unmet + at, PM_UNMET_BYTES - at, "%s%.200s", at == 0 ? "" : "; ", text);
+}
+
+static void describe_unmet(const pm_client *client, const plasmid_options *options, const pm_settings *stated,
+                           char *unmet) {
+	const pm_settings *own = &client->settings;
+	const uint32_t reserved = pm_load_relaxed(&client->super->entries_reserved), limit = pm_max_objects(client);
+	if (own->flags == 0)
+		return;
+	if (stated->capacity == own->capacity && own->capacity != 0 && own->capacity != own->first_capacity &&
+	    own->capacity != pm_capacity(client) && (own->flags & PM_SETTINGS_RESIZED) == 0)
+		note(unmet, "capacity is %llu bytes, not %llu", (unsigned long long)pm_capacity(client),
+		     (unsigned long long)stated->capacity);
+	if (stated->objects != 0 && (stated->objects != own->objects || limit < own->objects || limit < reserved))
+		note(unmet, "maxObjects is %u, not %u", limit < reserved ? reserved : limit, stated->objects);
+	if (stated->clients != 0 && stated->clients != pm_client_limit(client))
+		note(unmet, "maxClients is %u, not %u", pm_client_limit(client), stated->clients);
+	if ((stated->flags & PM_LIFETIME_FLAGS & ~own->flags) != 0)
+		note(unmet, "lifetime is \"%s\"", (own->flags & PLASMID_OPEN_LAST_CLOSE) != 0 ? "last-close" : "explicit");
+	if ((stated->flags & PM_EVICTION_FLAGS & ~own->flags) != 0)
+		note(unmet, "eviction is \"%s\"", (own->flags & PLASMID_OPEN_LRU) != 0 ? "lru" : "sieve");
+	if (spill_yields(client, options))
+		note(unmet, "spill is off");
+}
+
+static int32_t adopt_locked(pm_client *client, const plasmid_options *options, const pm_settings *stated,
+                            pm_client *draft) {
+	int32_t r = pm_lock(client);
+	if (r != 0)
+		return r;
+	r = check_conflicts(client, options, stated->capacity);
+	if (r == 0 && has_work(client, options, stated))
+		r = adopt(client, options, stated, draft);
+	pm_unlock(client);
+	return r;
+}
+
+int32_t pm_adopt_options(pm_client *client, const plasmid_options *options, char unmet[PM_UNMET_BYTES]) {
+	const pm_settings stated = pm_settings_stated(options);
+	unmet[0] = 0;
+	if ((stated.flags | stated.capacity | stated.objects | stated.clients | options->spill_count) == 0)
+		return 0;
+	const bool is_stale = pm_settings_are_stale(client) ||
+	                      pm_load(&client->super->capacity) != pm_load_relaxed(&client->size.capacity_word);
+	int32_t r;
+	if (is_stale || has_work(client, options, &stated)) {
+		pm_client *draft = calloc(1, sizeof *draft);
+		if (draft == NULL)
+			return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a client");
+		r = adopt_locked(client, options, &stated, draft);
+		pm_segment_leave_spill(draft);
+		free(draft);
+	} else {
+		r = check_conflicts(client, options, stated.capacity);
+	}
+	if (r == 0)
+		describe_unmet(client, options, &stated, unmet);
+	return r;
+}

@@ -1,0 +1,92 @@
+#include "segment/views/copy_on_write.h"
+
+#include <errno.h>
+
+#include "segment/client/descriptors.h"
+#include "platform/cpu/atomic.h"
+#include "platform/time/clock.h"
+#include "platform/memory/memory.h"
+#include "platform/memory/page.h"
+
+#define CLAIM_PAUSE_NS 50000u
+
+bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot) {
+	pm_heap_range at = pm_heap_range_of(client, slot);
+	return at.bytes > 0 && at.at % client->plan.page == 0 && at.bytes % client->plan.page == 0;
+}
+
+void pm_cow_set(uint32_t *word, uint32_t cow_state) {
+	uint32_t was = pm_load_relaxed(word);
+	while (!pm_cas(word, &was, (was & ~PM_COW_BITS) | cow_state))
+		;
+}
+
+void pm_cow_wait(void) {
+	pm_sleep_ns(CLAIM_PAUSE_NS);
+}
+
+static bool claim(uint32_t *word) {
+	for (;;) {
+		uint32_t seen = pm_load(word);
+		if ((seen & PM_COW_BITS) == PM_COW_PRIVATE)
+			return false;
+		if ((seen & PM_COW_BITS) == PM_COW_SHARED && pm_cas(word, &seen, (seen & ~PM_COW_BITS) | PM_COW_PENDING))
+			return true;
+		pm_cow_wait();
+	}
+}
+
+static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t address, uint64_t bytes) {
+	if (!claim(word))
+		return 0;
+	if (pm_load(&pm_mapping_table[seen->index].kind) !=
+	    seen->kind) { /* the mapping was moved to private memory while this thread waited */
+		pm_cow_set(word, PM_COW_SHARED);
+		return 0;
+	}
+	/* Increment `cow_count` before remapping. Once the pages are remapped, another thread can write to them without
+	 * faulting, and its next read of the object must already see the new count. */
+	pm_add(&seen->client->views.cow_count, 1);
+	uint64_t at = seen->at + (address - seen->address);
+	int file = pm_store_fd(seen->client);
+	int error = pm_memory_map_at((void *)address, file, at, bytes, PM_ACCESS_WRITE, PM_PRIVATE) != 0 ? errno : 0;
+	pm_cow_set(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
+	return error;
+}
+
+/* Handles a write fault in a mapping whose pages are already private, by making them writable. */
+static int map_private(const pm_mapping *seen) {
+	uint32_t *word = &pm_mapping_table[seen->index].cow_state;
+	if (!claim(word))
+		return 0;
+	pm_add(&seen->client->views.cow_count, 1);
+	int error = pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) != 0 ? errno : 0;
+	pm_cow_set(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
+	return error;
+}
+
+int pm_mapping_copy_on_write(const pm_mapping *seen, uint32_t slot) {
+	pm_client *client = seen->client;
+	if (seen->kind >= PM_MAPPING_DISK)
+		return map_private(seen);
+	if (seen->kind == PM_MAPPING_OBJECT)
+		return map_range_private(&pm_mapping_table[seen->index].cow_state, seen, seen->address, seen->bytes);
+	pm_heap_range of = pm_heap_range_of(client, slot);
+	return map_range_private(&client->views.cow_states[slot], seen, seen->address + of.at, of.bytes);
+}
+
+bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address) {
+	pm_client *client = seen->client;
+	uintptr_t page = address & ~(uintptr_t)(pm_page_bytes() - 1);
+	if (pm_memory_zero_at((void *)page, pm_page_bytes(), PM_ACCESS_WRITE) != 0)
+		return false;
+	pm_cow_set(&pm_mapping_table[seen->index].cow_state, PM_COW_PRIVATE);
+	if (pm_state_of(pm_entry_at(client, seen->slot)) == PLASMID_CREATED)
+		pm_cow_set(&client->views.cow_states[seen->slot], PM_COW_PRIVATE);
+	pm_add(&client->views.cow_count, 1);
+	return true;
+}
+
+bool pm_mapping_was_zeroed(const pm_client *client, uint32_t slot) {
+	return (pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_PRIVATE;
+}
