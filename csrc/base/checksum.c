@@ -45,9 +45,9 @@ PM_RACY __attribute__((target("avx2"))) static void add_steps_wide(pm_checksum *
 		second[1] += first[1] += step >> 32;
 	}
 	for (int i = 0; i < 8; i++) {
-		int lane = i % 2 + i / 4 * 2;
-		sum->first[i] = first[i / 2 % 2][lane];
-		sum->second[i] = second[i / 2 % 2][lane];
+		int element = i % 2 + i / 4 * 2;
+		sum->first[i] = first[i / 2 % 2][element];
+		sum->second[i] = second[i / 2 % 2][element];
 	}
 }
 #else

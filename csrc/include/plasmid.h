@@ -1431,7 +1431,7 @@ typedef struct plasmid_message {
 	plasmid_ref ref;   /* 28: out: the object that holds the message */
 } plasmid_message;
 
-/* A receiver claims each message just before handing it to the application, so that a crash loses only the message
+/* A receiver marks each message just before handing it to the application, so that a crash loses only the message
  * being processed. It does so by compare-and-swapping the message's state word from `state` to one of these values. If
  * the swap fails, another receiver has the message. */
 #define PLASMID_MESSAGE_TAKEN(state) ((state) + 1)  /* consumed; a later channel call frees its space */

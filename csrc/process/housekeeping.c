@@ -46,7 +46,7 @@ int32_t pm_housekeeping(pm_client *client) {
 }
 
 /* Returns true for one process in each interval. */
-static bool claim_sweep(pm_client *client) {
+static bool take_sweep_turn(pm_client *client) {
 	uint32_t *swept_ms = &client->super->chunks.swept_ms;
 	uint32_t last = pm_load(swept_ms), now = (uint32_t)pm_monotonic_ms();
 	return now - last >= PM_SWEEP_INTERVAL_MS && pm_cas(swept_ms, &last, now);
@@ -70,7 +70,7 @@ void pm_housekeeping_on_leaving(pm_client *client, bool is_last) {
 	const uint64_t allocated = pm_allocated_bytes(client);
 	if (allocated <= MIN_LEAVING_BYTES)
 		return;
-	if (claim_sweep(client) && (pm_reap_dead_briefly(client) < 0 || return_pages(client, true, &never) != 0))
+	if (take_sweep_turn(client) && (pm_reap_dead_briefly(client) < 0 || return_pages(client, true, &never) != 0))
 		return;
 	if (is_last && is_oversized(client, allocated))
 		return_pages(client, false, &never);
@@ -144,6 +144,6 @@ void pm_housekeeping_when_due(pm_client *client) {
 		check_lane(client);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED)
 		clear_when_due(client);
-	if (pm_monotonic_ms() >= pm_load(&client->notifier.first_sweep_ms) && claim_sweep(client))
+	if (pm_monotonic_ms() >= pm_load(&client->notifier.first_sweep_ms) && take_sweep_turn(client))
 		pm_housekeeping(client);
 }

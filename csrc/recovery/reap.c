@@ -113,7 +113,7 @@ int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch) {
 			pm_unlock(client);
 			continue;
 		}
-		/* Wake all waiters before the first batch, so that those waiting for work that the dead client had claimed can take
+		/* Wake all waiters before the first batch, so that those waiting for work that the dead client had begun can take
 		 * it over without waiting for the whole scan. */
 		if (from == 1)
 			pm_notify_all(client);

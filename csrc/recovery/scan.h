@@ -4,7 +4,7 @@
  * that completes a scan records when it began. A waiter scans only once that record is older than its own interval, and
  * sleeps no longer than until then. The process that scanned last goes a little early, so normally it alone scans.
  *
- * Nothing is claimed in advance, so there is nothing to take over. If that process dies, is stopped or blocks, even in
+ * Nothing is assigned in advance, so there is nothing to take over. If that process dies, is stopped or blocks, even in
  * the middle of a scan, the record just ages, and the others scan in time. */
 #ifndef PM_RECOVERY_SCAN_H
 #define PM_RECOVERY_SCAN_H

@@ -15,15 +15,15 @@
 #define SEALED 40
 
 static const char *const OPERATIONS[] = {
-		"lock:taken",          "lock:released",       "slot:absent",        "remove:published",
-		"create:filled",       "create:published",    "seal:filled",        "seal:published",
-		"put:filled",          "put:published",       "reap:swept",         "trim:published",
-		"destroy:published",   "segment:initialized", "preallocate:filled", "preallocate:published",
-		"preallocate:claimed", "revoke:published",    "evict:absent",       "promise:filled",
-		"promise:published",   "promise:again",       "promise:redirected", "resize:extended",
-		"resize:published",    "seal:unbound",        "hole:published",     "hole:filled",
-		"lane:entered",        "lane:filled",         "lane:published",     "lane:unbound",
-		"lane:removed",        "lane:dropped",        "lane:settled"};
+		"lock:taken",        "lock:released",       "slot:absent",        "remove:published",
+		"create:filled",     "create:published",    "seal:filled",        "seal:published",
+		"put:filled",        "put:published",       "reap:swept",         "trim:published",
+		"destroy:published", "segment:initialized", "preallocate:filled", "preallocate:published",
+		"preallocate:taken", "revoke:published",    "evict:absent",       "promise:filled",
+		"promise:published", "promise:again",       "promise:redirected", "resize:extended",
+		"resize:published",  "seal:unbound",        "hole:published",     "hole:filled",
+		"lane:entered",      "lane:filled",         "lane:published",     "lane:unbound",
+		"lane:removed",      "lane:dropped",        "lane:settled"};
 static const char *const RECOVERIES[] = {"none",       "rebuild:judged", "rebuild:indexed", "rebuild:done",
                                          "reap:swept", "lock:taken",     "lock:released"};
 

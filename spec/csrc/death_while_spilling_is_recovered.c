@@ -10,11 +10,11 @@
 #define OBJECTS 48
 
 static const char *const POINTS[] = {
-		"spill:exclusive", "spill:reserved",    "spill:begun",     "spill:again",      "spill:made",
-		"spill:written",   "spill:renamed",     "spill:complete",  "spill:placed",     "spill:filled",
-		"spill:published", "spill:moved",       "restore:placed",  "restore:claimed",  "restore:chunk",
-		"restore:filled",  "restore:published", "compact:claimed", "compact:moved",    "compact:dying",
-		"compact:removed", "rebuild:judged",    "rebuild:done",    "remove:published", "reap:swept"};
+		"spill:exclusive", "spill:reserved",    "spill:begun",      "spill:again",      "spill:made",
+		"spill:written",   "spill:renamed",     "spill:complete",   "spill:placed",     "spill:filled",
+		"spill:published", "spill:moved",       "restore:placed",   "restore:begun",    "restore:chunk",
+		"restore:filled",  "restore:published", "compact:selected", "compact:moved",    "compact:dying",
+		"compact:removed", "rebuild:judged",    "rebuild:done",     "remove:published", "reap:swept"};
 
 static spilling s;
 static plasmid_ref *refs; /* shared with the children */

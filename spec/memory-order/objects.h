@@ -46,7 +46,7 @@ struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 	static const int barriers = 3;
 	enum {
 		PREALLOCATED,
-		CLAIMED,
+		TAKEN,
 		GONE,
 		SEALED
 	};
@@ -67,8 +67,8 @@ struct put_without_lock : rl::test_suite<put_without_lock, 2> {
 		if (missing == 1) {
 			if (load(state) != PREALLOCATED)
 				return;
-			store<int>(state, CLAIMED);
-		} else if (!cas<int>(state, expected, CLAIMED)) {
+			store<int>(state, TAKEN);
+		} else if (!cas<int>(state, expected, TAKEN)) {
 			return;
 		}
 		if (rl::rand(2) == 0)

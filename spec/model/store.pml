@@ -40,7 +40,7 @@
 #define NO_LIVENESS 3      /* a waiter takes over the lock of a living owner */
 #define SAME_VERSION 4     /* the version of a slot does not grow */
 #define SEAL_FIRST 5       /* SEALED is published before the bytes are written */
-#define PLAIN_CLAIM 6      /* a reserved entry is claimed by a load and a store */
+#define PLAIN_TAKE 6       /* a reserved entry is taken by a load and a store */
 #define QUIET_UNLOCK 7     /* the release of the lock wakes nobody */
 #define EARLY_NOTICE 8     /* waiters are woken before the state changes */
 #define REAP_ALL 9         /* a reaper ends the handles of a living process, too */
@@ -58,7 +58,7 @@
 #define MUTANT 0
 #endif
 
-mtype = { ABSENT, CREATED, RESERVED, CLAIMED, SEALED, PROMISED };
+mtype = { ABSENT, CREATED, RESERVED, TAKEN, SEALED, PROMISED };
 
 /* ---- the segment: the slot has an object that nothing keeps, and with PROMISES a copy of another node's object ---- */
 byte lock;
@@ -408,11 +408,11 @@ inline put_reserved() {
 	pm_unlock();
 	if
 	:: taken ->
-#if MUTANT == PLAIN_CLAIM
+#if MUTANT == PLAIN_TAKE
 		taken = (state == RESERVED && creator == me && version == mine);
-		if :: taken -> state = CLAIMED :: else fi;
+		if :: taken -> state = TAKEN :: else fi;
 #else
-		d_step { taken = (state == RESERVED && creator == me && version == mine); if :: taken -> state = CLAIMED :: else fi };
+		d_step { taken = (state == RESERVED && creator == me && version == mine); if :: taken -> state = TAKEN :: else fi };
 #endif
 		if
 		:: taken ->

@@ -70,8 +70,8 @@ static plasmid_store *owned_by_thread(pm_thread thread) {
 				/* a forked child owns none of its parent's stores */
 				client != NULL && pm_load(&client->refused) != PM_REFUSED_FORKED;
 		for (plasmid_store *store = ours ? client->stores.first : NULL; store != NULL; store = store->next)
-			if (pm_thread_equal(store->owner, thread) && !store->claimed) {
-				store->claimed = true;
+			if (pm_thread_equal(store->owner, thread) && !store->being_closed) {
+				store->being_closed = true;
 				return store;
 			}
 	}
@@ -195,13 +195,13 @@ static bool has_views(const plasmid_store *store) {
  * that still have views, and sets *more if it skipped any. */
 static plasmid_store *dropped_store(const pm_client *client, bool *more) {
 	for (plasmid_store *store = client->stores.first; store != NULL; store = store->next) {
-		if (!store->dropped || store->claimed)
+		if (!store->dropped || store->being_closed)
 			continue;
 		if (has_views(store)) {
 			*more = true;
 			continue;
 		}
-		store->claimed = true;
+		store->being_closed = true;
 		return store;
 	}
 	return NULL;

@@ -40,7 +40,7 @@ static uint32_t adoptable(const pm_channel *channel, const uint32_t wanted[OPTIO
 	return stated & unchosen;
 }
 
-/* Takes back the messages that receivers could still claim without the lock. */
+/* Recalls the messages that receivers could still take without the lock. */
 static void recall_batches(pm_channel *channel) {
 	pm_channel_begin(channel);
 	pm_channel_remove_exited(channel, PM_PROBE_HOLDERS);
@@ -54,7 +54,7 @@ static void move_to(pm_channel *channel, uint32_t slot) {
 	pm_client *client = channel->client;
 	pm_entry *entry = pm_entry_at(client, slot);
 	pm_channel_memory *memory = (pm_channel_memory *)pm_payload_writable(client, entry);
-	pm_name_claim claim;
+	pm_name_lookup lookup;
 	recall_batches(channel);
 	memset(memory, 0, entry->bytes);
 	memcpy(memory, channel->memory, PLASMID_CHANNEL_BYTES((uint64_t)channel->capacity));
@@ -68,8 +68,8 @@ static void move_to(pm_channel *channel, uint32_t slot) {
 		pm_structure_refer(client, slot, row - 1, pm_channel_message(channel, row));
 	pm_ref_of(client, slot, &channel->header->successor);
 	PM_FAILPOINT("channel:copied");
-	PM_VERIFY(pm_create_may_commit(client, slot, PLASMID_ITEM_REPLACE, &claim) == 0 && claim.replaces == channel->slot);
-	pm_create_commit(client, slot, &claim);
+	PM_VERIFY(pm_create_may_commit(client, slot, PLASMID_ITEM_REPLACE, &lookup) == 0 && lookup.replaces == channel->slot);
+	pm_create_commit(client, slot, &lookup);
 	PM_FAILPOINT("channel:moved");
 	pm_structure_invalidate_copies(client, slot);
 	pm_store(&channel->header->shared.ended, 1); /* makes a holder that cannot follow check whether it was destroyed */
@@ -107,7 +107,7 @@ static int32_t grow(plasmid_store *store, uint32_t structure, const uint32_t wan
 	return 0;
 }
 
-/* Turns a queue into a fan-out channel, unless a message is leased or delayed. Its messages go to the current
+/* Turns a queue into a fan-out channel, unless a message is running or delayed. Its messages go to the current
  * receivers, or else to the first that joins. */
 static void fan_out(pm_channel *channel) {
 	pm_channel_header *header = channel->header;

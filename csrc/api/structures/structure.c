@@ -67,7 +67,7 @@ static int32_t create(plasmid_store *store, const uint8_t *name, uint32_t name_b
 	                           .name_bytes = name_bytes,
 	                           .flags = structure->flags & PLASMID_ITEM_PIN_NAME};
 	pm_object_layout layout;
-	pm_name_claim claim;
+	pm_name_lookup lookup;
 	int32_t r = pm_object_layout_of(client, &item, &layout);
 	if (r == 0)
 		r = pm_create_begin(client, &item, &layout, 0, slot, locked);
@@ -80,9 +80,9 @@ static int32_t create(plasmid_store *store, const uint8_t *name, uint32_t name_b
 	memset(pm_trailer(client, entry), 0, structure->references * sizeof(pm_reference));
 	entry->linked = entry->references;
 	PM_FAILPOINT("structure:filled");
-	r = pm_create_may_commit(client, *slot, 0, &claim);
+	r = pm_create_may_commit(client, *slot, 0, &lookup);
 	PM_ASSERT(r == 0);
-	pm_create_commit(client, *slot, &claim);
+	pm_create_commit(client, *slot, &lookup);
 	return r;
 }
 

@@ -29,7 +29,7 @@
 #define STEPS 1024u             /* events read per hold of the lock */
 #define RETRY_NS 200000u
 
-/* Revokes a preallocated entry. Returns true if that failed because a put has claimed it and is about to seal it. */
+/* Revokes a preallocated entry. Returns true if that failed because a put has taken it and is about to seal it. */
 static bool revoke(pm_client *client, uint32_t slot) {
 	return !pm_preallocation_revoke(client, slot) && pm_word_preallocated(pm_load(&pm_entry_at(client, slot)->word));
 }
@@ -39,22 +39,22 @@ static bool revoke(pm_client *client, uint32_t slot) {
 static int32_t end_preallocations(pm_client *client) {
 	uint64_t deadline = 0;
 	uint32_t unused = 0;
-	bool claimed = false;
+	bool taken = false;
 	for (uint32_t from = 1;;) {
 		int32_t r = pm_relock(client);
 		if (r != 0)
 			return r;
 		uint32_t used = pm_slots_used(client), to = used < from + SWEEP ? used + 1 : from + SWEEP;
 		for (; from < to && pm_slots_preallocated(client) > 0; from++)
-			claimed |= revoke(client, from);
-		if (pm_slots_preallocated(client) == 0 || (from > used && !claimed))
+			taken |= revoke(client, from);
+		if (pm_slots_preallocated(client) == 0 || (from > used && !taken))
 			return 0;
 		pm_unlock(client);
 		if (from <= used)
 			continue;
 		from = 1;
-		claimed = false;
-		r = pm_reap_dead(client); /* a dead client never seals the entry that it has claimed */
+		taken = false;
+		r = pm_reap_dead(client); /* a dead client never seals the entry that it has taken */
 		if (r < 0)
 			return r;
 		deadline = deadline != 0 ? deadline : pm_monotonic_ns() + client->lock_timeout_ns;

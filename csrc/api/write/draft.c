@@ -176,8 +176,8 @@ static int32_t check_promised(const pm_client *client, const pm_token *at) {
 static int32_t close_oversize(plasmid_store *store, uint32_t draft, pm_token **at, bool *locked) {
 	pm_client *client = store->client;
 	uint32_t slot = (*at)->slot;
-	pm_name_claim claim;
-	int32_t r = pm_create_may_commit(client, slot, (*at)->flags, &claim);
+	pm_name_lookup lookup;
+	int32_t r = pm_create_may_commit(client, slot, (*at)->flags, &lookup);
 	if (r != 0)
 		return r;
 	pm_exit_call(store);
@@ -216,7 +216,7 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 	store->condition.given = false;
 	pm_client *client = store->client;
 	pm_token *at;
-	pm_name_claim claim;
+	pm_name_lookup lookup;
 	bool locked = true;
 	int32_t r = protect(store, draft, true);
 	if (r == 0)
@@ -235,7 +235,7 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 	if (!locked)
 		return r;
 	if (r == 0)
-		r = pm_create_may_commit(client, at->slot, at->flags, &claim);
+		r = pm_create_may_commit(client, at->slot, at->flags, &lookup);
 	if (r == 0 && conditional) {
 		const pm_entry *entry = pm_entry_at(client, at->slot);
 		r = pm_check_put_condition(store, pm_name_of(client, entry), entry->name_bytes);
@@ -250,8 +250,8 @@ PLASMID_API int32_t plasmid_seal(plasmid_store *store, uint32_t draft) {
 			if (pm_oversize(client, pm_entry_at(client, slot)))
 				pm_oversize_finish(client, slot);
 			if (conditional && store->condition.updates)
-				pm_inherit_pins(client, slot, claim.replaces);
-			pm_create_commit(client, slot, &claim);
+				pm_inherit_pins(client, slot, lookup.replaces);
+			pm_create_commit(client, slot, &lookup);
 			if (at->promised != 0)
 				end_promised(client, slot);
 			retire(client, draft, at);
@@ -270,7 +270,7 @@ static int32_t fulfil(pm_client *client, const plasmid_ref *ref, const uint8_t *
 		return pm_fail(PLASMID_E_INVALID, "a promised object of %u bytes needs a draft", bytes);
 	const plasmid_item item = {
 			.ref = *ref, .inband = (uint64_t)(uintptr_t)from, .inband_bytes = bytes, .flags = PLASMID_ITEM_REMOTE};
-	const pm_name_claim nameless = {0};
+	const pm_name_lookup nameless = {0};
 	pm_object_layout layout;
 	uint32_t found;
 	int32_t r = pm_object_layout_of(client, &item, &layout);

@@ -278,26 +278,26 @@ static int32_t prepare_all(pm_client *client, plasmid_item *items, uint32_t coun
 	return 0;
 }
 
-/* Checks that each draft can take its name, and leaves the result for the last draft in `claim`. */
-static int32_t claim_all(pm_client *client, plasmid_item *items, uint32_t count, pm_name_claim *claim) {
+/* Checks that each draft can take its name, and leaves the result for the last draft in `lookup`. */
+static int32_t check_names(pm_client *client, plasmid_item *items, uint32_t count, pm_name_lookup *lookup) {
 	for (uint32_t i = 0; i < count; i++) {
-		items[i].status = pm_create_may_commit(client, items[i].ref.slot, items[i].flags, claim);
+		items[i].status = pm_create_may_commit(client, items[i].ref.slot, items[i].flags, lookup);
 		if (items[i].status != 0)
 			return items[i].status;
 		if (count > 1)
-			pm_batch_claim(client, items[i].ref.slot, claim);
+			pm_batch_set_lookup(client, items[i].ref.slot, lookup);
 	}
 	return 0;
 }
 
 /* Seals drafts whose names are reserved, or have been checked in this critical section. Returns whether the lock is still
  * held. */
-static bool commit_all(pm_client *client, const plasmid_item *items, uint32_t count, const pm_name_claim *claim,
+static bool commit_all(pm_client *client, const plasmid_item *items, uint32_t count, const pm_name_lookup *lookup,
                        bool divisible) {
 	if (count != 1)
 		return pm_batch_commit(client, items, count, divisible);
 	pm_token_at(client, items->token)->kind = PM_TOKEN_HANDLE;
-	pm_create_commit(client, items->ref.slot, claim);
+	pm_create_commit(client, items->ref.slot, lookup);
 	return true;
 }
 
@@ -377,17 +377,17 @@ static bool is_divisible(const plasmid_store *store, const plasmid_item *items, 
 static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count, bool divisible, int32_t r) {
 	pm_client *client = store->client;
 	bool locked = true;
-	pm_name_claim claim;
+	pm_name_lookup lookup;
 	if (r == 0)
 		r = prepare_all(client, items, count, &locked);
 	if (r == 0 && !divisible)
-		r = claim_all(client, items, count, &claim);
+		r = check_names(client, items, count, &lookup);
 	if (r == 0)
 		r = check_condition(store, items);
 	if (r == 0 && is_update(store))
-		pm_inherit_pins(client, items->ref.slot, claim.replaces);
+		pm_inherit_pins(client, items->ref.slot, lookup.replaces);
 	if (r == 0)
-		locked = commit_all(client, items, count, &claim, divisible);
+		locked = commit_all(client, items, count, &lookup, divisible);
 	else
 		abort_drafts(client, items, count, &locked);
 	if (locked)
@@ -461,9 +461,9 @@ static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 	item->status = pm_object_layout_of(client, item, &layout);
 	if (item->status != 0)
 		return item->status;
-	pm_name_claim claim = {.hash = pm_name_hash(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes)};
+	pm_name_lookup lookup = {.hash = pm_name_hash(client, (const uint8_t *)(uintptr_t)item->name, item->name_bytes)};
 	const bool tries_lane = pm_lane_wanted(store) && !(store->condition.given && store->condition.structure != 0);
-	int32_t r = tries_lane ? put_in_lane(store, item, layout.granules, claim.hash) : PM_LANE_DECLINED;
+	int32_t r = tries_lane ? put_in_lane(store, item, layout.granules, lookup.hash) : PM_LANE_DECLINED;
 	if (r != PM_LANE_DECLINED)
 		return r;
 	r = pm_enter_call(store);
@@ -474,17 +474,17 @@ static int32_t put_one(plasmid_store *store, plasmid_item *item) {
 	if (is_update(store) && !pm_space_is_ample(client, layout.granules, layout.align))
 		r = begin_update(store, item);
 	if (r == 0)
-		r = item->status = pm_create_place(client, item, &layout, &claim, &slot, &node, &locked);
+		r = item->status = pm_create_place(client, item, &layout, &lookup, &slot, &node, &locked);
 	if (r == 0 && (r = admit(store, item, slot)) != 0)
 		pm_space_return(client, slot, node);
 	if (r == 0) {
 		pm_create_write_small(client, slot, node, item);
 		pm_ref_of(client, slot, &item->ref);
 		if (is_update(store))
-			pm_inherit_pins(client, slot, claim.replaces);
+			pm_inherit_pins(client, slot, lookup.replaces);
 		else
 			pm_handle_add(client, slot);
-		pm_create_commit(client, slot, &claim);
+		pm_create_commit(client, slot, &lookup);
 	}
 	if (locked)
 		pm_exit_call(store);

@@ -18,7 +18,7 @@ void pm_lease_add(pm_client *client, uint32_t slot, uint32_t count);
  * object cannot be moved to private memory while this lease exists. */
 void pm_lease_add_fixed(pm_client *client, uint32_t slot);
 void pm_handle_add(pm_client *client, uint32_t slot);
-/* Like pm_handle_add, for a preallocated entry that this thread has claimed. Needs no lock, because no other process can
+/* Like pm_handle_add, for a preallocated entry that this thread has taken. Needs no lock, because no other process can
  * have a handle on it yet. */
 void pm_handle_add_inline(pm_client *client, uint32_t slot);
 

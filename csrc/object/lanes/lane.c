@@ -185,8 +185,8 @@ bool pm_lane_drain_all(plasmid_store *store) {
 
 /* ---- put ------------------------------------------------------------------------------------------- */
 
-/* Writes the item into a claimed entry, and seals it. Writes every field that the checksum covers, because the entry may
- * have been corrupted since it was preallocated. */
+/* Writes the item into a preallocated entry that it has taken, and seals it. Writes every field that the checksum
+ * covers, because the entry may have been corrupted since it was preallocated. */
 static void seal(pm_client *client, const pm_token *at, const plasmid_item *item, uint32_t flags, uint64_t name_order) {
 	const uint32_t slot = at->slot, bytes = item->inband_bytes;
 	const uint64_t offset = pm_to_bytes(client, pm_packed_extent_start(at->extent));
@@ -221,7 +221,7 @@ static void seal(pm_client *client, const pm_token *at, const plasmid_item *item
 /* Seals the item in a preallocated entry. Returns false if there is none. */
 static bool put(plasmid_store *store, plasmid_item *item, uint32_t granules, uint32_t flags, uint64_t name_order) {
 	pm_client *client = store->client;
-	uint32_t token = pm_preallocation_claim(store, granules);
+	uint32_t token = pm_preallocation_take(store, granules);
 	if (token == 0)
 		return false;
 	pm_token *at = pm_token_at(client, token);

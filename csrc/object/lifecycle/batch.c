@@ -19,21 +19,21 @@ void pm_batch_add(pm_client *client, uint32_t slot, uint32_t next) {
 	pm_store(&entry->word, pm_load(&entry->word) | PM_WORD_BATCHED);
 }
 
-void pm_batch_claim(pm_client *client, uint32_t slot, const pm_name_claim *claim) {
+void pm_batch_set_lookup(pm_client *client, uint32_t slot, const pm_name_lookup *lookup) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	pm_store_relaxed(&entry->name_hash, claim->hash);
-	REPLACES(entry) = claim->replaces;
+	pm_store_relaxed(&entry->name_hash, lookup->hash);
+	REPLACES(entry) = lookup->replaces;
 }
 
 static void seal(pm_client *client, uint32_t slot) {
 	const pm_entry *entry = pm_entry_at(client, slot);
-	pm_name_claim claim = {.hash = entry->name_hash};
+	pm_name_lookup lookup = {.hash = entry->name_hash};
 	if (entry->name_bytes != 0 && !entry->named) {
 		/* If the name is in the index again, an earlier object of this batch has it. */
-		uint32_t earlier = pm_index_find_name(client, pm_name_of(client, entry), entry->name_bytes, claim.hash);
-		claim.replaces = earlier != 0 ? earlier : REPLACES(entry);
+		uint32_t earlier = pm_index_find_name(client, pm_name_of(client, entry), entry->name_bytes, lookup.hash);
+		lookup.replaces = earlier != 0 ? earlier : REPLACES(entry);
 	}
-	pm_create_commit(client, slot, &claim);
+	pm_create_commit(client, slot, &lookup);
 }
 
 /* Postponing this makes sure that the lock has a next holder. Taking the lock is what completes an abandoned batch. */

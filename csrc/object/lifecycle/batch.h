@@ -24,7 +24,7 @@ void pm_batch_add(pm_client *client, uint32_t slot, uint32_t next);
 
 /* Records the result of pm_create_may_commit for a draft. Required for each draft that replaces a name, in the critical
  * section of pm_batch_commit. */
-void pm_batch_claim(pm_client *client, uint32_t slot, const pm_name_claim *claim);
+void pm_batch_set_lookup(pm_client *client, uint32_t slot, const pm_name_lookup *lookup);
 
 /* Commits and seals the drafts of `items`, which cannot fail, and makes their tokens handles. Set `pauses` only if none
  * replaces a name. Returns whether the lock is still held. */

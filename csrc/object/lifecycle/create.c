@@ -197,10 +197,10 @@ static inline int32_t may_reserve(pm_client *client, const plasmid_item *item, u
 }
 
 /* Finds the object that currently has the name, to be replaced. A name reserved by a draft cannot be replaced. */
-static inline int32_t may_replace(pm_client *client, const uint8_t *name, uint32_t bytes, pm_name_claim *claim) {
-	claim->replaces = name_owner(client, name, bytes, claim->hash);
-	if (claim->replaces != 0 && pm_state_of(pm_entry_at(client, claim->replaces)) == PLASMID_CREATED)
-		return name_taken(client, claim->replaces, name, bytes);
+static inline int32_t may_replace(pm_client *client, const uint8_t *name, uint32_t bytes, pm_name_lookup *lookup) {
+	lookup->replaces = name_owner(client, name, bytes, lookup->hash);
+	if (lookup->replaces != 0 && pm_state_of(pm_entry_at(client, lookup->replaces)) == PLASMID_CREATED)
+		return name_taken(client, lookup->replaces, name, bytes);
 	return 0;
 }
 
@@ -253,15 +253,16 @@ int32_t pm_create_begin(pm_client *client, const plasmid_item *item, const pm_ob
 }
 
 int32_t pm_create_place(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
-                        pm_name_claim *claim, uint32_t *slot, uint32_t *node, bool *locked) {
+                        pm_name_lookup *lookup, uint32_t *slot, uint32_t *node, bool *locked) {
 	*locked = true;
-	int32_t r = may_reserve(client, item, claim->hash);
+	int32_t r = may_reserve(client, item, lookup->hash);
 	if (r == 0)
 		r = pm_space_take(client, layout->granules, layout->align, slot, node, locked);
 	if (r != 0 || item->name_bytes == 0)
 		return r;
 	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;
-	r = reserves_name(item) ? may_reserve(client, item, claim->hash) : may_replace(client, name, item->name_bytes, claim);
+	r = reserves_name(item) ? may_reserve(client, item, lookup->hash)
+	                        : may_replace(client, name, item->name_bytes, lookup);
 	if (r != 0)
 		pm_space_return(client, *slot, *node);
 	return r;
@@ -407,14 +408,14 @@ int32_t pm_retain_children(pm_client *client, uint32_t slot, bool *locked) {
 	return r < 0 ? r : 0;
 }
 
-int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, pm_name_claim *claim) {
+int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, pm_name_lookup *lookup) {
 	const pm_entry *entry = pm_entry_at(client, slot);
-	*claim = (pm_name_claim){0};
+	*lookup = (pm_name_lookup){0};
 	if (entry->name_bytes == 0)
 		return 0;
 	const uint8_t *name = pm_name_of(client, entry);
-	claim->hash = pm_name_hash(client, name, entry->name_bytes);
-	return (flags & PLASMID_ITEM_REPLACE) == 0 ? 0 : may_replace(client, name, entry->name_bytes, claim);
+	lookup->hash = pm_name_hash(client, name, entry->name_bytes);
+	return (flags & PLASMID_ITEM_REPLACE) == 0 ? 0 : may_replace(client, name, entry->name_bytes, lookup);
 }
 
 static void set_sealed(const pm_client *client, pm_entry *entry, uint32_t creator) {
@@ -439,7 +440,7 @@ void pm_create_publish(pm_client *client, uint32_t slot) {
 	client->super->sealed_total++;
 }
 
-void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim) {
+void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_lookup *lookup) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	publish(client, slot, client->slot + 1);
 	if (pm_oversize(client, entry)) {
@@ -448,19 +449,19 @@ void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *cla
 	}
 	/* Unbind the replaced object. Until then both objects have the name; after a crash, the rebuild picks the one with
 	 * the greater name_order. */
-	if (claim->replaces != 0) {
-		pm_entry *replaced = pm_entry_at(client, claim->replaces);
-		pm_index_remove_name(client, claim->replaces);
+	if (lookup->replaces != 0) {
+		pm_entry *replaced = pm_entry_at(client, lookup->replaces);
+		pm_index_remove_name(client, lookup->replaces);
 		pm_store(&replaced->name_bytes, 0);
 		PM_FAILPOINT("seal:unbound");
-		pm_update_retention(client, claim->replaces);
+		pm_update_retention(client, lookup->replaces);
 	}
 	if (entry->name_bytes > 0 && !entry->named)
-		pm_index_add_name(client, slot, claim->hash);
+		pm_index_add_name(client, slot, lookup->hash);
 	client->super->sealed_total++;
 	if (client->held.handles[slot] == 0) /* otherwise its handle already retains it */
 		pm_update_retention(client, slot);
 	pm_notify(client, entry->id[0]);
 	if (entry->name_bytes > 0)
-		pm_notify(client, claim->hash);
+		pm_notify(client, lookup->hash);
 }

@@ -49,25 +49,25 @@ void pm_create_write_references(pm_client *client, uint32_t slot, const plasmid_
 int32_t pm_retain_children(pm_client *client, uint32_t slot, bool *locked);
 
 /* The result of looking up a draft's name; valid for one critical section. */
-typedef struct pm_name_claim {
+typedef struct pm_name_lookup {
 	uint32_t hash;     /* unused without a name */
 	uint32_t replaces; /* slot of the object that loses the name, or 0 */
-} pm_name_claim;
+} pm_name_lookup;
 
 /* Allocates a slot and an extent for a small object with only in-band bytes, and checks its name, whose hash is in
- * `claim`. Returns like pm_create_begin. In the same critical section, the caller must call either pm_space_return,
+ * `lookup`. Returns like pm_create_begin. In the same critical section, the caller must call either pm_space_return,
  * or pm_create_write_small and pm_create_commit. The object skips the CREATED state. */
 int32_t pm_create_place(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
-                        pm_name_claim *claim, uint32_t *slot, uint32_t *node, bool *locked);
+                        pm_name_lookup *lookup, uint32_t *slot, uint32_t *node, bool *locked);
 
 /* Initializes the entry that pm_create_place allocated, and writes the object's bytes and name. Does not publish it. */
 void pm_create_write_small(pm_client *client, uint32_t slot, uint32_t node, const plasmid_item *item);
 
 /* Checks that the draft can be sealed under its name. Returns 0 or NAME_TAKEN. */
-int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, pm_name_claim *claim);
+int32_t pm_create_may_commit(pm_client *client, uint32_t slot, uint32_t flags, pm_name_lookup *lookup);
 
 /* Seals the draft. Must follow pm_create_may_commit in the same critical section, with no other commit in between. */
-void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_claim *claim);
+void pm_create_commit(pm_client *client, uint32_t slot, const pm_name_lookup *lookup);
 
 /* Seals any client's draft in the primary data only. For recovery, which then binds the names. */
 void pm_create_publish(pm_client *client, uint32_t slot);

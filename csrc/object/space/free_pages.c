@@ -183,7 +183,7 @@ int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to) {
 	return r < 0 ? r : 0;
 }
 
-bool pm_free_pages_claim_slow(pm_client *client, uint32_t node) {
+bool pm_free_pages_use_slow(pm_client *client, uint32_t node) {
 	pm_chunk_map *map = &client->super->chunks;
 	const pm_extent *extent = &client->nodes[node];
 	pm_chunks chunks = pm_chunks_touching(extent->start, extent->start + extent->size);

@@ -39,9 +39,9 @@ int32_t pm_free_pages_punch_missing(pm_client *client, uint32_t *cursor);
 int32_t pm_free_pages_punch(pm_client *client, uint64_t from, uint64_t to);
 
 /* Call for a newly allocated extent. Returns true and clears its idle marks, or false if it overlaps a hole. */
-bool pm_free_pages_claim_slow(pm_client *client, uint32_t node);
-static inline bool pm_free_pages_claim(pm_client *client, uint32_t node) {
-	return __builtin_expect(client->super->chunks.has_marks == 0, 1) || pm_free_pages_claim_slow(client, node);
+bool pm_free_pages_use_slow(pm_client *client, uint32_t node);
+static inline bool pm_free_pages_use(pm_client *client, uint32_t node) {
+	return __builtin_expect(client->super->chunks.has_marks == 0, 1) || pm_free_pages_use_slow(client, node);
 }
 
 /* Finds free space that overlaps no hole. Returns the node of the free extent and sets *start, or returns 0. */

@@ -115,9 +115,9 @@ int32_t pm_preallocation_refill(plasmid_store *store, uint32_t granules, bool *l
 	return *locked ? 0 : r;
 }
 
-/* Claims a reserved entry so that it cannot be revoked. Returns its token number and sets *claimed, or returns 0 if none
+/* Takes a reserved entry so that it cannot be revoked. Returns its token number and sets *taken, or returns 0 if none
  * are left. */
-static inline uint32_t claim(plasmid_store *store, uint32_t granules, pm_token **claimed) {
+static inline uint32_t take_entry(plasmid_store *store, uint32_t granules, pm_token **taken) {
 	pm_client *client = store->client;
 	pm_preallocation *preallocation = &store->preallocations[granules - 1];
 	while (preallocation->count > 0) {
@@ -129,8 +129,8 @@ static inline uint32_t claim(plasmid_store *store, uint32_t granules, pm_token *
 		/* If the entry was revoked and reused, its version differs and the CAS fails. If its extent changed, it is
 		 * corrupt, which is detected when the token is ended under the lock. */
 		if (__builtin_expect(pm_load_relaxed(&entry->extent) == at->extent, 1) &&
-		    pm_cas(&entry->word, &preallocated, created | PM_WORD_CLAIMED)) {
-			*claimed = at;
+		    pm_cas(&entry->word, &preallocated, created | PM_WORD_TAKEN)) {
+			*taken = at;
 			return token;
 		}
 		/* Another client has revoked the entry. */
@@ -140,15 +140,15 @@ static inline uint32_t claim(plasmid_store *store, uint32_t granules, pm_token *
 	return 0;
 }
 
-uint32_t pm_preallocation_claim(plasmid_store *store, uint32_t granules) {
+uint32_t pm_preallocation_take(plasmid_store *store, uint32_t granules) {
 	pm_token *at;
-	return claim(store, granules, &at);
+	return take_entry(store, granules, &at);
 }
 
 uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t bytes) {
 	pm_client *client = store->client;
 	pm_token *at;
-	uint32_t token = claim(store, granules, &at);
+	uint32_t token = take_entry(store, granules, &at);
 	if (token == 0)
 		return 0;
 	/* Copy these to locals; otherwise the compiler would reload them after each atomic access. */
@@ -156,7 +156,7 @@ uint32_t pm_preallocation_put(plasmid_store *store, uint32_t granules, uint32_t 
 	const uint32_t slot = at->slot;
 	plasmid_exchange *exchange = store->exchange;
 	pm_entry *entry = pm_entry_at(client, slot);
-	PM_FAILPOINT("preallocate:claimed");
+	PM_FAILPOINT("preallocate:taken");
 	pm_handle_add_inline(client, slot);
 	/* Rewrite every field that the checksum covers, because the entry may have been corrupted since it was reserved. Skip
 	 * fields that are already correct, because a lock holder may be reading them. */

@@ -5,10 +5,10 @@
  * CREATED and fully initialized, but empty. No other process knows their ids, so a put can fill one and publish it
  * with a single store to its word:
  *
- *   (absent) --fill, under the lock--> reserved --claim--> claimed --put--> SEALED
+ *   (absent) --fill, under the lock--> reserved --take--> taken --put--> SEALED
  *                                         \--revoked for space (under the lock), or its creator exits--> (absent)
  *
- * Claiming and revoking are both a compare-and-swap on the word. Other lock holders do nothing else with the entry
+ * Taking and revoking are both a compare-and-swap on the word. Other lock holders do nothing else with the entry
  * until it is sealed. Reserved entries are included in the object count, so inspections subtract the number kept in
  * each client's record.
  *
@@ -50,9 +50,9 @@ bool pm_preallocation_has_room(plasmid_store *store, uint32_t granules);
 /* Publishes the filled entry in the token's slot as preallocated. Requires the lock or the lane. */
 void pm_preallocation_add(plasmid_store *store, uint32_t granules, uint32_t token);
 
-/* Claims an entry of this size, and returns its token, or 0. The caller seals the entry with a handle, and then calls
+/* Takes an entry of this size, and returns its token, or 0. The caller seals the entry with a handle, and then calls
  * pm_preallocation_used. */
-uint32_t pm_preallocation_claim(plasmid_store *store, uint32_t granules);
+uint32_t pm_preallocation_take(plasmid_store *store, uint32_t granules);
 static inline void pm_preallocation_used(pm_client *client, pm_token *at) {
 	at->kind = PM_TOKEN_HANDLE;
 	pm_add(&client->records[client->slot].preallocated, -1);

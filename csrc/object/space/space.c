@@ -424,7 +424,7 @@ static __attribute__((noinline, cold)) uint32_t avoid_holes(pm_client *client, u
 	if (node == 0)
 		return NEEDS_PAGES;
 	node = pm_heap_allocate_at(heap, client->nodes, node, start, granules);
-	pm_free_pages_claim(client, node);
+	pm_free_pages_use(client, node);
 	return node;
 }
 
@@ -474,7 +474,7 @@ static inline uint32_t allocate(pm_client *client, uint32_t granules, uint32_t a
 	uint32_t node = place(client, granules, align, queued);
 	if (align > 1 && granules >= pm_heap_granules(client) / HUGE_SHARE)
 		node = revoke_neighbours(client, node, granules, align, queued);
-	if (!is_node(node) || pm_free_pages_claim(client, node))
+	if (!is_node(node) || pm_free_pages_use(client, node))
 		return node;
 	return avoid_holes(client, node, granules, align, refused != 0);
 }

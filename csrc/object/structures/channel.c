@@ -321,7 +321,7 @@ int32_t pm_channel_receive(const plasmid_store *store, pm_channel *channel, uint
 
 /* ---- settling ------------------------------------------------------------------------------------------ */
 
-/* Returns true if the receiver holds the message in row `index` of a queue, and its lease has not expired. */
+/* Returns true if the receiver holds the message in row `index` of a queue, and its deadline has not passed. */
 static bool holds(pm_channel *channel, uint32_t receiver, uint32_t index) {
 	pm_channel_run_timers(channel);
 	return pm_message_owner(pm_load(&pm_channel_row_at(channel, index)->state)) == receiver;
@@ -372,7 +372,7 @@ int32_t pm_channel_renew(const plasmid_store *store, pm_channel *channel, uint32
 	pm_channel_begin(channel);
 	bool is_held = holds(channel, receiver, index);
 	if (is_held)
-		pm_channel_limit_lease(channel, index, ms);
+		pm_channel_set_deadline(channel, index, ms);
 	wake_and_finish(channel);
 	return is_held;
 }

@@ -15,11 +15,11 @@ static uint64_t holders_in_process(const pm_channel *channel, uint32_t receiver)
 	return holders;
 }
 
-static bool lease_several(const pm_channel *channel, uint64_t receivers) {
+static bool several_are_running(const pm_channel *channel, uint64_t receivers) {
 	uint32_t count = 0, index = channel->header->first;
 	for (; index != 0 && count < 2; index = pm_channel_row_at(channel, index)->next) {
 		uint32_t state = pm_load(&pm_channel_row_at(channel, index)->state), owner = pm_message_owner(state);
-		count += pm_message_kind(state) == PM_MESSAGE_LEASED && owner - 1 < PLASMID_CHANNEL_PARTIES &&
+		count += pm_message_kind(state) == PM_MESSAGE_RUNNING && owner - 1 < PLASMID_CHANNEL_PARTIES &&
 		         (receivers & pm_receiver_bit(owner)) != 0;
 	}
 	return count > 1;
@@ -48,7 +48,7 @@ static bool is_excused(pm_channel *channel, uint32_t receiver) {
 	if ((channel->delivery->excused & pm_receiver_bit(receiver)) != 0)
 		return true;
 	uint64_t holders = holders_in_process(channel, receiver);
-	if (!lease_several(channel, holders))
+	if (!several_are_running(channel, holders))
 		return false;
 	channel->delivery->excused |= holders;
 	return true;

@@ -7,7 +7,7 @@
 #include "object/table/object_table.h"
 #include "platform/cpu/atomic.h"
 
-/* Counts the LEASED messages. The other messages that a receiver holds are all in its batch. */
+/* Counts the RUNNING messages. The other messages that a receiver holds are all in its batch. */
 static uint32_t count_running(const pm_channel *channel) {
 	uint32_t count = 0;
 	for (uint64_t left = channel->header->present; left != 0; left &= left - 1) {
@@ -17,7 +17,7 @@ static uint32_t count_running(const pm_channel *channel) {
 		PM_VERIFY(receiver->fetched <= PM_CHANNEL_BATCH);
 		for (uint32_t i = 0; i < receiver->fetched && running != 0; i++) {
 			const uint32_t state = pm_load(&pm_channel_row_at(channel, receiver->batch[i])->state);
-			running -= pm_message_owner(state) == index && pm_message_kind(state) != PM_MESSAGE_LEASED;
+			running -= pm_message_owner(state) == index && pm_message_kind(state) != PM_MESSAGE_RUNNING;
 		}
 		count += running;
 	}
@@ -55,7 +55,7 @@ static void describe(const pm_channel *channel, uint32_t index, uint32_t state, 
 	                       .attempts = pm_message_attempts(row) - (kind == PM_MESSAGE_FETCHED),
 	                       .sent_s = entry->made_s};
 	PM_VERIFY(owner <= PLASMID_CHANNEL_PARTIES);
-	if (kind == PM_MESSAGE_LEASED)
+	if (kind == PM_MESSAGE_RUNNING)
 		to->flags = PLASMID_QUEUED_RUNNING | (owner != 0 && pm_isolates(channel, owner) ? PLASMID_QUEUED_LIMITED : 0);
 	if ((row->attempts & PM_MESSAGE_SUSPECT) != 0)
 		to->flags |= PLASMID_QUEUED_SUSPECT;

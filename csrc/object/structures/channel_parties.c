@@ -107,7 +107,7 @@ static void remove_receiver(pm_channel *channel, uint32_t index) {
 			if (at->pending == 0)
 				pm_channel_remove(channel, row);
 		} else if (pm_message_owner(pm_load(&at->state)) == index && !pm_channel_return(channel, row)) {
-			if (pm_message_kind(pm_load(&at->state)) == PM_MESSAGE_LEASED)
+			if (pm_message_kind(pm_load(&at->state)) == PM_MESSAGE_RUNNING)
 				pm_channel_abandon(channel, row);
 			else
 				pm_channel_remove(channel, row);

@@ -5,8 +5,10 @@
  * modified, so after a crash the next operation sees it and rebuilds.
  *
  *   READY --receive--> FETCHED --handed to the application--> TAKEN --any later call--> (free)
- *     ^                   |                              \--> LEASED --settle---------> (free)
+ *     ^                   |                              \--> RUNNING --settle--------> (free)
  *     \-------------------+--- the receiver exits or fails -----/
+ *
+ * The public API calls a RUNNING message "leased".
  *
  * A message that is sent or retried with a delay is DELAYED. It waits in a heap, outside the list, and is appended to
  * the list as READY when it is due.
@@ -27,7 +29,7 @@ enum pm_message_state {
 	PM_MESSAGE_READY = 1,
 	PM_MESSAGE_FETCHED = 2,
 	PM_MESSAGE_TAKEN = PLASMID_MESSAGE_TAKEN(PM_MESSAGE_FETCHED),
-	PM_MESSAGE_LEASED = PLASMID_MESSAGE_LEASED(PM_MESSAGE_FETCHED),
+	PM_MESSAGE_RUNNING = PLASMID_MESSAGE_LEASED(PM_MESSAGE_FETCHED),
 	PM_MESSAGE_DELAYED = 5
 };
 
@@ -63,7 +65,7 @@ typedef struct pm_channel_row {
 	uint64_t order;
 	union {
 		uint64_t pending; /* fan-out mode: one bit per receiver that has yet to take this message */
-		uint64_t due_ms;  /* queue mode: when the delay or the lease expires, on the channel's clock; 0: never */
+		uint64_t due_ms;  /* queue mode: when the delay or the attempt ends, on the channel's clock; 0: never */
 	};
 	union {
 		struct {
@@ -100,7 +102,7 @@ typedef struct pm_channel_delivery {
 	uint32_t unused;
 	uint64_t reboot_ms; /* makes up for restarts of the monotonic clock */
 	uint64_t latest_ms; /* the clock's latest reading */
-	uint64_t expiry_ms; /* no lease expires before this time; 0: none has a time limit */
+	uint64_t expiry_ms; /* no running message times out before this; 0: none has a deadline */
 	/* One bit per receiver row: see object/structures/channel_isolation.h. */
 	uint64_t isolating;     /* it joined as PLASMID_CHANNEL_ISOLATING_RECEIVER */
 	uint64_t holds_suspect; /* the last message that it fetched is a suspect */

@@ -34,14 +34,14 @@ uint64_t pm_channel_due(pm_channel *channel, uint64_t ms) {
 	return ms == 0 ? 0 : read_clock(channel->delivery) + ms + 1;
 }
 
-void pm_channel_limit_lease(pm_channel *channel, uint32_t index, uint64_t ms) {
+void pm_channel_set_deadline(pm_channel *channel, uint32_t index, uint64_t ms) {
 	uint64_t due_ms = pm_channel_due(channel, ms);
-	/* Lower the bound first, so that a crash cannot leave a lease that is never checked. */
+	/* Lower the bound first, so that a crash cannot leave a deadline that is never checked. */
 	channel->delivery->expiry_ms = earlier(channel->delivery->expiry_ms, due_ms);
 	pm_store(&pm_channel_row_at(channel, index)->due_ms, due_ms);
 }
 
-static void expire_leases(pm_channel *channel, uint64_t now_ms) {
+static void expire_running(pm_channel *channel, uint64_t now_ms) {
 	const pm_channel_header *header = channel->header;
 	uint32_t held = header->used - header->shared.ready - channel->delivery->delayed;
 	uint64_t expiry_ms = 0;
@@ -51,7 +51,7 @@ static void expire_leases(pm_channel *channel, uint64_t now_ms) {
 		if (kind == PM_MESSAGE_READY)
 			continue;
 		held--;
-		if (kind == PM_MESSAGE_LEASED && row->due_ms != 0 && row->due_ms <= now_ms)
+		if (kind == PM_MESSAGE_RUNNING && row->due_ms != 0 && row->due_ms <= now_ms)
 			pm_channel_abandon(channel, index);
 		else
 			expiry_ms = earlier(expiry_ms, row->due_ms);
@@ -67,7 +67,7 @@ void pm_channel_run_timers(pm_channel *channel) {
 	while (delivery->first_due != 0 && next_due(channel) <= now_ms)
 		pm_channel_promote(channel);
 	if (delivery->expiry_ms != 0 && delivery->expiry_ms <= now_ms)
-		expire_leases(channel, now_ms);
+		expire_running(channel, now_ms);
 }
 
 uint32_t pm_channel_next_timer_ms(pm_channel *channel) {

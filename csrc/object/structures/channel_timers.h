@@ -1,4 +1,4 @@
-/* channel_timers.h - the delays of a queue's messages, and the time limits of its leases.
+/* channel_timers.h - the delays of a queue's messages, and the deadlines of those that are running.
  *
  * No thread runs the timers. Calls on the channel apply those that have expired, and a waiting receiver learns how long
  * it may sleep. */
@@ -14,9 +14,9 @@ uint64_t pm_channel_now(pm_channel *channel);
 uint64_t pm_channel_due(pm_channel *channel, uint64_t ms);
 
 /* Sets the time limit of the message that a receiver holds in row `index` to `ms` from now. */
-void pm_channel_limit_lease(pm_channel *channel, uint32_t index, uint64_t ms);
+void pm_channel_set_deadline(pm_channel *channel, uint32_t index, uint64_t ms);
 
-/* Makes the messages READY whose delay or lease has expired. */
+/* Makes the messages READY whose delay is over or whose deadline has passed. */
 void pm_channel_run_timers(pm_channel *channel);
 
 /* Returns the milliseconds until the next timer expires: at least 1, or 0 if there is none. */

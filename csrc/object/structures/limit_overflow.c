@@ -122,9 +122,9 @@ void pm_overflow_replace(pm_client *client, uint32_t overflow, uint32_t group, u
 	const uint32_t current = 2 * group + (shard_at(client, overflow, 2 * group) == 0), spare = current ^ 1;
 	release(client, overflow, spare);
 	if (draft != 0) {
-		pm_name_claim claim;
-		pm_create_may_commit(client, draft, 0, &claim);
-		pm_create_commit(client, draft, &claim);
+		pm_name_lookup lookup;
+		pm_create_may_commit(client, draft, 0, &lookup);
+		pm_create_commit(client, draft, &lookup);
 		pm_structure_refer(client, overflow, spare, draft);
 		pm_overflow_header(client, overflow)->bytes += pm_entry_at(client, draft)->bytes;
 	}

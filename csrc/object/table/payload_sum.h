@@ -19,7 +19,7 @@ static inline bool pm_sums_enabled(const pm_client *client) {
 	return __builtin_expect(pm_load_relaxed(&client->super->sums) == PM_SUMS, 0);
 }
 
-/* Computes and stores the payload checksum of a draft, or of a preallocated entry that a put has claimed. Does not need
+/* Computes and stores the payload checksum of a draft, or of a preallocated entry that a put has taken. Does not need
  * the lock. */
 void pm_sum_write(pm_client *client, uint32_t slot);
 

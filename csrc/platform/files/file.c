@@ -309,15 +309,15 @@ static int populate(int fd, uint64_t from, uint64_t to) {
 	return 0;
 }
 
-int pm_file_claim(int fd) {
-	/* When another process opens the file, the kernel signals the lease holder. The default signal, SIGIO, would
+int pm_file_begin_exclusive(int fd) {
+	/* When another process opens the file, the kernel signals this one. The default signal, SIGIO, would
 	 * terminate this process, so request SIGURG, which is ignored by default. */
 	if (fcntl(fd, F_SETSIG, SIGURG) != 0)
 		return -1;
 	return fcntl(fd, F_SETLEASE, F_WRLCK);
 }
 
-void pm_file_unclaim(int fd) {
+void pm_file_end_exclusive(int fd) {
 	fcntl(fd, F_SETLEASE, F_UNLCK);
 }
 

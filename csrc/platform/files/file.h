@@ -16,7 +16,7 @@ enum pm_open {
 	PM_OPEN_TEMPORARY = 8,  /* creates an unnamed file in directory `path`; may fail with EOPNOTSUPP, EISDIR or EINVAL */
 	PM_OPEN_DIRECTORY = 16, /* fails with ENOTDIR unless the path is a directory */
 	PM_OPEN_NOFOLLOW = 32,  /* fails with ELOOP if the path is a symbolic link */
-	PM_OPEN_NONBLOCK = 64   /* does not block on a FIFO, or on a file held with pm_file_claim */
+	PM_OPEN_NONBLOCK = 64   /* does not block on a FIFO, or on a file held with pm_file_begin_exclusive */
 };
 
 enum pm_file_type {
@@ -112,11 +112,11 @@ void pm_file_unlock(int dir_fd, int lock);
 /* Returns 1 if `path` (relative to `dir_fd`) refers to the file `id`, 0 if not, or -1 if that cannot be determined. */
 int pm_file_is_at(pm_file_id id, int dir_fd, const char *path);
 
-/* Claims exclusive use of the file with a kernel write lease (F_SETLEASE). Any process that opens the file then blocks
- * until the claim is released, for at most 45 s. Returns 0, or -1 with errno: EAGAIN if the file is open anywhere else;
- * any other value means that leases are unsupported. */
-int pm_file_claim(int fd);
-void pm_file_unclaim(int fd);
+/* Acquires exclusive use of the file, with F_SETLEASE. Any process that opens the file then blocks until
+ * pm_file_end_exclusive, for at most 45 s. Returns 0, or -1 with errno: EAGAIN if the file is open anywhere else; any
+ * other value means that F_SETLEASE is unsupported. */
+int pm_file_begin_exclusive(int fd);
+void pm_file_end_exclusive(int fd);
 
 /* Allocates space for the range [from, to), so that later writes to it cannot fail. Each system call allocates at most
  * PM_RESERVE_STEP bytes. Returns 0, or -1 with errno: ENOSPC, or EOPNOTSUPP if the file system has no fallocate. */

@@ -13,7 +13,7 @@
 
 typedef struct sliced_job {
 	uint64_t from, to, slice_bytes;
-	uint64_t next; /* index of the next unclaimed slice, counted from offset 0 */
+	uint64_t next; /* index of the next slice to hand out, counted from offset 0 */
 	pm_slice_work *work;
 	void *context;
 } sliced_job;

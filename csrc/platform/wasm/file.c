@@ -265,12 +265,12 @@ int pm_file_is_at(pm_file_id id, int dir_fd, const char *path) {
 	return pm_file_stat_at(dir_fd, path, &info) == 0 && info.id.inode == id.inode;
 }
 
-int pm_file_claim(int fd) {
+int pm_file_begin_exclusive(int fd) {
 	(void)fd;
 	return fail(ENOTSUP);
 }
 
-void pm_file_unclaim(int fd) {
+void pm_file_end_exclusive(int fd) {
 	(void)fd;
 }
 

@@ -21,8 +21,8 @@
 #define CONVERTING 1u
 #define MOVING 2u
 
-#define CLAIM_PAUSE_NS 1000000u
-#define CLAIM_NS 1000000000ull /* maximum wait for other processes to close the file before converting it */
+#define EXCLUDE_PAUSE_NS 1000000u
+#define EXCLUDE_NS 1000000000ull /* maximum wait for other processes to close the file before converting it */
 
 _Static_assert(offsetof(pm_plan, heap_at) == offsetof(pm6_plan, heap_at) && PM_MOVE_BYTES == 65536u,
                "`move` also completes a conversion to layout 6");
@@ -60,23 +60,23 @@ static int32_t in_use(const char *path, const pm_released *old, uint32_t pid) {
 			path, old->super.plan.version, who, PM_LAYOUT_VERSION);
 }
 
-/* Keeps processes of the older version out of the store by locking all client slots. Also takes a kernel file lease,
- * which fails if a process has opened the file but not yet locked a slot; that process would go on to use the old
- * tables. If the file system does not support leases, only the slot locks are used. */
+/* Keeps processes of the older version out of the store by locking all client slots. Also acquires exclusive use of the
+ * file, which fails if a process has opened the file but not yet locked a slot; that process would go on to use the old
+ * tables. If the file system does not support that, only the slot locks are used. */
 static int32_t exclude_others(int fd, const pm_released *old, const char *path, uint64_t timeout_ns) {
-	uint64_t deadline = pm_monotonic_ns() + (timeout_ns < CLAIM_NS ? timeout_ns : CLAIM_NS);
+	uint64_t deadline = pm_monotonic_ns() + (timeout_ns < EXCLUDE_NS ? timeout_ns : EXCLUDE_NS);
 	for (;;) {
 		uint32_t pid = holder_of(fd, old);
 		if (pid != 0)
 			return in_use(path, old, pid);
 		if (pm_bytelock_take_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS) == 0) {
-			if (pm_file_claim(fd) == 0 || errno != EAGAIN)
+			if (pm_file_begin_exclusive(fd) == 0 || errno != EAGAIN)
 				return 0;
 			pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
 		}
 		if (pm_monotonic_ns() > deadline)
 			return in_use(path, old, holder_of(fd, old));
-		pm_sleep_ns(CLAIM_PAUSE_NS);
+		pm_sleep_ns(EXCLUDE_PAUSE_NS);
 	}
 }
 
@@ -239,7 +239,7 @@ int32_t pm_migrate(int fd, const char *path, uint64_t timeout_ns) {
 		return pm_fail(PLASMID_E_NO_MEMORY, "out of memory while converting a store");
 	int32_t r = migrate(fd, path, timeout_ns, old);
 	pm_bytelock_drop_all(fd, PM5_LOCK_BYTES_AT, PM5_MAX_CLIENTS);
-	pm_file_unclaim(fd);
+	pm_file_end_exclusive(fd);
 	free(old);
 	return r;
 }

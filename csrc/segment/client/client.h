@@ -402,11 +402,11 @@ struct plasmid_store {
 	pm_thread owner;
 	uint32_t index;
 	uint32_t closed;
-	bool late;     /* closed, but its tokens are not ended yet because the lock was busy */
-	bool kept;     /* if set, closing the store does not recycle its `exchange` buffer */
-	bool claimed;  /* a thread is about to close it; pm_registry_mutex guards this and the next four fields */
-	bool dropped;  /* the application no longer references it; see process/closed_stores.h */
-	bool finished; /* closed and fully cleaned up */
+	bool late;         /* closed, but its tokens are not ended yet because the lock was busy */
+	bool kept;         /* if set, closing the store does not recycle its `exchange` buffer */
+	bool being_closed; /* a thread is about to close it; pm_registry_mutex guards this and the next four fields */
+	bool dropped;      /* the application no longer references it; see process/closed_stores.h */
+	bool finished;     /* closed and fully cleaned up */
 	struct plasmid_store *previous, *next_dropped;
 	int wake_socket; /* socket that wakes this thread's event loop; the loop owns it; -1: none */
 	uint64_t wake_socket_name;

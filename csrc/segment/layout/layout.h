@@ -566,7 +566,7 @@ typedef struct pm_superblock {
 	uint64_t last_scan; /* hint: the last complete scan for dead clients; see recovery/scan.c */
 	pm_chunk_map chunks __attribute__((aligned(64)));
 	uint32_t collectable_changes; /* see object/holders/collectable.h */
-	uint64_t peer_lease;          /* duration in ms << 32 | monotonic time of renewal; see object/holders/peer_pins.h */
+	uint64_t peer_renewal;        /* duration in ms << 32 | monotonic time of renewal; see object/holders/peer_pins.h */
 	uint64_t changed[PM_CHANGE_GROUPS / 64]; /* see object/lifecycle/changes.h */
 } pm_superblock;
 
@@ -603,7 +603,7 @@ _Static_assert(sizeof(pm_spill_file) == 40, "spill file");
 
 /* Flags in the word of a CREATED entry. */
 #define PM_WORD_PREALLOCATED 0x100u  /* set aside for a future put; any thread that holds the lock may revoke it */
-#define PM_WORD_CLAIMED 0x200u       /* a put has taken the preallocated entry and is about to seal it */
+#define PM_WORD_TAKEN 0x200u         /* a put has taken the preallocated entry and is about to seal it */
 #define PM_WORD_RESERVES_NAME 0x400u /* the draft reserves its name until it is sealed */
 #define PM_WORD_BATCHED 0x800u       /* the draft is complete, and linked to the next one of its batch */
 
@@ -619,7 +619,7 @@ static inline uint32_t pm_word_creator(uint64_t word) {
 	return (uint32_t)(word >> 16 & 0xffff);
 }
 static inline bool pm_word_preallocated(uint64_t word) {
-	return (word & (PM_WORD_PREALLOCATED | PM_WORD_CLAIMED)) != 0;
+	return (word & (PM_WORD_PREALLOCATED | PM_WORD_TAKEN)) != 0;
 }
 static inline bool pm_word_reserves_name(uint64_t word) {
 	return pm_word_state(word) == PLASMID_CREATED && (word & PM_WORD_RESERVES_NAME) != 0;

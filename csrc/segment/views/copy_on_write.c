@@ -8,7 +8,7 @@
 #include "platform/memory/memory.h"
 #include "platform/memory/page.h"
 
-#define CLAIM_PAUSE_NS 50000u
+#define PENDING_PAUSE_NS 50000u
 
 bool pm_mapping_owns_pages(const pm_client *client, uint32_t slot) {
 	pm_heap_range at = pm_heap_range_of(client, slot);
@@ -22,10 +22,10 @@ void pm_cow_set(uint32_t *word, uint32_t cow_state) {
 }
 
 void pm_cow_wait(void) {
-	pm_sleep_ns(CLAIM_PAUSE_NS);
+	pm_sleep_ns(PENDING_PAUSE_NS);
 }
 
-static bool claim(uint32_t *word) {
+static bool lock_if_shared(uint32_t *word) {
 	for (;;) {
 		uint32_t seen = pm_load(word);
 		if ((seen & PM_COW_BITS) == PM_COW_PRIVATE)
@@ -37,7 +37,7 @@ static bool claim(uint32_t *word) {
 }
 
 static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t address, uint64_t bytes) {
-	if (!claim(word))
+	if (!lock_if_shared(word))
 		return 0;
 	if (pm_load(&pm_mapping_table[seen->index].kind) !=
 	    seen->kind) { /* the mapping was moved to private memory while this thread waited */
@@ -57,7 +57,7 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 /* Handles a write fault in a mapping whose pages are already private, by making them writable. */
 static int map_private(const pm_mapping *seen) {
 	uint32_t *word = &pm_mapping_table[seen->index].cow_state;
-	if (!claim(word))
+	if (!lock_if_shared(word))
 		return 0;
 	pm_add(&seen->client->views.cow_count, 1);
 	int error = pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) != 0 ? errno : 0;

@@ -17,9 +17,9 @@ static uint32_t *cow_state_of(const pm_client *client, uint32_t slot, uint32_t m
 	return mapping == 0 ? &client->views.cow_states[slot] : &pm_mapping_table[mapping].cow_state;
 }
 
-/* Locks a mapping against changes by other threads, by setting its state to PENDING. Unlike `claim` in copy_on_write.c,
- * also accepts a mapping that is already copy-on-write, and sets *was_private in that case. */
-static void claim_any(uint32_t *word, bool *was_private) {
+/* Locks a mapping against changes by other threads, by setting its state to PENDING. Unlike lock_if_shared in
+ * copy_on_write.c, also accepts a mapping that is already copy-on-write, and sets *was_private in that case. */
+static void lock_mapping(uint32_t *word, bool *was_private) {
 	for (;;) {
 		uint32_t seen = pm_load(word);
 		*was_private = (seen & PM_COW_BITS) == PM_COW_PRIVATE;
@@ -32,7 +32,7 @@ static void claim_any(uint32_t *word, bool *was_private) {
 static void add_part(pm_client *client, pm_privatizing *it, uint32_t mapping, uint32_t cover) {
 	pm_private_part *part = &it->parts[it->count++];
 	*part = (pm_private_part){.mapping = mapping, .cover = cover};
-	claim_any(cow_state_of(client, it->slot, mapping), &part->was_private);
+	lock_mapping(cow_state_of(client, it->slot, mapping), &part->was_private);
 	if (mapping != 0)
 		pm_mapping_table[mapping].leases++;
 	/* Make the pages read-only while they are copied. A thread that writes to them faults, and waits for

@@ -13,7 +13,7 @@
  * copies. The object needs a single mapping, of the 65,530 that a process may have, however many of its pages are
  * written to.
  *
- *   SHARED --a fault claims it--> PENDING --mapped--> PRIVATE --its last view ends: mapped as before--> SHARED
+ *   SHARED --a fault locks it--> PENDING --mapped--> PRIVATE --its last view ends: mapped as before--> SHARED
  *
  * A DISK mapping is private from the start, and only becomes writable. If its file was truncated, an access raises
  * SIGBUS. Zeros are then mapped there, and the mapping counts as copy-on-write, so that the next get checks the file

@@ -92,7 +92,7 @@ static void mark(pm_client *client, batch *group, uint32_t file) {
 
 /* Selects a batch of files to merge, starting at row *from of the file table. Marks this client as their owner, so that
  * no other process rewrites them. Requires the lock. */
-static void claim(pm_client *client, uint32_t *from, enum dead_fraction threshold, batch *group) {
+static void select_batch(pm_client *client, uint32_t *from, enum dead_fraction threshold, batch *group) {
 	uint64_t max_bytes = pm_file_table_max_bytes(client) / 4 * 3; /* leave a quarter of the new file for padding */
 	file_totals all = sum_files(client);
 	*group = (batch){.crowded = all.rows >= CROWDED_ROWS};
@@ -285,9 +285,9 @@ static int32_t rewrite_batch(pm_client *client, uint32_t *from, enum dead_fracti
 	int32_t r = pm_lock(client);
 	if (r != 0)
 		return r;
-	claim(client, from, threshold, &group);
+	select_batch(client, from, threshold, &group);
 	pm_unlock(client);
-	PM_FAILPOINT("compact:claimed");
+	PM_FAILPOINT("compact:selected");
 	if (group.files == 0)
 		return 0;
 	relocation *moves = malloc(group.live * sizeof *moves);

@@ -26,11 +26,11 @@
 #define POLL_NS 10000000u /* how often a waiter checks that the restoring process is alive */
 #define WAIT 1            /* return value: another thread is restoring the object, so wait and retry */
 
-/* ---- claim ----------------------------------------------------------------------------------------- */
+/* ---- begin ----------------------------------------------------------------------------------------- */
 
 /* Checks whether this thread may restore the object. Returns 0 if so, WAIT if another thread is restoring it, or an
  * error. Sets *sealed if no restore is needed. Requires the lock. */
-static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found, bool *sealed) {
+static int32_t may_restore(pm_client *client, uint32_t slot, const uint32_t id[4], uint32_t *found, bool *sealed) {
 	int32_t r = pm_locate_sealed(client, slot, id, found);
 	/* An object larger than the heap is mapped from its file and never restored, so treat it as already in memory. */
 	*sealed = r == 0 && (pm_state_of(pm_entry_at(client, *found)) == PLASMID_SEALED ||
@@ -53,7 +53,7 @@ static int32_t check_claim(pm_client *client, uint32_t slot, const uint32_t id[4
 
 /* Records that this process is restoring the object into the heap extent `node`, and prepares *reader for the read.
  * Requires the lock. */
-static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_reader *reader) {
+static void begin_restore(pm_client *client, uint32_t slot, uint32_t node, pm_payload_reader *reader) {
 	pm_disk_location *location = &client->locations[slot];
 	const pm_extent *extent = &client->nodes[node];
 	PM_EXTENT_OWNER(client->nodes[node]) = slot;
@@ -66,14 +66,14 @@ static void claim(pm_client *client, uint32_t slot, uint32_t node, pm_payload_re
 
 /* Tries to become the thread that restores the object. Returns WAIT if another thread is restoring it, or an error.
  * Returns 0 on success, and also (with *sealed set) if no restore is needed. */
-static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4], pm_payload_reader *reader,
-                          bool *sealed) {
+static int32_t try_begin_restore(pm_client *client, uint32_t slot, const uint32_t id[4], pm_payload_reader *reader,
+                                 bool *sealed) {
 	uint32_t found, node = 0;
 	bool locked = true;
 	int32_t r = pm_lock(client);
 	if (r != 0)
 		return r;
-	r = check_claim(client, slot, id, &found, sealed);
+	r = may_restore(client, slot, id, &found, sealed);
 	if (r == 0 && !*sealed) {
 		uint32_t granules = pm_entry_at(client, found)->granules;
 		r = pm_space_take_extent(client, granules,
@@ -85,9 +85,9 @@ static int32_t claim_once(pm_client *client, uint32_t slot, const uint32_t id[4]
 	/* Check again: the allocation may have released the lock, and another thread may then have restored the object, freed
 	 * it or started restoring it. */
 	if (r == 0 && node != 0) {
-		r = check_claim(client, slot, id, &found, sealed);
+		r = may_restore(client, slot, id, &found, sealed);
 		if (r == 0 && !*sealed)
-			claim(client, found, node, reader);
+			begin_restore(client, found, node, reader);
 		else
 			pm_heap_free(&client->super->heap, client->nodes, node);
 	}
@@ -175,7 +175,7 @@ static int32_t finish_restore(pm_client *client, const void *arguments) {
 }
 
 /* Calls finish_restore, given the result of the read. Every other reader of the object waits until that has run. */
-static int32_t release_claim(pm_client *client, const pm_payload_reader *reader, int32_t result) {
+static int32_t end_restore(pm_client *client, const pm_payload_reader *reader, int32_t result) {
 	const finished_read read = {.reader = *reader, .result = result};
 	int32_t r = pm_lock(client);
 	if (r == PLASMID_E_LOCK_TIMEOUT)
@@ -213,13 +213,13 @@ int32_t pm_spill_restore(pm_client *client, uint32_t slot, const uint32_t id[4],
 	for (;;) {
 		pm_payload_reader reader;
 		bool sealed = false;
-		int32_t r = claim_once(client, slot, id, &reader, &sealed);
+		int32_t r = try_begin_restore(client, slot, id, &reader, &sealed);
 		if (sealed)
 			return 0;
 		if (r == 0) {
-			PM_FAILPOINT("restore:claimed");
+			PM_FAILPOINT("restore:begun");
 			reader.is_in_heap = true;
-			r = release_claim(client, &reader, pm_payload_read(client, &reader));
+			r = end_restore(client, &reader, pm_payload_read(client, &reader));
 			if (r <= 0)
 				return r;
 		} else if (r == PLASMID_E_STORE_FULL || r == PLASMID_E_NO_SPACE) {

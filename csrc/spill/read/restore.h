@@ -1,6 +1,6 @@
 /* restore.h - reads a spilled object back into the heap.
  *
- *   claim     locked     allocates an extent and records it and the reader in the disk location. Other readers wait,
+ *   begin     locked     allocates an extent and records it and the reader in the disk location. Other readers wait,
  *                        or take over if this one dies
  *   read      unlocked   reads the header and payload, and verifies the checksum
  *   publish   locked     copies the references and name after the payload, and publishes SEALED with one atomic
