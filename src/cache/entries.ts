@@ -6,7 +6,7 @@ import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import { isFull } from "../native/failure.ts";
 import { Exchange } from "../native/layout.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { idText, type ObjectRef } from "../object/ref.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";
 import { checkStoreName } from "../store/name.ts";
 import { ReadMode } from "../store/read/read-mode.ts";
@@ -89,7 +89,7 @@ export class Entries {
         this.#structure("computing", { bytes: claimBytes(groups) }),
       );
       const offset = offsetOf(() => this.objects.clock());
-      this.#clock = new SharedClock(counters.ref.join(), () => now() + offset, this.counters.clockLead);
+      this.#clock = new SharedClock(idText(counters.ref), () => now() + offset, this.counters.clockLead);
     } catch (error) {
       this.store.close();
       throw error;

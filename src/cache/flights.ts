@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { MAX_TIMER_MS, startTimeout, startUserTimeout, type Timeout } from "../base/clock.ts";
 import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
 import { race } from "../base/race.ts";
+import { idText } from "../object/ref.ts";
 import { xxHash32 } from "../runtime/hash.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
@@ -92,7 +93,7 @@ export class Flights {
     this.#claims = new Claims(structures, claims);
     this.#dependencies = new Dependencies(structures);
     this.#store = structures.segment.name;
-    this.#id = claims.ref.subarray(1).join();
+    this.#id = idText(claims.ref);
   }
 
   /**

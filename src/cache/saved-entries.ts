@@ -1,6 +1,6 @@
 import { warnOnce } from "../base/arguments.ts";
 import { FreedError, ObjectLostError } from "../base/errors.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { NO_REF, type ObjectRef } from "../object/ref.ts";
 import { unixMs } from "../runtime/process.ts";
 import type { Store } from "../store/store.ts";
 import type { Converter } from "../transfer/load-objects.ts";
@@ -44,7 +44,7 @@ export class SavedEntries implements Converter, Disposable {
       warn("The file has no record of deletions, so deleted values may be back. Call clear() if that matters.");
       return;
     }
-    const tableOf = (bytes: Uint8Array) => ({ token: 0, ref: new Int32Array(), buffer: new Uint8Array(bytes).buffer });
+    const tableOf = (bytes: Uint8Array) => ({ token: 0, ref: NO_REF, buffer: new Uint8Array(bytes).buffer });
     this.#shift = this.#entries.clock() - state.clock - Math.max(0, unixMs() - state.unixMs);
     this.#invalidations = new Invalidations(tableOf(state.invalidations));
     this.#expirations = state.expirations && new Expirations(this.#invalidations, tableOf(state.expirations));
@@ -56,10 +56,10 @@ export class SavedEntries implements Converter, Disposable {
     return parseEntryName(name) !== undefined;
   }
 
-  convert(name: string, { slot, a, b, c, d }: ObjectRef): boolean {
+  convert(name: string, ref: ObjectRef): boolean {
     if (isFailedName(name)) return false;
     const { store } = this.#entries;
-    return store.lease(store.internals.refs.borrow([slot, a, b, c, d])).use(stored => {
+    return store.lease(store.internals.refs.borrow(ref)).use(stored => {
       const entry = unpackEntry(stored);
       return entry !== undefined && !this.#wasDeleted(name, entry) && this.#put(name, entry);
     });

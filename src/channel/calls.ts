@@ -12,8 +12,9 @@ import {
   setU64,
   u64,
 } from "../native/layout.ts";
+import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { idText, type ObjectRef, refAt } from "../object/ref.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
 import { type ChannelOptions, channelBytes, initialBytes, optionsOf, rowsIn, statedBits, wordsOf } from "./options.ts";
@@ -36,7 +37,7 @@ const SMALL_CAPACITY = 64;
 
 const SUCCESSOR = CHANNEL_SUCCESSOR_AT / 4;
 
-const NO_REF = new Int32Array(5);
+const NO_FAILURE = new Int32Array(REF_WORDS);
 
 function wasHeld(code: number): boolean {
   return code === 1 || code === POSTPONED;
@@ -74,7 +75,7 @@ export class ChannelCalls {
     this.#structure = structure;
     this.#options = optionsOf(this.words);
     const lead = new Uint32Array(structure.buffer, CHANNEL_LEAD_AT, 1);
-    this.#clock = new SharedClock(structure.ref.join(), () => this.#core.plasmid_clock_ms(), lead);
+    this.#clock = new SharedClock(idText(structure.ref), () => this.#core.plasmid_clock_ms(), lead);
   }
 
   /**
@@ -144,7 +145,7 @@ export class ChannelCalls {
     const found = this.structures.open(StructureKind.channel, this.name, { bytes: 0, isPersistent: true });
     if (found === undefined) return;
     // Otherwise the move has not taken effect, or the channel was destroyed and created again.
-    const isSuccessor = found.ref.every((word, i) => word === this.words[SUCCESSOR + i]);
+    const isSuccessor = refAt(this.words, SUCCESSOR).equals(found.ref);
     const unused = isSuccessor ? this.#structure : found;
     if (isSuccessor) this.#use(found);
     this.segment.detachAndRelease(unused.buffer);
@@ -184,10 +185,10 @@ export class ChannelCalls {
     return this.#core.plasmid_channel_send_after(this.#at, this.token, sender, from, count, delayMs);
   }
 
-  sendObject(sender: number, { slot, a, b, c, d }: ObjectRef, delayMs: number): number {
+  sendObject(sender: number, ref: ObjectRef, delayMs: number): number {
     this.#tryFollowMove();
     if (delayMs > 0) this.#clock.fakeTime();
-    return this.#core.plasmid_channel_send_object_after(this.#at, this.token, sender, slot, a, b, c, d, delayMs);
+    return this.segment.byRef.sendToChannel(this.token, sender, ref, delayMs);
   }
 
   receive(receiver: number, limit: number, waits: boolean): number {
@@ -223,8 +224,7 @@ export class ChannelCalls {
    * FULL, ENDED, POSTPONED or an error code.
    */
   reject(receiver: number, row: number, target?: ChannelCalls, failure?: ObjectRef, isFallback = false): number {
-    const ref =
-      failure === undefined ? NO_REF : Int32Array.of(failure.slot, failure.a, failure.b, failure.c, failure.d);
+    const ref = failure === undefined ? NO_FAILURE : packRefs([failure]);
     return this.#core.plasmid_channel_fail(
       this.#at,
       this.token,

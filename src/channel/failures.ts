@@ -98,8 +98,7 @@ export class FailureTable implements Disposable {
   /** Frees the table and its failures. */
   destroy(): void {
     this.open({ creates: false });
-    const { core, at } = this.#channel.segment;
-    for (const { ref } of this.#parts.values()) core.plasmid_free(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!);
+    for (const { ref } of this.#parts.values()) this.#channel.segment.byRef.free(ref);
     this[Symbol.dispose]();
   }
 

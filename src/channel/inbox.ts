@@ -504,7 +504,10 @@ export class Inbox {
         attempts: dataWords[w + Message.attempts / 4]!,
         stateAt: dataWords[w + Message.stateAt / 4]!,
         state: dataWords[w + Message.state / 4]!,
-        ref: bytes < 0 ? this.#refAt(w + Message.ref / 4) : undefined,
+        ref:
+          bytes < 0
+            ? this.#store.internals.refs.borrowAt(this.#calls.segment.dataWords, w + Message.ref / 4)
+            : undefined,
         isSpilled: bytes === Code.SPILLED,
         part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
         original: undefined,
@@ -522,11 +525,5 @@ export class Inbox {
       at += Message.size + ((Math.max(0, bytes) + 7) & ~7);
     }
     return batch;
-  }
-
-  #refAt(w: number): ObjectRef {
-    const { buffer, byteOffset } = this.#calls.segment.dataWords;
-    const words = new Int32Array(buffer, byteOffset + w * 4, 5);
-    return this.#store.internals.refs.borrow([words[0]!, words[1]!, words[2]!, words[3]!, words[4]!]);
   }
 }

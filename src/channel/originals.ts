@@ -31,18 +31,17 @@ export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, b
  */
 export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Original {
   const { segment, codec } = store.internals;
-  const { core, at, words } = segment;
-  const { slot, a, b, c, d } = ref;
+  const { byRef, words } = segment;
   // The channel frees a delivered message even if refs to it exist, so pin it. The pin ends if this process dies.
-  if (core.plasmid_export(at, slot, a, b, c, d, ExportFlag.OWNED, 0) < 0) {
+  if (byRef.export(ref, ExportFlag.OWNED, 0) < 0) {
     // No room for a pin, so copy the value. Waiting for room could deadlock: this receiver may be the one to free it.
     const snapshot = codec.snapshot(value);
     return { decode: () => codec.decodeSnapshot(snapshot) };
   }
-  const [pin, first, second] = [words[0]!, words[1]!, words[2]!];
+  const pin = [words[0]!, words[1]!, words[2]!] as const;
   return {
     decode: () => store.peek(ref),
     // The channel did not free the message because it was pinned, so the last receiver to unpin it must do so.
-    release: () => void core.plasmid_discard(at, slot, a, b, c, d, pin, first, second),
+    release: () => void byRef.discard(ref, pin),
   };
 }

@@ -2,6 +2,7 @@ import { TimedOutError } from "../base/errors.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { withPath } from "../codec/wire/errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
+import { NO_PIN } from "../native/ref-id.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
@@ -319,10 +320,9 @@ export class Outbox {
   }
 
   /** Frees the object of a message that will not be sent. */
-  freeObject({ slot, a, b, c, d, handle }: ObjectRef): void {
-    const { core, at } = this.segment;
-    core.plasmid_discard(at, slot, a, b, c, d, 0, 0, 0);
-    this.segment.detachAndRelease(handle!);
+  freeObject(ref: ObjectRef): void {
+    this.segment.byRef.discard(ref, NO_PIN);
+    this.segment.detachAndRelease(ref.handle!);
   }
 
   /** Encodes a value at TARGET_AT and returns its length. Returns an `EncodedValue` if it doesn't fit there. */

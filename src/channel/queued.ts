@@ -52,14 +52,13 @@ export class Queued {
   }
 
   refIn(store: Store, field: number = QueuedRow.ref): ObjectRef {
-    const word = (at: number) => this.word(field + at) | 0;
-    return store.internals.refs.borrow([word(0), word(4), word(8), word(12), word(16)]);
+    return store.internals.refs.borrowAt(this.#words, (this.#at + field) >> 2);
   }
 
   /** Retains the message's failure, if it has one, until the result is disposed. */
   holdFailure(store: Store): Disposable | undefined {
     if (this.word(QueuedRow.failure) === 0) return undefined;
-    return store.internals.refs.tryHold(new Int32Array(this.words.subarray(QueuedRow.failure / 4)));
+    return store.internals.refs.tryHold(this.refIn(store, QueuedRow.failure));
   }
 
   /** Returns the encoded failure, unless the message has none or has left its channel. */

@@ -5,6 +5,7 @@ import { Code, OpenFlag } from "./code.ts";
 import { failure } from "./failure.ts";
 import { COPIED_IN_USE, DATA_BYTES, Exchange, NAME_BYTES, OPTIONS_UNMET, Options, setU64 } from "./layout.ts";
 import { OwnedBuffer } from "./owned-buffer.ts";
+import { type RefCalls, refCallsOf } from "./ref-calls.ts";
 import { type Symbols, symbols } from "./symbols.ts";
 
 /** The settings for spilling. Sizes are in bytes; 0 selects the default. */
@@ -59,6 +60,8 @@ export class Segment {
   readonly core: Symbols;
   /** The `plasmid_store` pointer to pass to the core's functions. */
   readonly at: Pointer;
+  /** The core's functions that take a ref. */
+  readonly byRef: RefCalls;
   /** The leading fields of `plasmid_exchange` as signed 32-bit words, for reading object ids. */
   words!: Int32Array;
   /** The same fields as unsigned words, for reading sizes and counts. */
@@ -91,6 +94,7 @@ export class Segment {
     this.name = name;
     this.core = core;
     this.at = at;
+    this.byRef = refCallsOf(core, at);
     this.exchangeAt = Number(core.plasmid_exchange_of(at));
     this.#view(toArrayBuffer(this.exchangeAt as Pointer, 0, Exchange.size));
     this.anchor = toArrayBuffer(PLACEHOLDER_AT, 0, 1, at, core.drop);

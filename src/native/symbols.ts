@@ -169,7 +169,7 @@ export const SIGNATURES = {
   plasmid_fail: { args: ["ptr", ...id, "i32"], returns: "i32" },
   plasmid_remotes: { args: ["ptr", "i32", "ptr", "i32", "ptr"], returns: "i32" },
   plasmid_changes: { args: ["ptr", "ptr", "ptr", "i32"], returns: "i32" },
-  plasmid_track: { args: ["ptr", "i32", "i32", "i32", "i32", "i32", "i32"], returns: "i32" },
+  plasmid_track: { args: ["ptr", ...id, "i32"], returns: "i32" },
   plasmid_renew_peer_pins: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_remote_changes: { args: ["ptr"], returns: "i32" },
   plasmid_structure_open: { args: ["ptr", "i32", "ptr"], returns: "i32" },

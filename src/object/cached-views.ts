@@ -1,6 +1,6 @@
 import { TYPED_ARRAYS } from "../codec/buffers/typed-array.ts";
+import { isRefAt, type RefId } from "../native/ref-id.ts";
 import { type Weak, weakRef } from "../runtime/collector.ts";
-import type { ObjectRef } from "./ref.ts";
 
 /** An object is cached only if its encoded value, not counting its large buffers, is at most this size. */
 const MAX_INBAND_BYTES = 4096;
@@ -15,11 +15,7 @@ const TYPES_BY_PROTOTYPE = new Map(TYPED_ARRAYS.map(type => [type.prototype, typ
  * buffers hold a lease on the object, so while they are alive, the next get reuses them without a new lease.
  */
 export class CachedViews {
-  readonly slot: number;
-  readonly a: number;
-  readonly b: number;
-  readonly c: number;
-  readonly d: number;
+  readonly ref: RefId;
   readonly inband: Uint8Array;
   /**
    * The count of writes through views (`Segment.privatized`) at the time of the lease. If the count has grown since,
@@ -33,12 +29,8 @@ export class CachedViews {
   #byteOffset = 0;
   #length = 0;
 
-  constructor(ref: ObjectRef, inband: Uint8Array, buffers: readonly ArrayBuffer[], privatized: number) {
-    this.slot = ref.slot;
-    this.a = ref.a;
-    this.b = ref.b;
-    this.c = ref.c;
-    this.d = ref.d;
+  constructor(ref: RefId, inband: Uint8Array, buffers: readonly ArrayBuffer[], privatized: number) {
+    this.ref = ref;
     this.inband = inband;
     this.privatized = privatized;
     this.#first = weakRef(buffers[0]!);
@@ -97,17 +89,17 @@ export class ViewCache {
   find(words: Int32Array): CachedViews | null {
     const views = this.#bySlot.get(words[0]!);
     if (views === undefined) return null;
-    const same = views.a === words[1] && views.b === words[2] && views.c === words[3] && views.d === words[4];
+    const same = isRefAt(words, 0, views.ref);
     if (!same) this.#bySlot.delete(words[0]!);
     return same ? views : null;
   }
 
   add(views: CachedViews): void {
-    this.#bySlot.delete(views.slot);
+    this.#bySlot.delete(views.ref.slot);
     if (this.#bySlot.size >= MAX_CACHED_OBJECTS) {
       this.#bySlot.delete(this.#bySlot.keys().next().value!);
     }
-    this.#bySlot.set(views.slot, views);
+    this.#bySlot.set(views.ref.slot, views);
   }
 
   clear(): void {

@@ -1,9 +1,11 @@
 import { kindOfPrototype } from "../codec/buffers/typed-array.ts";
 import { Encoder } from "../codec/index.ts";
 import { wholeViewMessage } from "../codec/types/views.ts";
-import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
+import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
+import { type RefId } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { type Pointer, placeholderBuffer, ptr } from "../runtime/ffi.ts";
+import { refAt } from "./ref.ts";
 
 interface Shape {
   readonly BYTES_PER_ELEMENT: number;
@@ -27,7 +29,6 @@ export class DraftItem {
   readonly #ownInband: Uint8Array;
   /** The encoded description of the last draft's array. Kept alive here, because the core has only its address. */
   #inband: Uint8Array;
-  readonly #ref: Int32Array;
   readonly #encoder = new Encoder();
   // The last draft's array type and size. If the next draft has the same ones, its encoding is reused.
   #shape: Shape | undefined;
@@ -38,7 +39,6 @@ export class DraftItem {
     this.#words = new Uint32Array(memory);
     this.#ownInband = new Uint8Array(memory, INBAND_AT);
     this.#inband = this.#ownInband;
-    this.#ref = new Int32Array(memory, Item.ref, Ref.size / 4);
     this.at = ptr(this.#words);
     setU64(this.#words, Item.buffers, this.at + SPAN_AT);
     setU64(this.#words, Item.name, segment.exchangeAt + Exchange.name);
@@ -63,9 +63,9 @@ export class DraftItem {
     return u64(this.#words, Item.context);
   }
 
-  /** The five words of the object's ref, as written by the core. */
-  refWords(): Int32Array {
-    return this.#ref.slice();
+  /** The object's ref, as written by the core. */
+  get ref(): RefId {
+    return refAt(this.#words, Item.ref >> 2);
   }
 
   #encode(shape: Shape, bytes: number): void {

@@ -1,6 +1,7 @@
 import { EncodeError } from "../codec/wire/errors.ts";
 import { ItemFlag } from "../native/code.ts";
-import { Exchange, Item, Ref, Span, setU64, u64 } from "../native/layout.ts";
+import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
+import { packRefs } from "../native/ref-id.ts";
 import { type Pointer, ptr } from "../runtime/ffi.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -55,7 +56,7 @@ export class Items {
       words[(at + Item.bufferCount) >> 2] = spans.length / (Span.size / 4);
     }
     if (object.references.length > 0) {
-      setU64(words, at + Item.references, this.#address(refWords(object.references)));
+      setU64(words, at + Item.references, this.#address(packRefs(object.references)));
       words[(at + Item.referenceCount) >> 2] = object.references.length;
     }
     if (object.name !== undefined) {
@@ -147,18 +148,4 @@ export class SmallItem {
   get token(): number {
     return this.words[Item.token >> 2]!;
   }
-}
-
-/** Packs refs into an array of the C struct `plasmid_ref`. */
-export function refWords(refs: readonly ObjectRef[]): Int32Array {
-  const words = new Int32Array((refs.length * Ref.size) / 4);
-  for (let i = 0, at = 0; i < refs.length; i++, at += 5) {
-    const ref = refs[i]!;
-    words[at] = ref.slot;
-    words[at + 1] = ref.a;
-    words[at + 2] = ref.b;
-    words[at + 3] = ref.c;
-    words[at + 4] = ref.d;
-  }
-  return words;
 }

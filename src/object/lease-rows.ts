@@ -1,9 +1,13 @@
 import { BufferRow, Exchange, ReferenceRow, u64 } from "../native/layout.ts";
 import type { Segment } from "../native/segment.ts";
 import { type Pointer, read } from "../runtime/ffi.ts";
-import { ObjectRef, type RefHome } from "./ref.ts";
+import { ObjectRef, type RefHome, refAt } from "./ref.ts";
 
 const TWO_32 = 4294967296;
+
+// Word indexes in a `ReferenceRow`.
+const GROUP = ReferenceRow.group >> 2;
+const CONTEXT = ReferenceRow.context >> 2;
 
 /**
  * Returns the buffers from the last `plasmid_lease`; each now owns its lease. Call it before any other core call.
@@ -85,21 +89,13 @@ export function leasedReferences(segment: Segment, home: RefHome): ObjectRef[] {
   let group = -1;
   let handle: ArrayBuffer | null = null;
   for (let i = 0, w = 0; i < count; i++, w += ReferenceRow.size >> 2) {
-    const low = counts[w + 6]!;
-    const high = counts[w + 7]!;
+    const low = counts[w + CONTEXT]!;
+    const high = counts[w + CONTEXT + 1]!;
     if ((low | high) !== 0) {
-      group = words[w + 5]!;
+      group = words[w + GROUP]!;
       handle = segment.handleOf(low + high * TWO_32, refsInGroup(words, w));
     }
-    refs[i] = new ObjectRef(
-      words[w]!,
-      words[w + 1]!,
-      words[w + 2]!,
-      words[w + 3]!,
-      words[w + 4]!,
-      words[w] !== 0 && words[w + 5] === group ? handle : null,
-      home,
-    );
+    refs[i] = refAt(words, w, home, words[w] !== 0 && words[w + GROUP] === group ? handle : null);
   }
   return refs;
 }
@@ -107,7 +103,7 @@ export function leasedReferences(segment: Segment, home: RefHome): ObjectRef[] {
 /** Counts the refs that share a handle with the row at word `from`. Rows with slot 0 have no object and don't count. */
 function refsInGroup(words: Int32Array, from: number): number {
   let refs = 0;
-  for (let w = from; w < words.length && words[w + 5] === words[from + 5]; w += ReferenceRow.size >> 2)
+  for (let w = from; w < words.length && words[w + GROUP] === words[from + GROUP]; w += ReferenceRow.size >> 2)
     if (words[w] !== 0) refs++;
   return refs;
 }

@@ -17,7 +17,7 @@ import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases, scopedBuf
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { Unassembled } from "./parts.ts";
-import { isRef, ObjectRef, type RefHome } from "./ref.ts";
+import { isRef, ObjectRef, type RefHome, refAt } from "./ref.ts";
 import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
 
 /**
@@ -405,7 +405,7 @@ export class ObjectCodec {
     let token = counts[Exchange.inbandToken >> 2]!;
     const at = u64(counts, Exchange.inbandAt);
     const privatized = counts[Exchange.turned >> 2]!;
-    const self = new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, null);
+    const self = refAt(words);
     // Collect release contexts only for buffers that may be detached later. Cached buffers never are.
     const contexts: number[] = remember === undefined ? [] : NONE;
     const buffers = buffersOf(segment, remember === undefined ? contexts : undefined);
@@ -482,8 +482,8 @@ function newEncoder(mode: CodecMode, format: StoredFormat, destination: Destinat
   return encoder;
 }
 
-function isGone({ core, at }: Segment, { slot, a, b, c, d }: ObjectRef): boolean {
-  const code = core.plasmid_state(at, slot, a, b, c, d);
+function isGone(segment: Segment, ref: ObjectRef): boolean {
+  const code = segment.byRef.state(ref);
   return code === Code.FREED || code === Code.LOST;
 }
 

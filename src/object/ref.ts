@@ -4,6 +4,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { isOfClass, markClass } from "../engine/hot-reload.ts";
+import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
 import type { CachedViews } from "./cached-views.ts";
 import { CLONE_GUARD } from "./clone-guard.ts";
 
@@ -64,9 +65,6 @@ export interface ExportOptions {
 }
 
 const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttlMs: 1, owner: 1 });
-
-/** The part of an exported string that identifies one pin: its slot, and two words of its id. */
-export type PinName = readonly [slot: number, first: number, second: number];
 
 const TEXT =
   /^plasmid:([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})@([0-9]{1,10})(?:\/([0-9a-f]{16}))?(?:!([0-9]{1,10})\.([0-9a-f]{8})([0-9a-f]{8}))?$/;
@@ -273,20 +271,47 @@ export class ObjectRef<T = unknown> implements Disposable {
   }
 }
 
-/** Returns a ref without a store or handle for the five words at `at`: the slot, then the id. */
-export function refAt(words: ArrayLike<number>, at = 0): ObjectRef {
-  return new ObjectRef(words[at]!, words[at + 1]!, words[at + 2]!, words[at + 3]!, words[at + 4]!, null, null);
+/** A ref to no object. */
+export const NO_REF: ObjectRef = new ObjectRef(0, 0, 0, 0, 0, null, null);
+
+/** Reads the ref that is packed at `at`, in signed or unsigned words. Without a `handle` it retains nothing. */
+export function refAt(
+  words: ArrayLike<number>,
+  at = 0,
+  home: RefHome | null = null,
+  handle: ArrayBuffer | null = null,
+): ObjectRef {
+  const slot = words[at]! | 0;
+  return new ObjectRef(
+    slot,
+    words[at + 1]! | 0,
+    words[at + 2]! | 0,
+    words[at + 3]! | 0,
+    words[at + 4]! | 0,
+    handle,
+    home,
+  );
+}
+
+/** The reverse of `packRefs`. The refs retain nothing. */
+export function unpackRefs(words: ArrayLike<number>, home: RefHome | null = null): ObjectRef[] {
+  return Array.from({ length: words.length / REF_WORDS }, (_, i) => refAt(words, i * REF_WORDS, home));
+}
+
+/** Returns another ref to the same object, which retains nothing. With a `slot` of 0, lookups go by the id alone. */
+export function weakCopyOf(ref: RefId, home: RefHome | null = null, slot = ref.slot): ObjectRef {
+  return new ObjectRef(slot, ref.a, ref.b, ref.c, ref.d, null, home);
 }
 
 function unboundCopyOf(ref: ObjectRef): ObjectRef {
-  const copy = new ObjectRef(ref.slot, ref.a, ref.b, ref.c, ref.d, null, null);
+  const copy = weakCopyOf(ref);
   const origin = parsedOrigins.get(ref);
   if (origin !== undefined) parsedOrigins.set(copy, origin);
   return copy;
 }
 
 /** The id as 32 hexadecimal digits. */
-export function idText({ a, b, c, d }: Pick<ObjectRef, "a" | "b" | "c" | "d">): string {
+export function idText({ a, b, c, d }: Omit<RefId, "slot">): string {
   idWords.setInt32(0, a);
   idWords.setInt32(4, b);
   idWords.setInt32(8, c);
@@ -295,7 +320,7 @@ export function idText({ a, b, c, d }: Pick<ObjectRef, "a" | "b" | "c" | "d">): 
 }
 
 /** Returns the ref string without a node id, as it appears in object listings. */
-export function localText(ref: ObjectRef): string {
+export function localText(ref: RefId): string {
   return `plasmid:${idText(ref)}@${ref.slot >>> 0}`;
 }
 

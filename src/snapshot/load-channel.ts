@@ -7,6 +7,7 @@ import { OPTION_KEYS } from "../channel/options.ts";
 import { listAtOnce } from "../channel/queued.ts";
 import { QueuedFlag } from "../native/code.ts";
 import { QueuedRow, setU64 } from "../native/layout.ts";
+import { writeRef } from "../native/ref-id.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { xxHash32 } from "../runtime/hash.ts";
 import { unixMs } from "../runtime/process.ts";
@@ -176,7 +177,7 @@ class Target {
       let offset = BUNDLE_HEAD_BYTES;
       for (const { value, sent, attempts = 0, delay = 0, suspect, failure } of group) {
         const row = rows.subarray((index * QueuedRow.size) / 4);
-        const setRef = (field: number, { slot, a, b, c, d }: ObjectRef) => row.set([slot, a, b, c, d], field / 4);
+        const setRef = (field: number, ref: ObjectRef) => writeRef(row, field / 4, ref);
         setU64(row, QueuedRow.order, first + index++);
         // Both clocks are rounded down, so add 1.
         setU64(row, QueuedRow.dueMs, delay > this.#elapsedMs ? this.#nowMs + delay - this.#elapsedMs + 1 : 0);

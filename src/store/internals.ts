@@ -2,17 +2,11 @@ import { warnOnce } from "../base/arguments.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
+import { type PinName } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
-import {
-  type ExportOptions,
-  isRefText,
-  type ObjectRef,
-  type Origin,
-  type PinName,
-  type RefHome,
-} from "../object/ref.ts";
+import { type ExportOptions, isRefText, type ObjectRef, type Origin, type RefHome } from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
 import { type ObjectInfo, objectsOf, type Scan } from "./admin/object-info.ts";
 import { type CheckedPayloads, checkPayloads } from "./admin/payloads.ts";
@@ -190,8 +184,8 @@ export class StoreInternals implements RefHome {
   }
 
   pin(target: Target): void {
-    const { plasmid_pin, plasmid_pin_named } = this.segment.core;
-    this.refs.call(target, typeof target === "string" && !isRefText(target) ? plasmid_pin_named : plasmid_pin);
+    const { pin, pinNamed } = this.segment.byRef;
+    this.refs.call(target, typeof target === "string" && !isRefText(target) ? pinNamed : pin);
   }
 
   pinFor(target: ObjectRef, options: ExportOptions): PinName {

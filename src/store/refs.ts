@@ -2,17 +2,15 @@ import { showValue, warnOnce } from "../base/arguments.ts";
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
 import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
+import { type RefId, writeRef } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";
-import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome } from "../object/ref.ts";
+import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome, refAt, weakCopyOf } from "../object/ref.ts";
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
 import { RecentFrees } from "./remote/recent-frees.ts";
 import { RemoteRows } from "./remote/rows.ts";
 import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts";
-
-/** A core function that takes a ref as five words: the slot and the id. */
-type RefCall = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) => number;
 
 /** Creates the refs of one store, attaches refs that were parsed or created elsewhere, and looks up names. */
 export class Refs {
@@ -29,16 +27,7 @@ export class Refs {
 
   /** Creates a ref that owns the native handle `token`. `words` holds the object's slot and id at index `at`. */
   adopt(token: number, words: Int32Array = this.#segment.words, at = 0): ObjectRef {
-    const handle = this.#segment.handle(token);
-    return new ObjectRef(
-      words[at]!,
-      words[at + 1]!,
-      words[at + 2]!,
-      words[at + 3]!,
-      words[at + 4]!,
-      handle,
-      this.#home,
-    );
+    return refAt(words, at, this.#home, this.#segment.handle(token));
   }
 
   /** Like `adopt`, but the caller must release `token`. */
@@ -73,18 +62,14 @@ export class Refs {
     return this.#segment.writeName(key);
   }
 
-  /** Returns a new ref with its own handle, given the object's slot and id. @throws FreedError, ObjectLostError. */
-  hold(words: Int32Array): ObjectRef {
-    const { core, at } = this.#segment;
-    return this.adopt(
-      this.#segment.check(core.plasmid_retain(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!)),
-    );
+  /** Returns a new ref with its own handle. @throws FreedError, ObjectLostError. */
+  hold(ref: RefId): ObjectRef {
+    return this.adopt(this.#segment.check(this.#segment.byRef.retain(ref)));
   }
 
   /** Like `hold`, but returns undefined if the object was freed or lost. */
-  tryHold(words: Int32Array): ObjectRef | undefined {
-    const { core, at } = this.#segment;
-    const code = core.plasmid_retain(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!);
+  tryHold(ref: RefId): ObjectRef | undefined {
+    const code = this.#segment.byRef.retain(ref);
     return code === Code.FREED || code === Code.LOST ? undefined : this.adopt(this.#segment.check(code));
   }
 
@@ -97,8 +82,7 @@ export class Refs {
     this.#check(ref);
     if (ref.home !== null && !ref.home.closed) return ref;
     if (Object.isFrozen(ref)) return this.bind(twinOf(ref));
-    const { core, at } = this.#segment;
-    const code = core.plasmid_retain(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+    const code = this.#segment.byRef.retain(ref);
     const origin = code === Code.LOST ? parsedOriginOf(ref) : undefined;
     const token = origin === undefined ? code : this.#promise(ref, origin);
     // Stringify the ref only on failure: that costs more than the rest of this function.
@@ -122,15 +106,15 @@ export class Refs {
   /**
    * Returns a ref to an object that `Writer.fulfil` will create later. The object is lost if this process exits first,
    * and freed once nothing retains it.
-   * Pass `words` (slot and id) to take over an object that another process was going to create.
+   * Pass `ref` to take over an object that another process was going to create.
    *
    * @throws TableFullError, FreedError, ObjectLostError
    */
-  promise(words?: ArrayLike<number>): ObjectRef {
+  promise(ref?: RefId): ObjectRef {
     const { core, at } = this.#segment;
-    if (words === undefined) return this.adopt(this.#segment.check(core.plasmid_promise_new(at)));
+    if (ref === undefined) return this.adopt(this.#segment.check(core.plasmid_promise_new(at)));
     const rows = new RemoteRows(1);
-    rows.words.set(words);
+    writeRef(rows.words, 0, ref);
     this.#segment.check(core.plasmid_promise(at, rows.words, 1));
     return this.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
   }
@@ -157,8 +141,13 @@ export class Refs {
   }
 
   /** Returns a ref without a handle, for reading an object that something else retains. */
-  borrow([slot, a, b, c, d]: readonly [number, number, number, number, number]): ObjectRef {
-    return new ObjectRef(slot, a, b, c, d, null, this.#home);
+  borrow(ref: RefId): ObjectRef {
+    return weakCopyOf(ref, this.#home);
+  }
+
+  /** Like `borrow`, for the ref that is packed at `at`. */
+  borrowAt(words: ArrayLike<number>, at = 0): ObjectRef {
+    return refAt(words, at, this.#home);
   }
 
   /** Parses a ref string without retaining its object. @throws InvalidArgumentError if it is malformed. */
@@ -174,7 +163,7 @@ export class Refs {
     const code = core.plasmid_find(at, this.writeName(name));
     if (code === Code.NOT_FOUND) return undefined;
     if (code < 0) throw this.#segment.failure(code, JSON.stringify(name));
-    return new ObjectRef(words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, null, this.#home);
+    return this.borrowAt(words);
   }
 
   find(name: string): ObjectRef | undefined {
@@ -182,8 +171,7 @@ export class Refs {
     if (typeof target !== "string") return this.tryBind(target).handle === null ? undefined : target;
     const ref = this.lookUp(name);
     if (ref === undefined) return undefined;
-    const { core, at } = this.#segment;
-    const code = core.plasmid_retain(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+    const code = this.#segment.byRef.retain(ref);
     // The object was freed, or the name rebound, since the lookup.
     if (code === Code.FREED || code === Code.LOST) return this.find(name);
     if (code < 0) throw this.#segment.failure(code, JSON.stringify(name));
@@ -193,17 +181,16 @@ export class Refs {
   contains(given: Target): boolean {
     const target = targetOf(given, this.#home);
     if (typeof target === "string") return this.lookUp(target) !== undefined;
-    const { slot, a, b, c, d } = this.tryBind(target);
-    const code = this.#segment.core.plasmid_state(this.#segment.at, slot, a, b, c, d);
+    const code = this.#segment.byRef.state(this.tryBind(target));
     if (code === Code.NOT_SEALED || code === Code.FREED || code === Code.LOST) return false;
     if (code < 0) throw this.#segment.failure(code, formatTarget(target));
     return true;
   }
 
   free(target: Target): boolean {
-    const { core, at } = this.#segment;
+    const { core, at, byRef } = this.#segment;
     this.#holdIfRemote(target);
-    const code = this.tryCall(target, core.plasmid_free);
+    const code = this.tryCall(target, byRef.free);
     // Warn if the name is only reserved by an unsealed draft: it looks taken, but there is nothing to free yet.
     if (
       code === Code.NOT_FOUND &&
@@ -224,8 +211,7 @@ export class Refs {
     const target = targetOf(given, this.#home);
     const origin = typeof target === "string" ? undefined : parsedOriginOf(target);
     if (origin === undefined || origin.node === new Origins(this.#segment).id) return;
-    const { slot, a, b, c, d } = this.tryBind(target as ObjectRef);
-    const held = this.tryHold(Int32Array.of(slot, a, b, c, d));
+    const held = this.tryHold(this.tryBind(target as ObjectRef));
     if (held === undefined) return;
     this.#recentFrees ??= new RecentFrees();
     this.#recentFrees.add(held);
@@ -235,20 +221,20 @@ export class Refs {
    * Calls a core function on the target's current object and returns its code, or NOT_FOUND for an unbound name. If
    * `bind` is true, a foreign ref is bound to this store first.
    */
-  tryCall(given: Target, call: RefCall, bind = true): number {
+  tryCall(given: Target, call: (ref: RefId) => number, bind = true): number {
     const target = targetOf(given, this.#home);
     for (;;) {
       const named = typeof target === "string";
       const ref = named ? this.lookUp(target) : bind ? this.tryBind(target) : this.#check(target);
       if (ref === undefined) return Code.NOT_FOUND;
-      const code = call(this.#segment.at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+      const code = call(ref);
       // The name was rebound between the two calls: look it up again.
       if (!named || (code !== Code.FREED && code !== Code.LOST)) return code;
     }
   }
 
   /** Like `tryCall`, but throws if the code is negative. */
-  call(target: Target, call: RefCall, bind = true): number {
+  call(target: Target, call: (ref: RefId) => number, bind = true): number {
     const code = this.tryCall(target, call, bind);
     if (code < 0) throw targetFailure(this.#segment, code, target);
     return code;

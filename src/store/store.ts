@@ -600,7 +600,7 @@ export class Store implements Disposable {
    * @example `store.touch("features");`
    */
   touch(target: Target): void {
-    this.#refs.call(target, this.#segment.core.plasmid_touch, false);
+    this.#refs.call(target, this.#segment.byRef.touch, false);
   }
 
   /** @deprecated Use `touch`. This alias remains supported. */

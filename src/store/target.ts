@@ -55,9 +55,9 @@ export function targetFailure(segment: Segment, code: number, target: Target, de
 }
 
 /** Whether the object is lost because the local process that was to create it exited first. */
-function wasPromised({ core, at }: Segment, { slot, a, b, c, d }: ObjectRef): boolean {
+function wasPromised(segment: Segment, ref: ObjectRef): boolean {
   const home = new Uint32Array(Home.size / 4);
-  return core.plasmid_home_of(at, slot, a, b, c, d, home) === 0 && home.every(word => word === 0);
+  return segment.byRef.homeOf(ref, home) === 0 && home.every(word => word === 0);
 }
 
 /** Returns the error for a lost object if it came from another node. */

@@ -2,6 +2,7 @@ import { coalesced, now } from "../base/clock.ts";
 import { FreedError, TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
 import { isThisProcess, pidLabel } from "../base/process-id.ts";
+import { idText } from "../object/ref.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -197,7 +198,7 @@ export class PermitQueue {
     const structure = structures.open(this.#kind, this.name, { bytes: claimBytes(), isPersistent: false })!;
     this.#claims = new Claims(structures, structure);
     this.#row = 0;
-    this.id = structure.ref.subarray(1).join();
+    this.id = idText(structure.ref);
   }
 
   #timeoutError(): TimedOutError {

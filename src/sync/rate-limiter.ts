@@ -7,6 +7,7 @@ import { OptionNames } from "../base/option-names.ts";
 import { formatBytes } from "../base/size-text.ts";
 import { Code, LimitAction } from "../native/code.ts";
 import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
+import { idText, refAt } from "../object/ref.ts";
 import { sha256 } from "../runtime/hash.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { Store } from "../store/store.ts";
@@ -180,9 +181,8 @@ export class RateLimiter {
       if (code === Code.FREED) {
         this.#open();
       } else if (code === Code.SPILLED) {
-        const [slot, a, b, c, d] = new Int32Array(counts.buffer, counts.byteOffset + Limited.ref, 5);
-        hasHelped =
-          segment.checkLock(core.plasmid_restore(at, slot!, a!, b!, c!, d!, STRUCTURE_RESTORE_TIMEOUT_MS)) >= 0;
+        const spilled = refAt(counts, Limited.ref / 4);
+        hasHelped = segment.checkLock(segment.byRef.restore(spilled, STRUCTURE_RESTORE_TIMEOUT_MS)) >= 0;
       } else if (code === Code.STORE_FULL) {
         hasHelped = segment.checkLock(core.plasmid_spill(at, Math.max(counts[Limited.bytes / 4]!, SPILL.minBytes))) > 0;
       } else {
@@ -222,7 +222,7 @@ export class RateLimiter {
     this.#structures = openLimiterTable(structures, this.name, this.windowMs, this.#keys);
     const { ref, buffer } = this.#structures.table;
     const realTime = () => structures.segment.core.plasmid_clock_ms();
-    this.#clock = new SharedClock(ref.join(), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
+    this.#clock = new SharedClock(idText(ref), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
   }
 
   // Not an error, because the store may be resized before that many keys arrive.

@@ -3,9 +3,10 @@ import { Encoder } from "../codec/index.ts";
 import { ENVELOPE_FORMAT, REFERENCE_MARK } from "../codec/wire/constants.ts";
 import { enclose } from "../codec/wire/envelope.ts";
 import { formatOf } from "../codec/wire/header.ts";
-import { type EncodedValue, refWords } from "../object/item.ts";
+import { packRefs } from "../native/ref-id.ts";
+import { type EncodedValue } from "../object/item.ts";
 import { BUFFER_THRESHOLD } from "../object/object-codec.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { type ObjectRef, unpackRefs } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 import { type PartMessages, referenceTable, withParts } from "./stored-parts.ts";
 
@@ -38,12 +39,14 @@ export function applied(
   original: EncodedValue,
   { inband, buffers, references }: Converted,
 ): EncodedValue {
-  const refAt = (_: unknown, i: number) => store.internals.node.refOf(references!, 5 * i);
   return {
     inband,
     buffers:
       buffers?.map(buffer => (typeof buffer === "number" ? original.buffers[buffer]! : buffer)) ?? original.buffers,
-    references: references === undefined ? original.references : Array.from({ length: references.length / 5 }, refAt),
+    references:
+      references === undefined
+        ? original.references
+        : unpackRefs(references).map(ref => store.internals.refs.borrow(ref)),
   };
 }
 
@@ -70,6 +73,6 @@ function flatten(message: EncodedValue, parts: PartMessages, format: number): Co
       const index = originals.get(bytes.buffer);
       return index !== undefined && message.buffers[index]!.length === bytes.length ? index : bytes.slice();
     }),
-    references: refWords(encoder.references.map(standIn => (standIn as { ref: ObjectRef }).ref)),
+    references: packRefs(encoder.references.map(standIn => (standIn as { ref: ObjectRef }).ref)),
   };
 }

@@ -209,7 +209,7 @@ class Saver {
       await this.#writeObject(binding, small);
       return true;
     }
-    const held = internals.refs.tryHold(Int32Array.of(ref.slot, ref.a, ref.b, ref.c, ref.d));
+    const held = internals.refs.tryHold(ref);
     if (held === undefined) return false;
     try {
       if (isContained) await this.#copier.copy(held, true);
@@ -263,7 +263,7 @@ class Saver {
     const pinned = { forGood: (flags & Mine.PINNED) !== 0, byName: (flags & Mine.PINNED_BY_NAME) !== 0 };
     if (!isReadable(ObjectState[word(ObjectRow.state)]) || structure !== undefined) return undefined;
     if (name === undefined && !pinned.forGood) return undefined;
-    const ref = this.#store.internals.refs.borrow([word(0) | 0, word(4) | 0, word(8) | 0, word(12) | 0, word(16) | 0]);
+    const ref = this.#store.internals.refs.borrowAt(rows.words, (row * ObjectRow.size) / 4);
     return { ref, binding: this.#bindingOf(ref, name, word(ObjectRow.pins), pinned) };
   }
 

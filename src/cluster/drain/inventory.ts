@@ -99,7 +99,7 @@ export class Inventory {
     const { isHere, slot } = internals.originOf(given)!;
     if (!isHere || this.items.has(key)) return this.items.get(key);
     if (internals.node.isPromised(words)) return void this.unsealed.add(key);
-    const ref = internals.node.refOf(words.with(0, slot));
+    const ref = internals.refs.borrowAt(words.with(0, slot));
     const info = internals.server.objectInfo(ref);
     if (info?.state !== "sealed" && info?.state !== "spilled") return undefined;
     const pinMs = info.pinned.forGood ? Number.POSITIVE_INFINITY : internals.exports.timeLeft(ref);

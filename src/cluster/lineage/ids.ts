@@ -1,5 +1,5 @@
 import { Code } from "../../native/code.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { REF_WORDS } from "../objects/messages.ts";
 import { Use } from "./messages.ts";
@@ -15,7 +15,7 @@ export function wordsOfIds(ids: readonly string[]): Int32Array {
 
 /** Returns a ref that retains a task's result, or undefined if this store has no entry for it. */
 export function holdResult(store: Store, id: string): ObjectRef | undefined {
-  return store.internals.refs.tryHold(wordsOfIds([id]));
+  return store.internals.refs.tryHold(refAt(wordsOfIds([id])));
 }
 
 /** Returns the `Use` of each result in this store. A copy that only stays as a cache does not count as referenced. */

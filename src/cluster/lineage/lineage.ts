@@ -63,7 +63,7 @@ export class Lineage {
       host.observer = this.#records;
     }
     node.explainLosses(words => {
-      const ref = store.internals.node.refOf(words);
+      const ref = store.internals.refs.borrowAt(words);
       store.internals.lock
         .retry(() => this.#recover(ref))
         .catch(error => log("recovering a lost object failed", { reason: String(error) }));

@@ -66,15 +66,14 @@ export function recipeOf(
   call: TaskCall,
   accepts: (bytes: number, refCount: number) => boolean,
 ): Recipe | undefined {
-  const words = wordsOf(call.args);
-  const length = messages.internals.node.copy(words, 0, scratch, 0);
+  const length = messages.internals.node.copy(wordsOf(call.args), 0, scratch, 0);
   if (length >= 0) {
     const list = { inband: scratch.slice(0, length), buffers: NONE, references: NONE };
     return accepts(length, call.results.length) ? withList(call, list, length) : undefined;
   }
   const { bytes = 0, references = 0 } = messages.internals.server.objectInfo(call.args) ?? {};
   if (!accepts(bytes, call.results.length + references)) return undefined;
-  const lease = messages.lease(messages.internals.refs.borrow(words));
+  const lease = messages.lease(messages.internals.refs.borrow(call.args));
   try {
     const list = lease.value as EncodedValue;
     return withList(call, { ...list, buffers: list.buffers.map(buffer => buffer.slice()) }, bytes);
@@ -132,6 +131,6 @@ export function callOf(
     ...(each && { each }),
     ...(file !== undefined && { file }),
     ...(inputs.length > 0 && { consumes: true }),
-    ...(needs.length > 0 && { needs: needs.map(index => store.internals.refs.borrow(wordsOf(inputs[index]!))) }),
+    ...(needs.length > 0 && { needs: needs.map(index => store.internals.refs.borrow(inputs[index]!)) }),
   };
 }

@@ -1,6 +1,6 @@
 import { inNextTurn, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError } from "../../base/errors.ts";
-import { idText, ObjectRef, type Origin, parsedOriginOf } from "../../object/ref.ts";
+import { idText, ObjectRef, type Origin, parsedOriginOf, refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
@@ -169,7 +169,7 @@ export class Recomputer {
     const [id, text] = [recipe.inputs[index]!, recipe.refs[index]!];
     const own = await this.recover({ id, node: "" });
     if (own !== null && "at" in own) {
-      inputs[index] = this.#store.internals.refs.hold(wordsOfIds([id]));
+      inputs[index] = this.#store.internals.refs.hold(refAt(wordsOfIds([id])));
       return undefined;
     }
     const { task } = recipe;
@@ -221,7 +221,7 @@ export class Recomputer {
       await lock.retry(() => {
         for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(id, run, homes));
         // The host releases the refs that it gets.
-        const given = results.map(ref => store.internals.refs.hold(Int32Array.from(wordsOf(ref))));
+        const given = results.map(ref => store.internals.refs.hold(ref));
         this.#host.submit(callOf(store, recipe, { args, results: given, inputs, near, onNoCode }), this.#client);
       });
       this.#release(inputs);
@@ -253,7 +253,7 @@ export class Recomputer {
     if (ref === undefined) {
       const isFreed =
         usesOf(this.#store, [id])[0] === Use.FREED || this.#records.graph.entryOf(id)?.freed?.includes(id);
-      return isFreed ? refs.promise() : refs.promise(wordsOfIds([id]));
+      return isFreed ? refs.promise() : refs.promise(refAt(wordsOfIds([id])));
     }
     const home = this.#store.internals.originOf(ref)!;
     if ((failed.has(home.node) || this.#isGone(home.node)) && !home.isHere && access.redirect(wordsOf(ref))) {

@@ -5,7 +5,6 @@ import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { Job } from "../../tasks/core/job.ts";
 import type { CallObserver } from "../../tasks/host/task-host.ts";
 import { isResubmittable } from "../../tasks/protocol/messages.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
@@ -137,7 +136,7 @@ export class Records implements CallObserver {
   #retain(id: string, text: string): void {
     if (!this.graph.wantsRetained(id)) return;
     const { refs, server } = this.#store.internals;
-    const ref = refs.tryHold(Int32Array.from(wordsOf(ObjectRef.parse(text))));
+    const ref = refs.tryHold(ObjectRef.parse(text));
     const info = ref && server.objectInfo(ref);
     const isPlain = (info?.state === "sealed" || info?.state === "spilled") && info.references === 0;
     if (isPlain && this.graph.retain(id, info.bytes)) this.#retained.set(id, ref!);

@@ -72,7 +72,7 @@ export class MovedObjects {
   /** Returns a ref that retains another node's object (seven words). @throws FreedError, TableFullError */
   retain(remote: Uint32Array): ObjectRef {
     const { node, slot } = homeOf(remote);
-    return this.#store.parse(`plasmid:${idText(this.#store.internals.node.refOf(remote))}@${slot}/${node}`);
+    return this.#store.parse(`plasmid:${idText(this.#store.internals.refs.borrowAt(remote))}@${slot}/${node}`);
   }
 
   /**
@@ -150,7 +150,7 @@ export class MovedObjects {
 
   #originOf(words: Uint32Array, at: number): Origin {
     const { internals } = this.#store;
-    return internals.originOf(internals.node.refOf(words, at))!;
+    return internals.originOf(internals.refs.borrowAt(words, at))!;
   }
 }
 

@@ -35,7 +35,7 @@ export class ReadyNotices {
   async #wait(node: string, refs: readonly Uint32Array[]): Promise<void> {
     const { signal } = this.#stop;
     const waiting = this.#waiting.get(node)!;
-    const words = new Map(refs.map(ref => [this.#store.internals.node.refOf(ref), ref]));
+    const words = new Map(refs.map(ref => [this.#store.internals.refs.borrowAt(ref), ref]));
     const deadline = now() + READY_WATCH_TIMEOUT_MS;
     let pending = [...words.keys()];
     try {

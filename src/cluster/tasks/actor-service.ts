@@ -4,7 +4,6 @@ import { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { cancelledCall, failureOf } from "../../tasks/protocol/failure.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
@@ -118,7 +117,7 @@ export class ActorService {
     arrived.catch(() => undefined);
     const call = async () => {
       await arrived;
-      const own = await lock.retry(() => refs.promise(wordsOf(promised)));
+      const own = await lock.retry(() => refs.promise(promised));
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
       this.#host.callActor({ number: actor }, method, given, own);

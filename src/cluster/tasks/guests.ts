@@ -1,6 +1,6 @@
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
@@ -8,7 +8,7 @@ import { isFinal, type Job } from "../../tasks/core/job.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { receivedOptions } from "../../tasks/protocol/messages.ts";
-import { refOf, wordsOf } from "../../tasks/protocol/ref-words.ts";
+import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
 import type { NodeService } from "../node-service.ts";
@@ -124,7 +124,7 @@ export class Guests {
     const { module, task, code, each, stream, sizes } = sent;
     const options = receivedOptions(sent.options);
     const { priority, usedRetries } = guest.grant;
-    const results = sent.results.map(words => promiseResult(store, refOf(words)));
+    const results = sent.results.map(words => promiseResult(store, refAt(words)));
     const call: TaskCall = {
       module,
       task,
@@ -133,7 +133,7 @@ export class Guests {
       stream: stream || undefined,
       isGuest: true,
       consumes: needs !== undefined,
-      needs: needs?.map(ref => refs.borrow(wordsOf(ref))),
+      needs: needs?.map(ref => refs.borrow(ref)),
       args: typeof sent.args === "string" ? store.parse(sent.args) : refs.promise(),
       results: stream ? withoutValues(store, results) : results,
       options: priority === (options.priority ?? 0) ? options : { ...options, priority },

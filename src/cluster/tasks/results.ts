@@ -3,7 +3,7 @@
 import { now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
@@ -36,9 +36,9 @@ export function writeInline(store: Store, ref: ObjectRef, bytes: Uint8Array): bo
 }
 
 /** Creates a pending result under the ID that the calling node chose. It may already have waiters here. */
-export function promiseResult(store: Store, { a, b, c, d }: ObjectRef): ObjectRef {
+export function promiseResult(store: Store, ref: ObjectRef): ObjectRef {
   const { internals } = store;
-  const result = internals.refs.promise([0, a, b, c, d]);
+  const result = internals.refs.promise(weakCopyOf(ref, null, 0));
   if (internals.originOf(result)?.node !== internals.node.number) internals.node.redirect(wordsOf(result));
   return result;
 }

@@ -90,11 +90,8 @@ export interface Holder extends ProcessId {
 /** The holders of the target's object. @throws ObjectNotFoundError, FreedError, ObjectLostError. */
 export function holdersOfTarget(segment: Segment, refs: Refs, target: Target): Holder[] {
   const words = new Uint32Array((MAX_HOLDS * HoldRow.size) / 4);
-  const { plasmid_holders_of } = segment.core;
-  const list = (at: Segment["at"], slot: number, a: number, b: number, c: number, d: number) =>
-    plasmid_holders_of(at, slot, a, b, c, d, words, MAX_HOLDS);
   // Pass `false` so that the lookup doesn't retain the object, which would add this process to its holders.
-  const count = refs.call(target, list, false);
+  const count = refs.call(target, ref => segment.byRef.holdersOf(ref, words, MAX_HOLDS), false);
   return Array.from({ length: count }, (_, i) => {
     const at = i * HoldRow.size;
     return {

@@ -1,10 +1,11 @@
 import { type ProcessId, processKey } from "../../base/process-id.ts";
 import { ServerChange, Waits } from "../../native/code.ts";
-import { Process, processAt, Ref, WaitRow } from "../../native/layout.ts";
+import { Process, processAt, WaitRow } from "../../native/layout.ts";
+import { REF_WORDS, type RefId } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
-import { ObjectRef, refAt } from "../../object/ref.ts";
+import { ObjectRef, refAt, unpackRefs, weakCopyOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
 import { type ObjectInfo, objectInfoOf } from "./object-info.ts";
@@ -43,24 +44,24 @@ export class ServerAccess {
   }
 
   /** Finds the objects that contain the given one. Scans all objects, yielding after each small batch. */
-  *containerSteps({ a, b, c, d }: ObjectRef): Generator<void, ObjectRef[]> {
+  *containerSteps(ref: ObjectRef): Generator<void, ObjectRef[]> {
     const cursor = new Uint32Array(2);
-    const words = new Int32Array((CONTAINER_BATCH * Ref.size) / 4);
+    const words = new Int32Array(CONTAINER_BATCH * REF_WORDS);
     const containers: ObjectRef[] = [];
     do {
       const count = this.#segment.check(
-        this.#segment.core.plasmid_containers_of(this.#segment.at, a, b, c, d, cursor, words, CONTAINER_BATCH),
+        this.#segment.byRef.containersOf(ref, cursor, words, CONTAINER_BATCH),
         "the containers",
       );
-      for (let at = 0; at < (count * Ref.size) / 4; at += Ref.size / 4) containers.push(refAt(words, at));
+      containers.push(...unpackRefs(words.subarray(0, count * REF_WORDS)));
       yield;
     } while (cursor[0] !== 0 && containers.length < MAX_CONTAINERS);
     return containers.slice(0, MAX_CONTAINERS);
   }
 
   /** Marks an object as recently used. Returns false if it is not in the store. */
-  touch({ slot, a, b, c, d }: ObjectRef): boolean {
-    return this.#segment.checkLock(this.#segment.core.plasmid_touch(this.#segment.at, slot, a, b, c, d)) === 0;
+  touch(ref: ObjectRef): boolean {
+    return this.#segment.checkLock(this.#segment.byRef.touch(ref)) === 0;
   }
 
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
@@ -75,17 +76,14 @@ export class ServerAccess {
     const { ref, state, references } = info;
     if (state !== "sealed" || references === 0 || references > MAX_INSPECTED_REFS) return [];
     if (this.#codec.busy) return this.#codec.reentrant(() => this.partsOf(info));
-    const { core, at } = this.#segment;
-    const { slot, a, b, c, d } = ObjectRef.parse(ref);
-    if (this.#segment.checkLock(core.plasmid_lease_nonblocking(at, slot, a, b, c, d)) < 0) return [];
+    if (this.#segment.checkLock(this.#segment.byRef.leaseNonblocking(ObjectRef.parse(ref))) < 0) return [];
     return this.#codec.leasedParts().flatMap(part => this.objectInfo(part) ?? []);
   }
 
   /** The refs in an object, without decoding it, or undefined if it is not in memory. They retain nothing. */
   referencesOf(ref: ObjectRef): ObjectRef[] | undefined {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.referencesOf(ref));
-    const { core, at } = this.#segment;
-    const code = core.plasmid_lease_nonblocking(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+    const code = this.#segment.byRef.leaseNonblocking(ref);
     return this.#segment.checkLock(code) < 0 ? undefined : this.#codec.leasedRefs();
   }
 
@@ -95,13 +93,13 @@ export class ServerAccess {
   }
 
   /** Looks up an object by id. Returns a ref that doesn't retain it, or undefined if the object isn't in this store. */
-  localRef({ a, b, c, d }: ObjectRef): ObjectRef | undefined {
-    const { core, at, words } = this.#segment;
-    const token = this.#segment.checkLock(core.plasmid_retain(at, 0, a, b, c, d));
+  localRef(ref: RefId): ObjectRef | undefined {
+    const { core, at, byRef, words } = this.#segment;
+    const token = this.#segment.checkLock(byRef.retain(weakCopyOf(ref, null, 0)));
     if (token < 0) return undefined;
-    const slot = words[0]!;
+    const local = refAt(words);
     core.plasmid_forget(at, token);
-    return new ObjectRef(slot, a, b, c, d, null, null);
+    return local;
   }
 
   /** Returns what each process is currently waiting for, by `processKey`. Omits processes that are not waiting. */
@@ -141,6 +139,6 @@ export class ServerAccess {
 
   /** Spills an object to disk, or evicts it if it is unreferenced. */
   evict(target: Target): void {
-    this.#refs.call(target, this.#segment.core.plasmid_evict, false);
+    this.#refs.call(target, this.#segment.byRef.evict, false);
   }
 }

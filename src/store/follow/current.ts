@@ -2,15 +2,14 @@ import type { Duration } from "../../base/duration.ts";
 import { FreedError, LockTimeoutError, ObjectLostError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import { type RefCalls } from "../../native/ref-calls.ts";
 import type { Segment } from "../../native/segment.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
 import { listenWeakly } from "./listen.ts";
 import type { Versions } from "./name-versions.ts";
-
-const NONE = new ObjectRef(0, 0, 0, 0, 0, null, null);
 
 /** Options for `store.current`. */
 export interface CurrentOptions {
@@ -50,14 +49,13 @@ export interface VersionReader {
 export class Current<T = unknown> implements Listener {
   /** @internal */
   readonly [IDENTITY] = newIdentity();
-  readonly #core: Segment["core"];
-  readonly #at: Segment["at"];
+  readonly #byRef: RefCalls;
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
   readonly #versions: Versions;
   readonly #reader: VersionReader;
-  /** A ref that keeps the object of `#value` in the store; `NONE` if there is no value. */
-  #kept: ObjectRef = NONE;
+  /** A ref that keeps the object of `#value` in the store; `NO_REF` if there is no value. */
+  #kept: ObjectRef = NO_REF;
   #value: T | undefined;
   /** The error from reading the latest version, if any. */
   #error: unknown;
@@ -74,8 +72,7 @@ export class Current<T = unknown> implements Listener {
     reader: VersionReader,
     onDropped: () => void,
   ) {
-    this.#core = segment.core;
-    this.#at = segment.at;
+    this.#byRef = segment.byRef;
     this.#refs = refs;
     this.#waits = waits;
     this.#versions = versions;
@@ -98,19 +95,14 @@ export class Current<T = unknown> implements Listener {
    * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
    */
   get value(): T | undefined {
-    const { slot, a, b, c, d } = this.#kept;
-    if (this.#core.plasmid_is_bound(this.#at, slot, a, b, c, d) !== 1) this.#refresh();
+    if (this.#byRef.isBound(this.#kept) !== 1) this.#refresh();
     return this.#value;
   }
 
   /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
   get ref(): ObjectRef<T> | undefined {
-    const { slot, a, b, c, d } = this.#kept;
-    if (slot === 0) return undefined;
-    if (!this.#publicRef?.handle) {
-      const ref = new ObjectRef<T>(slot, a, b, c, d, null, null);
-      this.#publicRef = this.#refs.tryBind(ref) as ObjectRef<T>;
-    }
+    if (this.#kept.slot === 0) return undefined;
+    if (!this.#publicRef?.handle) this.#publicRef = this.#refs.tryBind(weakCopyOf(this.#kept)) as ObjectRef<T>;
     return this.#publicRef;
   }
 
@@ -122,7 +114,7 @@ export class Current<T = unknown> implements Listener {
   get ready(): Promise<ReadyCurrent<T>> {
     const poll = () => {
       this.#refresh();
-      return this.#kept !== NONE;
+      return this.#kept !== NO_REF;
     };
     return this.#waits.until(poll).then(() => this as ReadyCurrent<T>);
   }
@@ -140,7 +132,7 @@ export class Current<T = unknown> implements Listener {
   /** @internal */
   onEnd(): void {
     this.#forget();
-    this.#keep(NONE, undefined);
+    this.#keep(NO_REF, undefined);
     this.#versions.repeat();
   }
 
@@ -157,7 +149,7 @@ export class Current<T = unknown> implements Listener {
         if (error instanceof FreedError || error instanceof ObjectLostError) continue;
         // Other errors may be transient, so retry this version on the next read.
         if (error instanceof DecodeError) {
-          this.#keep(NONE, undefined);
+          this.#keep(NO_REF, undefined);
           this.#reader.onReplaced?.();
         } else {
           this.#versions.repeat();

@@ -1,6 +1,7 @@
 import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { parseDuration } from "../../base/duration.ts";
 import type { Segment } from "../../native/segment.ts";
+import { NO_REF } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
 import type { ClusterNames } from "../cluster/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
@@ -68,8 +69,7 @@ export class Following {
 
   /** @throws StoreClosedError, StoreDestroyedError. */
   #check(): void {
-    const { core, at } = this.#segment;
-    this.#segment.check(core.plasmid_is_bound(at, 0, 0, 0, 0, 0));
+    this.#segment.check(this.#segment.byRef.isBound(NO_REF));
   }
 
   /** @throws BadNameError */

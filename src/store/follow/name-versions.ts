@@ -1,5 +1,5 @@
 import type { Segment } from "../../native/segment.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { NO_REF, type ObjectRef, refAt, weakCopyOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 
 /** Result code of `plasmid_watch_rebound`: the name is now bound to a different object than the one passed in. */
@@ -28,8 +28,8 @@ export class NameVersions implements Versions {
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #name: string;
-  /** The id of the object that `next` last returned; all zeros if there is none. */
-  #last: readonly [number, number, number, number] = [0, 0, 0, 0];
+  /** The object that `next` last returned. This ref does not retain it. */
+  #last = NO_REF;
   #isBound = false;
 
   constructor(segment: Segment, refs: Refs, name: string) {
@@ -43,20 +43,19 @@ export class NameVersions implements Versions {
   }
 
   next(): ObjectRef | undefined {
-    const { core, at, words } = this.#segment;
+    const { byRef, words } = this.#segment;
     for (;;) {
-      const [a, b, c, d] = this.#last;
-      const code = this.#segment.check(core.plasmid_watch_rebound(at, this.#refs.writeName(this.#name), a, b, c, d));
+      const code = this.#segment.check(byRef.watchRebound(this.#refs.writeName(this.#name), this.#last));
       this.#isBound = code !== UNBOUND;
       if (code !== REBOUND) return undefined;
-      const ref = this.#refs.tryHold(words);
+      const ref = this.#refs.tryHold(refAt(words));
       if (ref === undefined) continue; // Replaced and freed in the meantime.
-      this.#last = [ref.a, ref.b, ref.c, ref.d];
+      this.#last = weakCopyOf(ref);
       return ref;
     }
   }
 
   repeat(): void {
-    this.#last = [0, 0, 0, 0];
+    this.#last = NO_REF;
   }
 }

@@ -1,8 +1,9 @@
 import type { FileHandle } from "node:fs/promises";
 import { formatOf, MAX_HEADER_BYTES } from "../../codec/wire/header.ts";
-import { CHUNK_BYTES, DiskPlace, Ref, Span, u64 } from "../../native/layout.ts";
+import { CHUNK_BYTES, DiskPlace, Span, u64 } from "../../native/layout.ts";
+import { REF_WORDS } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { type ObjectRef, unpackRefs } from "../../object/ref.ts";
 
 /** Objects with more refs are loaded into the store, not read from disk here: listing refs holds the store's lock. */
 const MAX_REFS = 4096;
@@ -10,7 +11,7 @@ const MAX_REFS = 4096;
 /** Objects with more buffers are loaded into the store, not read from disk here: each buffer costs a system call. */
 const MAX_BUFFERS = 4096;
 
-const refWords = new Int32Array((MAX_REFS * Ref.size) / 4);
+const refWords = new Int32Array(MAX_REFS * REF_WORDS);
 
 /** A byte range of the payload. */
 interface Part {
@@ -40,12 +41,11 @@ export class SpilledFile {
   }
 
   /** Opens an object's spill file. Returns undefined if it has none, or if the object must be restored to be read. */
-  static async open(segment: Segment, { slot, a, b, c, d }: ObjectRef): Promise<SpilledFile | undefined> {
+  static async open(segment: Segment, ref: ObjectRef): Promise<SpilledFile | undefined> {
     const place = new Uint32Array(DiskPlace.size / 4);
-    const isOnDisk = segment.core.plasmid_disk_place_of(segment.at, slot, a, b, c, d, place, refWords, MAX_REFS) === 1;
+    const isOnDisk = segment.byRef.diskPlaceOf(ref, place, refWords, MAX_REFS) === 1;
     if (!isOnDisk || place[DiskPlace.buffers >> 2]! > MAX_BUFFERS) return undefined;
-    const length = place[DiskPlace.references >> 2]!;
-    const references = Array.from({ length }, (_, i) => refAt(refWords, (i * Ref.size) / 4));
+    const references = unpackRefs(refWords.subarray(0, place[DiskPlace.references >> 2]! * REF_WORDS));
     // Loaded here, because every pool imports this module, and only a server calls this.
     const { constants, open } = process.getBuiltinModule("node:fs/promises");
     let file: FileHandle | undefined;

@@ -8,7 +8,7 @@ import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
-import { idText, isRef, type ObjectRef, refAt } from "../../object/ref.ts";
+import { idText, isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
@@ -167,7 +167,7 @@ export class PartReader {
 
   #located(found: Found, ref: ObjectRef): Found {
     if (typeof found.value !== "object" || found.value === null) failDamaged("a part is not an object");
-    addLocation(found.value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+    addLocation(found.value, weakCopyOf(ref));
     const { buffers, contexts } = found as Partial<ValueWithBuffers>;
     // Copies have no contexts.
     if (contexts?.length) this.#buffers?.set(found.value, buffers!);

@@ -1,9 +1,9 @@
 import { FreedError, ObjectLostError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
+import { packRefs, REF_WORDS } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
-import { refWords } from "../../object/item.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { Unassembled } from "../../object/parts.ts";
 import { isRefText, type ObjectRef, type RefHome, refAt } from "../../object/ref.ts";
@@ -140,7 +140,7 @@ export class Resolver {
       return this.#core.plasmid_peek_name(this.#at, this.#refs.writeName(target));
     }
     if (target?.home !== this.#home) this.#refs.bind(target);
-    return this.#core.plasmid_peek(this.#at, target.slot, target.a, target.b, target.c, target.d);
+    return this.#segment.byRef.peek(target);
   }
 
   // Handles every read except a plain read of a small object. `peeked` is the code that `#copyOut` returned.
@@ -276,9 +276,9 @@ export class Resolver {
 
   // Leases the object in place. Returns NO_VIEW if there is no address space for a view, even after a GC.
   #lease(target: Target, mode: ReadMode): number {
-    const { plasmid_lease, plasmid_lease_nonblocking } = this.#core;
+    const { byRef } = this.#segment;
     const isBlocking = mode === ReadMode.BLOCKING || mode >= ReadMode.LOCAL;
-    const lease = isBlocking ? plasmid_lease : plasmid_lease_nonblocking;
+    const lease = isBlocking ? byRef.lease : byRef.leaseNonblocking;
     const attempt = () => this.#refs.tryCall(target, lease);
     const code = attempt();
     return code === Code.NO_VIEW ? this.#spilled.collect(attempt, code) : code;
@@ -301,13 +301,13 @@ export class Resolver {
   #peekRefs(refs: readonly ObjectRef[], onValue: (i: number, value: unknown) => void, miss: (i: number) => void): void {
     const lengths = new Int32Array(refs.length);
     const shapes = new Uint32Array(refs.length * 2);
-    const words = refWords(refs);
+    const words = packRefs(refs);
     for (let from = 0; from < refs.length; ) {
       const left = refs.length - from;
       const done = this.#segment.check(
         this.#core.plasmid_peek_many(
           this.#at,
-          words.subarray(from * 5),
+          words.subarray(from * REF_WORDS),
           left,
           lengths.subarray(from),
           shapes.subarray(from * 2),

@@ -22,8 +22,7 @@ export class Restore {
   /** Starts restoring the object, ending any earlier restore. Returns the same as `poll`. */
   begin(ref: ObjectRef): number | undefined {
     this.end();
-    const { core, at } = this.#segment;
-    const request = core.plasmid_restore_begin(at, ref.slot, ref.a, ref.b, ref.c, ref.d);
+    const request = this.#segment.byRef.restoreBegin(ref);
     if (request <= 0) return request === 0 ? undefined : request;
     this.#request = request;
     return this.poll();

@@ -5,7 +5,7 @@ import type { ViewFields } from "../../codec/classes/serializers.ts";
 import { detachAfterIo } from "../../native/after-io.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
 import { mayIoOutliveDetach } from "../../runtime/ffi.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
@@ -69,9 +69,8 @@ export class RetiringReader {
   /** Includes the latest version if it has been replaced, which the governor may find out before the watcher does. */
   get retiringBytes(): number {
     if (this.#latest === undefined || this.#watcher === undefined) return this.#replacedBytes;
-    const { core, at } = this.#readers.segment;
-    const { slot, a, b, c, d } = this.#latest.ref;
-    return this.#replacedBytes + (core.plasmid_is_bound(at, slot, a, b, c, d) === 1 ? 0 : bytesOf(this.#latest));
+    const isCurrent = this.#readers.segment.byRef.isBound(this.#latest.ref) === 1;
+    return this.#replacedBytes + (isCurrent ? 0 : bytesOf(this.#latest));
   }
 
   setWatcher(watcher: object | undefined): void {
@@ -114,9 +113,9 @@ export class RetiringReader {
     startUserTimeout(() => this.#retire(version), this.#retireAfterMs).unref();
   }
 
-  #adopt({ slot, a, b, c, d }: ObjectRef, buffers: readonly ArrayBuffer[], fields: readonly ViewFields[]): Version {
+  #adopt(ref: ObjectRef, buffers: readonly ArrayBuffer[], fields: readonly ViewFields[]): Version {
     const version = {
-      ref: refAt([slot, a, b, c, d]),
+      ref: weakCopyOf(ref),
       buffers: [] as HeldBuffer[],
       fields: fields.map(([holder, names]) => [weakRef(holder), names] as const),
       retiresAt: Infinity,

@@ -56,13 +56,12 @@ export class SpilledObjects {
 
   // Restores an object to memory. Returns false if it doesn't fit and nothing more can be spilled. Returns true even if
   // the object was freed meanwhile, because the caller's next lookup reports that.
-  #restore({ slot, a, b, c, d }: ObjectRef, target: Target): boolean {
-    const { core, at } = this.#segment;
+  #restore(ref: ObjectRef, target: Target): boolean {
     let isRefused = false;
     const attempt = () => {
       const deadline = now() + OBJECT_RESTORE_TIMEOUT_MS;
       let code: number;
-      do code = core.plasmid_restore(at, slot, a, b, c, d, MAX_BLOCKING_CALL_MS);
+      do code = this.#segment.byRef.restore(ref, MAX_BLOCKING_CALL_MS);
       while (code === Code.TIMED_OUT && now() < deadline);
       isRefused = code === Code.SPILL_LIMIT;
       return isRefused ? 0 : code;
@@ -87,9 +86,8 @@ export class SpilledObjects {
   }
 
   // Copies an object to this process's private memory and decodes it. Returns null if it changed concurrently.
-  #copy({ slot, a, b, c, d }: ObjectRef, target: Target): ValueWithBuffers | null {
-    const { core, at } = this.#segment;
-    const attempt = () => core.plasmid_lease_private(at, slot, a, b, c, d);
+  #copy(ref: ObjectRef, target: Target): ValueWithBuffers | null {
+    const attempt = () => this.#segment.byRef.leasePrivate(ref);
     let code = attempt();
     if (code === Code.NO_MEMORY) code = this.#reclaimer.collect(attempt, code, true);
     if (code >= 0) {

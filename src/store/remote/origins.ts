@@ -1,6 +1,7 @@
 import { Home, u64 } from "../../native/layout.ts";
+import { type RefId } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { ObjectRef, Origin } from "../../object/ref.ts";
+import type { Origin } from "../../object/ref.ts";
 
 /** Formats a node number as it appears in ref strings. */
 export function formatNode(low: number, high: number): string {
@@ -30,14 +31,13 @@ export class Origins {
   }
 
   /** The origin of an object; undefined if the store is not a node of a cluster. */
-  originOf({ slot, a, b, c, d }: ObjectRef): Origin | undefined {
+  originOf(ref: RefId): Origin | undefined {
     const { node } = this;
     if (node === undefined) return undefined;
-    const { core, at } = this.#segment;
     const words = this.#words;
-    const code = this.#segment.checkLock(core.plasmid_home_of(at, slot, a, b, c, d, words));
-    if (code < 0) return { node, slot: slot >>> 0, isHere: true };
-    if (u64(words, Home.node) === 0) return { node, slot: words[Home.slot >> 2] || slot >>> 0, isHere: true };
+    const code = this.#segment.checkLock(this.#segment.byRef.homeOf(ref, words));
+    if (code < 0) return { node, slot: ref.slot >>> 0, isHere: true };
+    if (u64(words, Home.node) === 0) return { node, slot: words[Home.slot >> 2] || ref.slot >>> 0, isHere: true };
     return { node: formatNode(words[0]!, words[1]!), slot: words[Home.slot >> 2]! };
   }
 }

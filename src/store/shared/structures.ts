@@ -4,6 +4,7 @@ import { Code, ItemFlag } from "../../native/code.ts";
 import { Process, processAt, Structure, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
 import { STRUCTURE_POLL_MS, STRUCTURE_RESTORE_TIMEOUT_MS } from "../timeouts.ts";
@@ -40,8 +41,8 @@ export interface StructureLayout {
 /** An open structure: bytes that all processes modify in place. It is closed when its buffer is released. */
 export interface SharedStructure {
   readonly token: number;
-  /** The structure's slot in the object table, followed by the four words of its id. */
-  readonly ref: Int32Array;
+  /** Retains nothing. */
+  readonly ref: ObjectRef;
   readonly buffer: ArrayBuffer;
 }
 
@@ -69,7 +70,7 @@ export class SharedStructures {
    * @throws BadNameError, StoreFullError, TableFullError; VersionError if a later release created it.
    */
   open(kind: StructureKind, name: string, layout: StructureLayout): SharedStructure | undefined {
-    const { core, at, data } = this.segment;
+    const { core, at, byRef, data } = this.segment;
     const encoded = bytesOfStructure(kind, name, layout.settings);
     const row = this.#row;
     const attempt = () => {
@@ -85,8 +86,7 @@ export class SharedStructures {
     };
     let code = attempt();
     while (code === Code.SPILLED) {
-      const [slot, a, b, c, d] = new Int32Array(row.buffer, Structure.ref, 5);
-      this.segment.check(core.plasmid_restore(at, slot!, a!, b!, c!, d!, STRUCTURE_RESTORE_TIMEOUT_MS), name);
+      this.segment.check(byRef.restore(refAt(row, Structure.ref / 4), STRUCTURE_RESTORE_TIMEOUT_MS), name);
       code = attempt();
     }
     if (code === Code.NOT_FOUND || (layout.isOptional && SpaceReclaimer.isOutOfSpace(code))) return undefined;
@@ -99,11 +99,7 @@ export class SharedStructures {
       const what = kind === StructureKind.cache ? "the cache" : `the ${kindName(kind)} ${JSON.stringify(name)}`;
       throw laterFormatError(what, version, STRUCTURE_VERSION, this.segment.name);
     }
-    return {
-      token,
-      ref: new Int32Array(row.buffer.slice(Structure.ref, Structure.ref + 20)),
-      buffer,
-    };
+    return { token, ref: refAt(row, Structure.ref / 4), buffer };
   }
 
   /** Whether a structure of this kind and name exists. @throws as `open` */
@@ -115,8 +111,7 @@ export class SharedStructures {
 
   /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
   exists({ ref }: SharedStructure): boolean {
-    const { core, at } = this.segment;
-    return this.segment.check(core.plasmid_is_bound(at, ref[0]!, ref[1]!, ref[2]!, ref[3]!, ref[4]!)) === 1;
+    return this.segment.check(this.segment.byRef.isBound(ref)) === 1;
   }
 
   /** Returns a number by which a structure can refer to this process. Unlike a pid, it is valid in every container. */
@@ -147,9 +142,8 @@ export class SharedStructures {
 
   /** Frees and closes a structure. Returns false if it was already freed. */
   free(structure: SharedStructure): boolean {
-    const { core, at } = this.segment;
-    const [slot, a, b, c, d] = structure.ref;
-    const code = core.plasmid_free(at, slot!, a!, b!, c!, d!);
+    const { core, at, byRef } = this.segment;
+    const code = byRef.free(structure.ref);
     this.segment.detachAndRelease(structure.buffer);
     core.plasmid_finish_releases(at);
     return this.segment.checkLock(code) >= 0;

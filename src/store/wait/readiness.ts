@@ -1,6 +1,6 @@
 import { Code } from "../../native/code.ts";
+import { packRefs } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
-import { refWords } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { areRefs, type Target, targetFailure } from "../target.ts";
@@ -22,8 +22,7 @@ export class Readiness {
     if (typeof target === "string") {
       return this.#segment.check(core.plasmid_watch_name(at, this.#refs.writeName(target))) === 0;
     }
-    const { slot, a, b, c, d } = target;
-    return this.#check(core.plasmid_watch(at, slot, a, b, c, d), target) === 0;
+    return this.#check(this.#segment.byRef.watch(target), target) === 0;
   }
 
   /** Hashes the target to one of 32 bits. Each wake-up carries a mask of such bits, so unrelated waits can skip it. */
@@ -37,7 +36,7 @@ export class Readiness {
     if (!areRefs(targets)) return Int32Array.from(targets, target => (this.watch(target) ? 0 : 1));
     const codes = new Int32Array(targets.length);
     const { core, at } = this.#segment;
-    if (targets.length > 0) this.#segment.check(core.plasmid_watch_many(at, refWords(targets), targets.length, codes));
+    if (targets.length > 0) this.#segment.check(core.plasmid_watch_many(at, packRefs(targets), targets.length, codes));
     return codes;
   }
 
@@ -54,7 +53,7 @@ export class Readiness {
       code = core.plasmid_block_name(at, this.#refs.writeName(target), ms);
     } else {
       this.#refs.bind(target);
-      code = core.plasmid_block(at, target.slot, target.a, target.b, target.c, target.d, ms);
+      code = this.#segment.byRef.block(target, ms);
     }
     if (code !== Code.TIMED_OUT) this.#check(code, target);
   }
@@ -81,7 +80,7 @@ export class Readiness {
     if (refs.length === 0) return { states, readyCount: 0 };
     this.#refs.bindAll(refs);
     const { core, at } = this.#segment;
-    const readyCount = this.#segment.check(core.plasmid_states(at, refWords(refs), refs.length, states));
+    const readyCount = this.#segment.check(core.plasmid_states(at, packRefs(refs), refs.length, states));
     if (states.includes(Code.LOCK_TIMEOUT)) throw this.#segment.failure(Code.LOCK_TIMEOUT);
     return { states, readyCount };
   }

@@ -30,10 +30,9 @@ export class CachedObjects {
   }
 
   /** Has the object evicted before others once `ttlMs` have passed. */
-  expire({ slot, a, b, c, d }: ObjectRef, ttlMs: number): void {
-    const { core, at } = this.#segment;
+  expire(ref: ObjectRef, ttlMs: number): void {
     // Ignore the result: the object may already have been evicted.
-    if (ttlMs < 2 ** 32) core.plasmid_expire(at, slot, a, b, c, d, Math.max(0, ttlMs));
+    if (ttlMs < 2 ** 32) this.#segment.byRef.expire(ref, Math.max(0, ttlMs));
   }
 
   /** Looks up a name without retaining its object. */
@@ -42,8 +41,8 @@ export class CachedObjects {
   }
 
   /** Whether the object is still bound to its name. Lock-free, and counts as a use for eviction. */
-  isBound({ slot, a, b, c, d }: ObjectRef): boolean {
-    return this.#segment.core.plasmid_is_bound(this.#segment.at, slot, a, b, c, d) === 1;
+  isBound(ref: ObjectRef): boolean {
+    return this.#segment.byRef.isBound(ref) === 1;
   }
 
   /** See `objectNamesOf`. */

@@ -1,8 +1,9 @@
 import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { detachAfterIo } from "../../native/after-io.ts";
+import { type RefId } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { localText, type ObjectRef } from "../../object/ref.ts";
 import { DETACHES_DURING_IO, mayIoOutliveDetach } from "../../runtime/ffi.ts";
 import type { Refs } from "../refs.ts";
 import { type PutCondition, setCondition } from "./put-condition.ts";
@@ -72,7 +73,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   readonly token: number;
   /** @internal If set, `seal` binds the draft's name only if the returned condition holds. */
   condition: (() => PutCondition) | undefined;
-  readonly #words: Int32Array;
+  readonly #id: RefId;
   readonly #type: ViewFactory<V>;
   /** The view's buffer, or its replacement after a detach. The core aborts the draft when it is garbage collected. */
   #buffer: ArrayBuffer | null;
@@ -90,14 +91,14 @@ export class Draft<V extends View | Views = View> implements Disposable {
   constructor(
     home: DraftHome,
     token: number,
-    words: Int32Array,
+    id: RefId,
     type: ViewFactory<V>,
     buffer: ArrayBuffer,
     view: V = new type(buffer),
   ) {
     this.#home = home;
     this.token = token;
-    this.#words = words;
+    this.#id = id;
     this.#type = type;
     this.#view = view;
     this.#buffer = buffer;
@@ -105,7 +106,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
 
   /** @internal The object's ref as a string. Unlike `ref`, it doesn't retain the object. */
   get text(): string {
-    return refAt(this.#words).toString();
+    return localText(this.#id);
   }
 
   /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
@@ -126,7 +127,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
    * @throws ObjectLostError if the draft was aborted before the ref was first read.
    */
   get ref(): ObjectRef<V> {
-    this.#ref ??= this.#home.refs.hold(this.#words) as ObjectRef<V>;
+    this.#ref ??= this.#home.refs.hold(this.#id) as ObjectRef<V>;
     return this.#ref;
   }
 
@@ -258,7 +259,7 @@ export class Draft<V extends View | Views = View> implements Disposable {
   }
 
   #text(): string {
-    return `${this.#type.name} draft in slot ${this.#words[0]}`;
+    return `${this.#type.name} draft in slot ${this.#id.slot}`;
   }
 
   #context() {

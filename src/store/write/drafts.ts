@@ -6,7 +6,7 @@ import type { Segment } from "../../native/segment.ts";
 import { DraftItem } from "../../object/draft-item.ts";
 import { Items } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
 import type { Pointer } from "../../runtime/ffi.ts";
 import type { PutOptions } from "../options.ts";
@@ -75,7 +75,7 @@ export class Drafts implements DraftHome {
   #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number): Draft<V> {
     const item = this.#draftItem;
     const buffer = this.segment.view(item.address, bytes, item.context);
-    return this.#draft(new Draft(this, token, item.refWords(), type, buffer));
+    return this.#draft(new Draft(this, token, item.ref, type, buffer));
   }
 
   /** Like `allocate`, but waits asynchronously for space. If the store is full, `wait` supplies the wait options. */
@@ -147,8 +147,8 @@ export class Drafts implements DraftHome {
 
   #draftOfMessage(token: number, items: Items, bytes: number): Draft<Uint8Array<ArrayBuffer>> {
     const { address, context } = items.reserved;
-    const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
-    return this.#draft(new Draft(this, token, words, Uint8Array, this.segment.view(address, bytes, context)));
+    const id = refAt(items.signed, items.refAt(0));
+    return this.#draft(new Draft(this, token, id, Uint8Array, this.segment.view(address, bytes, context)));
   }
 
   /** Aborts all open drafts whose views can be detached. */
@@ -166,8 +166,8 @@ export class Drafts implements DraftHome {
     const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, 0, options);
     // A dropped draft is aborted when its buffer is collected. An empty view has no buffer, so attach a dummy one.
     this.segment.check(this.#core.plasmid_attach_buffer(this.#at, token));
-    const words = items.signed.slice(items.refAt(0), items.refAt(0) + 5);
-    return this.#draft(new Draft(this, token, words, type, this.segment.handle(token), new type(0)));
+    const id = refAt(items.signed, items.refAt(0));
+    return this.#draft(new Draft(this, token, id, type, this.segment.handle(token), new type(0)));
   }
 
   /** Returns the draft's token, reclaiming space and retrying if `code` reports a shortage. */

@@ -2,8 +2,9 @@ import { showValue } from "../../base/arguments.ts";
 import { parseWholeMs } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { ExportFlag } from "../../native/code.ts";
+import { NO_PIN, type PinName } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
-import { type ExportOptions, isRefText, ObjectRef, type PinName, parsedOriginOf, pinNameOf } from "../../object/ref.ts";
+import { type ExportOptions, isRefText, ObjectRef, parsedOriginOf, pinNameOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
@@ -46,16 +47,13 @@ export class Exports {
   /** Parses an exported ref and exchanges its pin for a handle. */
   adopt(text: string): ObjectRef {
     const ref = ObjectRef.parse(text);
-    const { slot, a, b, c, d } = ref;
     this.#checkPinIsHere(ref);
-    const [pin, first, second] = pinNameOf(text) ?? [0, 0, 0];
-    const { core, at } = this.#segment;
-    return this.#refs.adopt(this.#segment.check(core.plasmid_adopt(at, slot, a, b, c, d, pin, first, second), text));
+    return this.#refs.adopt(this.#segment.check(this.#segment.byRef.adopt(ref, pinNameOf(text) ?? NO_PIN), text));
   }
 
   /** How long the object's exports still pin it, in milliseconds. Ignores those that only end with their process. */
-  timeLeft({ slot, a, b, c, d }: ObjectRef): number {
-    const ms = this.#segment.checkLock(this.#segment.core.plasmid_export_time(this.#segment.at, slot, a, b, c, d));
+  timeLeft(ref: ObjectRef): number {
+    const ms = this.#segment.checkLock(this.#segment.byRef.exportTime(ref));
     return ms === 2 ** 31 - 1 ? Number.POSITIVE_INFINITY : Math.max(0, ms);
   }
 
@@ -63,7 +61,7 @@ export class Exports {
   unpin(target: Target): void {
     const isNamed = typeof target === "string" && isRefText(target) && pinNameOf(target) !== undefined;
     if (isNamed) this.adopt(target)[Symbol.dispose]();
-    else this.#refs.call(target, this.#segment.core.plasmid_unpin);
+    else this.#refs.call(target, this.#segment.byRef.unpin);
   }
 
   // Throws if the ref was exported on another node, because only that node can adopt the pin atomically.
@@ -79,9 +77,8 @@ export class Exports {
 
   // Creates a pin. It needs a slot in the object table, so space is reclaimed if the table is full.
   #pin(target: ObjectRef, flags: number, ttlMs: number): void {
-    const { core, at } = this.#segment;
     const ref = this.#refs.bind(target);
-    const attempt = () => core.plasmid_export(at, ref.slot, ref.a, ref.b, ref.c, ref.d, flags, ttlMs);
+    const attempt = () => this.#segment.byRef.export(ref, flags, ttlMs);
     const code = attempt();
     this.#segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, 0) : code, String(target));
   }

@@ -7,7 +7,7 @@ import type { Segment } from "../../native/segment.ts";
 import type { EncodedObject, EncodedValue } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { addLocation, locationsOf } from "../../object/parts.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
 
@@ -56,12 +56,11 @@ export class PartWriter {
 
   /** Returns a ref to an object of this store that has the value, in memory or on disk. */
   #find(value: object): ObjectRef | undefined {
-    const { core, at } = this.#segment;
-    for (const { slot, a, b, c, d } of locationsOf(value)) {
-      const ref = this.#refs.tryHold(Int32Array.of(slot, a, b, c, d));
+    for (const location of locationsOf(value)) {
+      const ref = this.#refs.tryHold(location);
       if (ref === undefined) continue;
       // The copy of another node's part may have been evicted, and that node may be gone by now.
-      if (core.plasmid_state(at, ref.slot, a, b, c, d) !== Code.NOT_SEALED && !this.#isStray(ref)) return ref;
+      if (this.#segment.byRef.state(ref) !== Code.NOT_SEALED && !this.#isStray(ref)) return ref;
       ref[Symbol.dispose]();
     }
     return undefined;
@@ -71,7 +70,7 @@ export class PartWriter {
   #isStray(ref: ObjectRef): boolean {
     const { core, at } = this.#segment;
     if (core.plasmid_node(at, HOME) !== 1) return false;
-    const code = core.plasmid_home_of(at, ref.slot, ref.a, ref.b, ref.c, ref.d, HOME);
+    const code = this.#segment.byRef.homeOf(ref, HOME);
     if (code >= 0 && HOME[0] === 0 && HOME[1] === 0) return false;
     const info = objectInfoOf(this.#segment, ref);
     return info === undefined || info.leases + info.contained === 0;
@@ -92,7 +91,7 @@ function partsOf({ references }: EncodedValue): Iterable<[number, Part]> {
 }
 
 function located<T extends ObjectRef | undefined>(value: object, ref: T): T {
-  if (ref !== undefined) addLocation(value, refAt([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+  if (ref !== undefined) addLocation(value, weakCopyOf(ref));
   return ref;
 }
 

@@ -1,7 +1,7 @@
 import { NameTakenError } from "../../base/errors.ts";
 import { IfFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import type { PutOptions } from "../options.ts";
 
 /** A precondition for binding an object's name; see `plasmid_put_if`. */
@@ -49,7 +49,6 @@ export function isConflict(error: unknown): boolean {
 export function setCondition(segment: Segment, condition: PutCondition | undefined): void {
   if (condition === undefined) return;
   const { owner, isBound, isUpdate, structure, word, max } = condition;
-  const { slot = 0, a = 0, b = 0, c = 0, d = 0 } = owner ?? {};
   const flags = (isBound ? IfFlag.BOUND : 0) | (isUpdate ? IfFlag.UPDATE : 0);
-  segment.core.plasmid_put_if(segment.at, structure, word, max, flags, slot, a, b, c, d);
+  segment.byRef.putIf(structure, word, max, flags, owner ?? NO_REF);
 }

@@ -5,9 +5,10 @@ import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
+import { packRefs, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import { type EncodedObject, type EncodedValue, Items, payloadBytes, refWords, SmallItem } from "../../object/item.ts";
+import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
@@ -171,7 +172,7 @@ export class Writer {
     const encoded = this.codec.encodeSmall(value);
     if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
       this.#reclaimer.reuse.requestedBytes += encoded;
-      const code = this.#core.plasmid_fulfil(this.#at, ref.slot, ref.a, ref.b, ref.c, ref.d, encoded);
+      const code = this.segment.byRef.fulfil(ref, encoded);
       if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
     }
     const object = this.#objectOf(encoded, ItemFlag.REMOTE);
@@ -195,14 +196,14 @@ export class Writer {
   }
 
   // Returns true for a success code, and false if the object already exists or is gone. Throws for other codes.
-  #isFulfilled({ slot, a, b, c, d }: ObjectRef, code: number): boolean {
+  #isFulfilled(ref: ObjectRef, code: number): boolean {
     if (code >= 0) return true;
     if (code === Code.ALREADY_SEALED) return false;
     const error = this.#failed(code, undefined);
     if (code !== Code.LOST && code !== Code.FREED) throw error;
     // LOST or FREED may be about a ref inside the value, not this object. If this object is still pending, throw.
     const state = new Int32Array(1);
-    this.#core.plasmid_states(this.#at, Int32Array.of(slot, a, b, c, d), 1, state);
+    this.#core.plasmid_states(this.#at, packRefs([ref]), 1, state);
     if (state[0] === Code.NOT_SEALED) throw error;
     return false;
   }
@@ -288,7 +289,7 @@ export class Writer {
 
   // An update must not evict the version that it is based on. The core sees to that only for the conditional put itself.
   #holdPrevious(condition: PutCondition | undefined): ObjectRef | undefined {
-    return condition?.isUpdate && condition.owner ? this.#refs.tryHold(refWords([condition.owner])) : undefined;
+    return condition?.isUpdate && condition.owner ? this.#refs.tryHold(condition.owner) : undefined;
   }
 
   // Stores the object's parts, and then calls `put`. Waits only if there is no space for them right now.
@@ -539,8 +540,8 @@ function failedName(objects: readonly EncodedObject[], items: Items): string | u
 }
 
 /** Builds the native call's argument for storing `object` under the slot and id of an existing ref. */
-function itemsOf({ slot, a, b, c, d }: ObjectRef, object: EncodedObject): Items {
+function itemsOf(ref: ObjectRef, object: EncodedObject): Items {
   const items = new Items([object]);
-  items.signed.set([slot, a, b, c, d], items.refAt(0));
+  writeRef(items.signed, items.refAt(0), ref);
   return items;
 }

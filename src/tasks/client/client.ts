@@ -2,7 +2,7 @@ import { checkOptions } from "../../base/arguments.ts";
 import { now, sleep } from "../../base/clock.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
@@ -10,7 +10,7 @@ import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { freeArguments, type ListSource } from "../protocol/arguments.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
 import type { ActorAddress, JobOptions } from "../protocol/messages.ts";
-import { refOf, wordsOf } from "../protocol/ref-words.ts";
+import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
@@ -233,7 +233,7 @@ export abstract class PoolClient implements TaskPool {
         args: storedArgs,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
-        needs: needs?.map(ref => refs.borrow(wordsOf(ref))),
+        needs: needs?.map(ref => refs.borrow(ref)),
         near,
         onEnd,
       });
@@ -242,7 +242,7 @@ export abstract class PoolClient implements TaskPool {
       if (returns !== undefined) return results;
       if (!isStream) return first;
       const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
-      cancelWhenDropped(stream, this, refOf(wordsOf(first)));
+      cancelWhenDropped(stream, this, weakCopyOf(first));
       return stream;
     };
   }

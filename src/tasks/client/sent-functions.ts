@@ -1,7 +1,6 @@
 import { decode, Encoder } from "../../codec/index.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import type { Task, TaskSettings } from "./task.ts";
 
 type Run = (...args: never[]) => unknown;
@@ -70,6 +69,6 @@ export async function functionOf(store: Store, ref: ObjectRef<Uint8Array>): Prom
   if (cached?.ref.equals(ref)) return cached.sent;
   const sent = decode(await store.get(ref), { code: true }) as TaskFunction;
   if (functions.size === MAX_CACHED_FUNCTIONS) functions.clear();
-  functions.set(ref.slot, { ref: refOf(wordsOf(ref)), sent });
+  functions.set(ref.slot, { ref: weakCopyOf(ref), sent });
   return sent;
 }

@@ -1,8 +1,8 @@
 import { startTimeout } from "../../base/clock.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { RefWords } from "../protocol/messages.ts";
-import { refOf, wordsOf } from "../protocol/ref-words.ts";
+import { wordsOf } from "../protocol/ref-words.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 import { PendingResults, pendingOf } from "./pending-results.ts";
 
@@ -39,7 +39,7 @@ export class Signals {
   /** Cancels tasks as an aborted signal does. */
   cancel(results: readonly RefWords[]): void {
     const cancel = () => {
-      for (const words of pendingOf(this.#pool.store, results)) this.#pool.cancel(refOf(words));
+      for (const words of pendingOf(this.#pool.store, results)) this.#pool.cancel(refAt(words));
     };
     cancel();
     // Cancel again after a grace period. Cancelling a task twice kills its worker if the task is still running.

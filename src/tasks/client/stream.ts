@@ -3,7 +3,6 @@ import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
 import { findPool } from "./current.ts";
 
 /** A generator yields at most this many values between two points where it may pause for its reader to catch up. */
@@ -114,13 +113,13 @@ export function refStream(end: ObjectRef<number>, first: ObjectRef<StreamCell | 
 
 /** Makes the ref to the head of a generator's value list non-owning. An owning ref would keep all values alive. */
 export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]): ObjectRef[] {
-  return [end!, store.internals.refs.borrow(wordsOf(first!))];
+  return [end!, store.internals.refs.borrow(first!)];
 }
 
 /** Resumes or stops the generator that is paused at `gate`. No-op if its worker has exited. */
 export function openGate(store: Store, gate: ObjectRef, shouldContinue: boolean): void {
   try {
-    store.internals.writer.fulfil(store.internals.refs.promise(wordsOf(gate)), shouldContinue);
+    store.internals.writer.fulfil(store.internals.refs.promise(gate), shouldContinue);
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }

@@ -1,7 +1,7 @@
 import { checkInteger } from "../../base/arguments.ts";
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
@@ -9,7 +9,6 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { nameTakenError } from "../protocol/failure.ts";
 import type { ActorInfo, ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
-import { refOf, wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import {
@@ -171,7 +170,7 @@ export class Actors {
     host.onEnd = this.end.bind(this, number);
     host.onResult = this.onResult;
     // Use a non-owning ref, so the host can detect when the last proxy is gone.
-    const held = token && refOf(wordsOf(token));
+    const held = token && weakCopyOf(token);
     const retention = { token: held, retainer: held, denials: 0, isAsking: false };
     const withdrawName = name === undefined ? undefined : announceName(this.#store, name);
     const entry = { host, name, withdrawName, owner: creator, isOrphan: false, ...retention };

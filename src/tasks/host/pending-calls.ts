@@ -1,4 +1,4 @@
-import type { ObjectRef } from "../../object/ref.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
 
 export interface Call {
   readonly number: number;
@@ -7,8 +7,6 @@ export interface Call {
   readonly result: ObjectRef;
   isCancelled: boolean;
 }
-
-const keyOf = ({ a, b, c, d }: ObjectRef): string => `${a} ${b} ${c} ${d}`;
 
 /** The unfinished calls of an actor, in order. */
 export class PendingCalls {
@@ -22,20 +20,20 @@ export class PendingCalls {
 
   add(call: Call): void {
     this.#byNumber.set(call.number, call);
-    this.#byResult?.set(keyOf(call.result), call);
+    this.#byResult?.set(idText(call.result), call);
   }
 
   find(result: ObjectRef): Call | undefined {
     if (this.size === 0) return undefined;
-    this.#byResult ??= new Map(this.#byNumber.values().map(call => [keyOf(call.result), call]));
-    return this.#byResult.get(keyOf(result));
+    this.#byResult ??= new Map(this.#byNumber.values().map(call => [idText(call.result), call]));
+    return this.#byResult.get(idText(result));
   }
 
   take(number: number): Call | undefined {
     const call = this.#byNumber.get(number);
     this.#byNumber.delete(number);
     if (this.size === 0) this.#byResult = undefined;
-    else if (call !== undefined) this.#byResult?.delete(keyOf(call.result));
+    else if (call !== undefined) this.#byResult?.delete(idText(call.result));
     return call;
   }
 

@@ -1,7 +1,7 @@
 import { now } from "../../base/clock.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import "../client/names.ts";
-import { idText, ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
@@ -27,7 +27,6 @@ import {
   type SubmitMessage,
   type Welcome,
 } from "../protocol/messages.ts";
-import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { type FinishedTask, traceOf } from "../protocol/trace.ts";
@@ -384,12 +383,12 @@ export class TaskHost {
         this.#clients.watch();
       });
     },
-    cancel: ({ cancel }) => this.#lock.run(() => this.cancel(refOf(cancel))),
+    cancel: ({ cancel }) => this.#lock.run(() => this.cancel(refAt(cancel))),
     gate: ({ gate, goesOn }) => this.#lock.run(() => this.#openGate(gate, goesOn)),
     callActor: ({ callActor: { actor, method, args, result } }, from) =>
       this.#lock.run(() => {
         this.#attempt(method, [result], false, ([promised]) =>
-          this.callActor(actor, method, this.#store.internals.refs.bind(refOf(args)), promised!),
+          this.callActor(actor, method, this.#store.internals.refs.bind(refAt(args)), promised!),
         );
         from.send({ taken: 1 });
       }),
@@ -416,13 +415,13 @@ export class TaskHost {
     const options = receivedOptions(sent);
     const isResubmitted = this.#clients.resubmits(owner, options);
     const isTaken = this.#attempt(named.task, results, isResubmitted, promised => {
-      const bind = (words: RefWords) => this.#store.internals.refs.bind(refOf(words));
+      const bind = (words: RefWords) => this.#store.internals.refs.bind(refAt(words));
       const call = {
         ...named,
         args: bind(args),
         results: named.stream ? withoutValues(this.#store, promised) : promised,
         options,
-        ...(needs !== undefined && { needs: needs.map(words => this.#store.internals.refs.borrow(words)) }),
+        ...(needs !== undefined && { needs: needs.map(words => this.#store.internals.refs.borrowAt(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
@@ -493,7 +492,7 @@ export class TaskHost {
     // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
     const file = job?.call.file ?? bundle;
     const source = file === undefined ? { module: this.#actorModule(module, owner), type } : { module, type, file };
-    return await this.createActor(source, rules, this.#store.internals.refs.bind(refOf(args)), job?.owner ?? owner);
+    return await this.createActor(source, rules, this.#store.internals.refs.bind(refAt(args)), job?.owner ?? owner);
   }
 
   #actorModule(module: string, owner: number): string {
@@ -525,9 +524,7 @@ export class TaskHost {
     let promised: ObjectRef[] = [];
     try {
       const { refs } = this.#store.internals;
-      promised = results.map(
-        words => (isShared ? refs.tryHold(Int32Array.from(words)) : undefined) ?? refs.promise(words),
-      );
+      promised = results.map(words => (isShared && refs.tryHold(refAt(words))) || refs.promise(refAt(words)));
       work(promised);
       return true;
     } catch (error) {
@@ -542,7 +539,7 @@ export class TaskHost {
     this.#lock.run(() => {
       let answer: ObjectRef;
       try {
-        answer = this.#store.internals.refs.promise(words);
+        answer = this.#store.internals.refs.promise(refAt(words));
       } catch (error) {
         if (this.#lock.catches(error)) throw error;
         // The client has exited.

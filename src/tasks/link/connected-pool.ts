@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { type Duration, parseWholeMs } from "../../base/duration.ts";
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { isTerminal, STDERR } from "../../base/write-all.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
@@ -19,7 +19,6 @@ import type { CloseOptions } from "../client/shutdown.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type HostEvents, isResubmittable } from "../protocol/messages.ts";
-import { refOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
 import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
@@ -214,7 +213,10 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     if (this.#jobCount > 0 || !this.#resubmissions.isEmpty) return false;
     try {
       // A result on another node stays pending here until something waits for it.
-      await this.store.wait(this.#actorCalls.prune(this.store).map(refOf), { signal });
+      await this.store.wait(
+        this.#actorCalls.prune(this.store).map(words => refAt(words)),
+        { signal },
+      );
       // Only the server knows of subtasks that outlive their parent.
       const ask = () => this.ask(answer => ({ hasTasks: true, findActor: "", answer }));
       return !this.isConnected || (await ask()) !== true;
@@ -225,7 +227,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   #stop(hasDrained: boolean): void {
     // The store stays open after a drain, so every result must be settled, even if the server does not respond.
-    const actorCalls = hasDrained ? this.#actorCalls.prune(this.store).map(refOf) : [];
+    const actorCalls = hasDrained ? this.#actorCalls.prune(this.store).map(words => refAt(words)) : [];
     for (const result of actorCalls.reverse()) this.cancel(result);
     this.flush();
     const unanswered = hasDrained ? this.takeUnacknowledged() : [];

@@ -3,6 +3,7 @@
  * process or over a connection to a server. Arguments and results travel through the store.
  */
 
+import { REF_WORDS } from "../../native/ref-id.ts";
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
@@ -42,17 +43,16 @@ export function isResubmittable({ idempotent, retries }: JobOptions): boolean {
   return idempotent && retries > 0;
 }
 
-/** A ref as five numbers: slot and id. */
+/** A ref in a JSON message. `wordsOf` creates it, and `refAt` reads it. */
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];
 
 /**
- * Calls packed into a flat array, because serializing an object per call would take longer than a short task. Each call
- * is: job number, task number, arguments ref (five words), first result ref (five words), `RunFlag`s, and the job's
- * claim in the `WorkerState`.
+ * Calls packed into a flat array, because serializing an object per call would take longer than a short task.
  */
 export type PackedRuns = readonly number[];
 
-export const PACKED_WORDS = 14;
+/** The indexes of a call's fields in `PackedRuns`, and its length. `claim` is the job's place in the `WorkerState`. */
+export const Run = { job: 0, task: 1, args: 2, result: 7, flags: 12, claim: 13, size: 14 } as const;
 
 export const RunFlag = {
   /** The task may be retried after an error that matches its `retryOn`. */
@@ -262,7 +262,7 @@ export type ToWorker = Message<WorkerCommands> | ToClient;
 export const MAX_RESULTS = 10_000;
 
 export const isRefWords = (value: unknown): value is RefWords =>
-  Array.isArray(value) && value.length === 5 && value.every(word => word === (word | 0));
+  Array.isArray(value) && value.length === REF_WORDS && value.every(word => word === (word | 0));
 
 export const isJobOptions = is.object<JobOptions>({
   idempotent: is.boolean,

@@ -6,11 +6,6 @@ export function wordsOf({ slot, a, b, c, d }: ObjectRef): RefWords {
   return [slot, a, b, c, d];
 }
 
-/** Creates a non-owning ref. It keeps its object alive only after a store binds it. */
-export function refOf(words: RefWords): ObjectRef {
-  return new ObjectRef(...words, null, null);
-}
-
 /** Validates a user-supplied ref. `what` names it in the error. @throws InvalidArgumentError */
 export function checkRef(ref: unknown, what: string): asserts ref is ObjectRef {
   if (isRef(ref)) return;

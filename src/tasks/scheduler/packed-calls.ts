@@ -1,4 +1,5 @@
 import { now } from "../../base/clock.ts";
+import { isRefAt, REF_WORDS, writeRef } from "../../native/ref-id.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { deepEquals } from "../../runtime/values.ts";
@@ -94,8 +95,10 @@ export class PackedCalls {
     rows[at] = target;
     rows[at + OWNER] = owner;
     rows[at + QUEUED_AT] = now() / TIME_UNIT_MS;
-    writeRef(rows, at + ARGS, args, argsToken);
-    writeRef(rows, at + RESULT, result, resultToken);
+    writeRef(rows, at + ARGS, args);
+    rows[at + ARGS + REF_WORDS] = argsToken;
+    writeRef(rows, at + RESULT, result);
+    rows[at + RESULT + REF_WORDS] = resultToken;
     if (onEnd !== undefined) this.#callbacks.set(row, onEnd);
     this.#count++;
     this.#used++;
@@ -139,10 +142,8 @@ export class PackedCalls {
     return false;
   }
 
-  #hasResult(at: number, { a, b, c, d }: ObjectRef): boolean {
-    const rows = this.#rows;
-    const id = at + RESULT + 1;
-    return rows[id] === a && rows[id + 1] === b && rows[id + 2] === c && rows[id + 3] === d && rows[at] !== EMPTY;
+  #hasResult(at: number, result: ObjectRef): boolean {
+    return isRefAt(this.#rows, at + RESULT, result) && this.#rows[at] !== EMPTY;
   }
 
   /** Removes and returns the call in a row. The row stays allocated until `take`. */
@@ -154,8 +155,8 @@ export class PackedCalls {
     rows[at] = EMPTY;
     this.#count--;
     const { refs, node } = this.#store.internals;
-    const args = refs.bare(rows[at + ARGS + 5]!, rows, at + ARGS);
-    const results = [node.adopt(rows[at + RESULT + 5]!, rows, at + RESULT)];
+    const args = refs.bare(rows[at + ARGS + REF_WORDS]!, rows, at + ARGS);
+    const results = [node.adopt(rows[at + RESULT + REF_WORDS]!, rows, at + RESULT)];
     const onEnd = this.#callbacks.get(row);
     if (onEnd !== undefined) this.#callbacks.delete(row);
     const { module, task, code, each, consumes, directRefs, options } = target;
@@ -194,13 +195,4 @@ export class PackedCalls {
     this.#targets.length = 0;
     if (this.#rows.length > INITIAL_ROWS * ROW_WORDS) this.#rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
   }
-}
-
-function writeRef(rows: Int32Array, at: number, { slot, a, b, c, d }: ObjectRef, token: number): void {
-  rows[at] = slot;
-  rows[at + 1] = a;
-  rows[at + 2] = b;
-  rows[at + 3] = c;
-  rows[at + 4] = d;
-  rows[at + 5] = token;
 }

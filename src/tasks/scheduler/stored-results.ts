@@ -3,7 +3,6 @@ import type { ObjectRef } from "../../object/ref.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
 import { PLAN_POLL_MS } from "../timeouts.ts";
 import { Step } from "./plan.ts";
 
@@ -55,7 +54,7 @@ export class StoredResults {
     for (const result of results) {
       this.#delete(result.slot);
       if (this.#results.size === MAX_RESULTS) this.#delete(this.#results.keys().next().value!);
-      const ref = this.#store.internals.refs.borrow(wordsOf(result));
+      const ref = this.#store.internals.refs.borrow(result);
       this.#results.set(ref.slot, { ref, task, bytes: Math.ceil(bytes / results.length) });
       this.#bytes += Math.ceil(bytes / results.length);
     }

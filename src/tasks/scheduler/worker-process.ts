@@ -1,3 +1,4 @@
+import { writeRef } from "../../native/ref-id.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../code/served-code.ts";
@@ -87,9 +88,10 @@ export class WorkerProcess implements Executor {
       const claim = this.#state.add();
       this.#sent.set(number, { job, claim });
       const { args, results } = call;
-      const result = results[0]!;
-      run.push(number, this.#numberOf(call), args.slot, args.a, args.b, args.c, args.d);
-      run.push(result.slot, result.a, result.b, result.c, result.d, flagsOf(job), claim);
+      run.push(number, this.#numberOf(call));
+      writeRef(run, run.length, args);
+      writeRef(run, run.length, results[0]!);
+      run.push(flagsOf(job), claim);
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
     }
     const tasks = this.#tasks.slice(knownCount);

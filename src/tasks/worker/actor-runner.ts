@@ -1,12 +1,12 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { inEmptyContext } from "../../engine/empty-context.ts";
+import { refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { actorConflictOf, actorProcess, findActorType } from "../client/actor.ts";
 import { resolveArguments } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, failureOf } from "../protocol/failure.ts";
 import type { ActorMessage, ActorTraits, CallMessage, FromWorker } from "../protocol/messages.ts";
-import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
@@ -76,7 +76,7 @@ export class ActorRunner {
     const at = this.#queue[isOld ? "findIndex" : "findLastIndex"](call => call.job === job);
     if (at < 0) return;
     const [{ method, result }] = this.#queue.splice(at, 1) as [CallMessage];
-    rejectResults(this.#store, [refOf(result)], cancelledCall(`${this.#message.type}.${method}`));
+    rejectResults(this.#store, [refAt(result)], cancelledCall(`${this.#message.type}.${method}`));
     this.#report(job);
   }
 
@@ -119,10 +119,10 @@ export class ActorRunner {
         hasWith: typeof object.with === "function",
         isDisposable: disposerOf(object) !== undefined,
       };
-      this.#store.internals.writer.fulfil(refOf(made), traits);
+      this.#store.internals.writer.fulfil(refAt(made), traits);
       this.#next();
     } catch (error) {
-      rejectResults(this.#store, [refOf(made)], failureOf(error, { task: type, pid: process.pid }));
+      rejectResults(this.#store, [refAt(made)], failureOf(error, { task: type, pid: process.pid }));
       this.#onFailure();
     }
   }
@@ -160,8 +160,8 @@ export class ActorRunner {
     const task = `${this.#message.type}.${method}`;
     const call = {
       task,
-      args: this.#store.internals.refs.borrow(args),
-      results: [this.#store.internals.refs.borrow(result)],
+      args: this.#store.internals.refs.borrowAt(args),
+      results: [this.#store.internals.refs.borrowAt(result)],
       mayRetry: false,
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
       mayStart: () => this.#store.internals.node.isPromised(result),
@@ -192,6 +192,6 @@ export class ActorRunner {
   }
 
   async #resolve(args: CallMessage["args"]): Promise<never[]> {
-    return await resolveArguments(this.#store, (await this.#store.get(refOf(args))) as unknown[]);
+    return await resolveArguments(this.#store, (await this.#store.get(refAt(args))) as unknown[]);
   }
 }

@@ -1,5 +1,6 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { inEmptyContext } from "../../engine/empty-context.ts";
+import { refAt } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
@@ -10,14 +11,13 @@ import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
 import {
   type FromWorker,
   type NamedTask,
-  PACKED_WORDS,
   REPORT_WORDS,
+  Run,
   RunFlag,
   type Stamp,
   type WorkerCommands,
 } from "../protocol/messages.ts";
 import { aheadAfter } from "../protocol/pacing.ts";
-import { refOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { WorkerStateView } from "../protocol/worker-state.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
@@ -154,27 +154,27 @@ export class Runner {
 
   add({ run, tasks, more, stamps }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
-    this.#wasLone = run.length === PACKED_WORDS && this.#running.size === 0;
+    this.#wasLone = run.length === Run.size && this.#running.size === 0;
     this.#batchBytes = 0;
     for (const task of tasks) this.#tasks.push(task);
     for (const module in stamps) this.#unverified.set(module, stamps[module]!);
     const others = more && new Map(more);
-    for (let at = 0; at < run.length; at += PACKED_WORDS) {
-      const job = run[at]!;
-      const number = run[at + 1]!;
-      const flags = run[at + 12]!;
-      const claim = run[at + 13]!;
+    for (let at = 0; at < run.length; at += Run.size) {
+      const job = run[at + Run.job]!;
+      const number = run[at + Run.task]!;
+      const flags = run[at + Run.flags]!;
+      const claim = run[at + Run.claim]!;
       const { task, each } = this.#tasks[number]!;
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
-      const results = [this.#store.internals.node.refOf(run, at + 7)];
-      if (others !== undefined) results.push(...(others.get(job) ?? []).map(refOf));
+      const results = [this.#store.internals.refs.borrowAt(run, at + Run.result)];
+      if (others !== undefined) results.push(...(others.get(job) ?? []).map(words => refAt(words)));
       const begin = () => this.#begin(call);
       const call: QueuedCall = {
         task,
         each,
         job,
         number,
-        args: this.#store.internals.node.refOf(run, at + 2),
+        args: this.#store.internals.refs.borrowAt(run, at + Run.args),
         results,
         mayRetry: (flags & RunFlag.RETRY) !== 0,
         isOnNode: this.#isNode,
