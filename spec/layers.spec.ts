@@ -61,6 +61,15 @@ describe("this repository", () => {
     expect(usedOnBun).toEqual([]);
   });
 
+  test("the layers above the store reach its components only through store/access.ts", () => {
+    const filesWith = (pattern: RegExp) =>
+      typeScriptSources(join(root, "src"))
+        .map(({ path }) => path)
+        .filter(path => !path.startsWith("store/") && pattern.test(readFileSync(join(root, "src", path), "utf8")));
+    expect(filesWith(/(?<!docs\/)\b(internals|StoreInternals)\b/)).toEqual([]);
+    expect(filesWith(/\b(nodeAccessOf|NodeAccess)\b/).filter(path => !path.startsWith("cluster/"))).toEqual([]);
+  });
+
   test("only the system layer of the core includes system headers", () => {
     const layers = readLayers(readFileSync(join(root, "csrc/README.md"), "utf8"));
     expect(systemIncludes(cSources(join(root, "csrc")), layers[1]![0]!)).toEqual([]);

@@ -67,11 +67,11 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   });
 
   test("objects arrive even if they are created after the request for them", async () => {
-    const refs = Array.from({ length: 300 }, () => a.store.internals.refs.promise());
+    const refs = Array.from({ length: 300 }, () => a.store.internals.pending.promise());
     const values = b.store.get(refs.map(ref => b.store.parse<number>(String(ref))));
     await Bun.sleep(300);
     for (const [i, ref] of refs.entries())
-      a.store.internals.writer.fulfil(ref, i % 2 === 0 ? i : new Uint8Array(50_000).fill(i));
+      a.store.internals.pending.fulfil(ref, i % 2 === 0 ? i : new Uint8Array(50_000).fill(i));
     const found = await values;
     expect(found.filter((value, i) => value === i)).toHaveLength(150);
     expect(found[299]).toEqual(new Uint8Array(50_000).fill(299 & 255) as never);

@@ -180,7 +180,7 @@ export class Soak implements AsyncDisposable {
       for (const { ref } of [...store.objects()]) {
         try {
           // Without a keeper, an object is only cache.
-          store.internals.server.evict(store.internals.node.refOf(wordsOf(ref)));
+          store.internals.maintenance.evict(store.internals.refs.borrowAt(wordsOf(ref)));
         } catch {
           // The list below has the objects that are still there.
         }

@@ -35,11 +35,11 @@ describe.skipIf(withoutDirectory)("a spilled object of another node", () => {
 
   const spilled = <T>(value: T): ObjectRef<T> => {
     const ref = home.store.put(value, { pin: true });
-    home.store.internals.server.evict(ref);
+    home.store.internals.maintenance.evict(ref);
     return ref;
   };
   const fetched = <T>(ref: ObjectRef<T>) => other.store.get(other.store.parse<T>(String(ref)));
-  const stateOf = (ref: ObjectRef) => home.store.internals.server.objectInfo(ref)?.state;
+  const stateOf = (ref: ObjectRef) => home.store.internals.inspector.objectInfo(ref)?.state;
   const files = () =>
     readdirSync(disk.path, { recursive: true, encoding: "utf8" })
       .filter(name => name.endsWith(".spill"))

@@ -57,7 +57,7 @@ describe.skipIf(withoutDirectory)("while a stopped process holds a node's lock",
     ) as [string, string, string];
     const toFree = other.store.parse(texts[2]);
     await until(() => pinsOf(stuck, texts[2]) === 2);
-    const promised = other.store.internals.refs.promise();
+    const promised = other.store.internals.pending.promise();
     const awaited = stuck.server.fetch(`/v1/stores/main/objects/${encodeURIComponent(String(promised))}?wait=30s`);
     await until(() => pinsOf(other, String(promised)) === 1);
     await using pool = await Pool.connect("main", { directory: stuck.folder.path });
@@ -71,7 +71,7 @@ describe.skipIf(withoutDirectory)("while a stopped process holds a node's lock",
     let large: Promise<Uint8Array>;
     try {
       await stopInLock(holder, stuck);
-      other.store.internals.writer.fulfil(promised, "fetched");
+      other.store.internals.pending.fulfil(promised, "fetched");
       other.store.free(toFree);
       writeFileSync(gate, "");
       large = other.store.get(other.store.parse<Uint8Array>(texts[1]));

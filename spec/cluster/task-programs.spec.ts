@@ -56,7 +56,7 @@ describe.skipIf(withoutDirectory)("a client of a cluster", () => {
   });
 
   test("lets tasks overtake one whose argument does not exist yet", async () => {
-    const never = pool.store.internals.refs.promise() as ObjectRef<number>;
+    const never = pool.store.internals.pending.promise() as ObjectRef<number>;
     for (const near of [pool.store.put(0), elsewhere(0)]) {
       const add = tasks.add.with({ pool, near });
       const waiting = add.submit(never, 1);

@@ -95,7 +95,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
 
   test("stop when they are cancelled before their arguments arrive", async () => {
     const near = pool.store.parse(String(second.store.put(0, { pin: true })));
-    const never = pool.store.internals.refs.promise() as ObjectRef<number>;
+    const never = pool.store.internals.pending.promise() as ObjectRef<number>;
     const waiting = tasks.add.with({ near }).submit(never, 1);
     await until(() => pool.progress().running === 1);
     pool.cancel(waiting);

@@ -114,7 +114,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
   );
 
   test("keeps its object leased until the connection closes, even if all bytes are already queued", async () => {
-    const leases = (ref: ObjectRef) => a.store.internals.server.objectInfo(ref)?.leases ?? 0;
+    const leases = (ref: ObjectRef) => a.store.internals.inspector.objectInfo(ref)?.leases ?? 0;
     const whole = a.store.put(value);
     await c.store.get(c.store.parse(String(whole)));
     await until(() => leases(whole) === 0);

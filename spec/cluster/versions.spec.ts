@@ -38,18 +38,18 @@ async function bytesReceived(node: TestNode, work: () => Promise<unknown>): Prom
 }
 
 /** The parts of an object, without retaining them. */
-function partsOf({ internals: { server } }: Store, ref: ObjectRef): ObjectRef[] {
-  return server.partsOf(server.objectInfo(server.localRef(ref) ?? ref)!).map(part => ObjectRef.parse(part.ref));
+function partsOf({ internals: { inspector, refs } }: Store, ref: ObjectRef): ObjectRef[] {
+  return inspector.partsOf(inspector.objectInfo(refs.localRef(ref) ?? ref)!).map(part => ObjectRef.parse(part.ref));
 }
 
-const stateOf = ({ internals: { server } }: Store, ref: ObjectRef) =>
-  server.objectInfo(server.localRef(ref) ?? ref)?.state;
+const stateOf = ({ internals: { inspector, refs } }: Store, ref: ObjectRef) =>
+  inspector.objectInfo(refs.localRef(ref) ?? ref)?.state;
 
 /** Drops the copy of another node's object, as a full store would. */
 async function dropCopy(store: Store, ref: ObjectRef): Promise<void> {
-  const { server } = store.internals;
-  await until(() => collected(() => server.objectInfo(server.localRef(ref)!)!.leases === 0, 1));
-  server.evict(ref);
+  const { inspector, maintenance, refs } = store.internals;
+  await until(() => collected(() => inspector.objectInfo(refs.localRef(ref)!)!.leases === 0, 1));
+  maintenance.evict(ref);
   expect(stateOf(store, ref)).toBe("promised");
 }
 
@@ -181,7 +181,7 @@ describe.skipIf(withoutDirectory)("a node", () => {
     await until(async () => (await drain("GET")) !== "draining");
     expect(await drain("GET")).toBe("drained");
     await a.kill();
-    expect(parts.map(part => b.store.internals.originOf(b.store.internals.server.localRef(part)!)?.isHere)).toEqual([
+    expect(parts.map(part => b.store.internals.originOf(b.store.internals.refs.localRef(part)!)?.isHere)).toEqual([
       true,
       true,
     ]);

@@ -222,10 +222,10 @@ test("a value that is changed while its put is deferred still shares its collect
 test("a send and a task's result wait for space for their parts", async () => {
   const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
   using channel = Channel.open<Catalog>(store, "catalogs");
-  const result = store.internals.refs.promise() as ObjectRef<Catalog>;
+  const result = store.internals.pending.promise() as ObjectRef<Catalog>;
   const blocker = store.put(new Uint8Array(3_900_000));
   const sent = channel.send(change(newCatalog(), 1));
-  const fulfilled = store.internals.writer.fulfilAsync(result, change(newCatalog(), 1), { timeoutMs: 60_000 });
+  const fulfilled = store.internals.pending.fulfilAsync(result, change(newCatalog(), 1), { timeoutMs: 60_000 });
   store.free(blocker);
   await Promise.all([sent, fulfilled, channel.end()]);
   const catalogs = [...(await Array.fromAsync(channel)), store.peek(result)];

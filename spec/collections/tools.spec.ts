@@ -37,8 +37,8 @@ function plasmid(args: string[], stdin?: Uint8Array): Buffer {
   return stdout;
 }
 
-function partsOf({ internals: { server } }: Store, ref: ObjectRef): ObjectRef[] {
-  return server.partsOf(server.objectInfo(ref)!).map(part => ObjectRef.parse(part.ref));
+function partsOf({ internals: { inspector } }: Store, ref: ObjectRef): ObjectRef[] {
+  return inspector.partsOf(inspector.objectInfo(ref)!).map(part => ObjectRef.parse(part.ref));
 }
 
 test("save keeps parts shared, and after a load they go with their last version", () => {
@@ -172,7 +172,7 @@ describe("in a store that spills", () => {
     using spill = temporaryFolder("spill");
     const store = freshStore({ spill: spill.path });
     const ref = store.put({ catalog: newVersion(), samples: new Uint8Array(100_000) }, named("catalog"));
-    for (const object of [partsOf(store, ref)[0]!, ref]) store.internals.server.evict(object);
+    for (const object of [partsOf(store, ref)[0]!, ref]) store.internals.maintenance.evict(object);
     expect(store.stats().spilled).toBe(2);
     expectVersion(((await READS[name]!(sameStore(store))) as { catalog: Catalog }).catalog, 1);
   });
@@ -196,7 +196,7 @@ describe("in a store that spills", () => {
   test("a damaged part loses the version, but not the name's next one", async () => {
     using spill = temporaryFolder("spill");
     const store = freshStore({ spill: spill.path });
-    store.internals.server.evict(partsOf(store, store.put(newVersion(), named("catalog")))[0]!);
+    store.internals.maintenance.evict(partsOf(store, store.put(newVersion(), named("catalog")))[0]!);
     for (const name of readdirSync(spill.path, { recursive: true, encoding: "utf8" })) {
       const file = join(spill.path, name);
       if (statSync(file).size > 100_000) writeFileSync(file, readFileSync(file).fill(7, 50_000, 50_100));

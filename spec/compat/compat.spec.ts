@@ -84,11 +84,11 @@ describe.each(RELEASES.map(release => [release.name, release] as const))("stores
     using _spill = await release.restoreSpill();
     release.restoreStore(directory, "closed");
     const store = freshStore({ capacity: undefined, checksum: true }, "closed");
-    expect(store.internals.checkPayloads(false).verified).toBe(0);
+    expect(store.internals.maintenance.checkPayloads(false).verified).toBe(0);
     for (const [name, value] of Object.entries(contents())) expect(await store.get(name)).toEqual(value);
     store.put(new Uint8Array(100_000), { name: "new", pin: "name" });
     store.check({ payloads: true });
-    expect(store.internals.checkPayloads(false).verified).toBeGreaterThan(1);
+    expect(store.internals.maintenance.checkPayloads(false).verified).toBeGreaterThan(1);
   });
 
   test("a store whose process was killed opens without that process's references and drafts", async () => {

@@ -91,7 +91,7 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     const store = restore("structures");
     expectValues(store);
     store.check({ payloads: true });
-    expect(store.internals.checkPayloads(false).verified).toBeGreaterThanOrEqual(4);
+    expect(store.internals.maintenance.checkPayloads(false).verified).toBeGreaterThanOrEqual(4);
   });
 
   test("a channel delivers its queued messages in order, starting with the one that the dead process had leased", async () => {

@@ -173,7 +173,7 @@ pythonTest("get waits for a part that has not arrived, and damaged objects raise
   const message = inband.subarray(envelopeOf(inband)!.start);
   const [number, nested] = [messages.put({ inband: encode(7), buffers: [], references: [] }), store.put(newCatalog())];
   const objects: [Uint8Array, unknown, string][] = [
-    [inband, store.internals.refs.promise(), "TimedOutError"],
+    [inband, store.internals.pending.promise(), "TimedOutError"],
     [inband, number, "a part is not a plain object"],
     [inband, nested, "a part is missing"],
     [enclose(message, []), number, "a part is missing"],

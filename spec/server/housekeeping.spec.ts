@@ -46,7 +46,7 @@ test.each([
     using spill = new TestFolder();
     using store = Store.open("main", { directory: folder.path, capacity: "16MiB", spill: [spill.path] });
     const share = () => (store.stats().used - cache) / store.stats().capacity;
-    if (cache > 0) store.internals.server.release([store.put(new Uint8Array(cache), { name: "cache" })]);
+    if (cache > 0) store.internals.refs.release([store.put(new Uint8Array(cache), { name: "cache" })]);
     while (share() < 0.82) store.put(new Uint8Array(size), { pin: true });
     await using _ = await TestServer.start({ directory: folder.path });
     await until("at most 70% is kept in memory", () => share() < 0.701);
@@ -73,7 +73,7 @@ test("the server frees the space of a dead process while no program uses the sto
 test("a server reaps a dead process while none of its threads runs JavaScript", async () => {
   using folder = new TestFolder();
   using store = Store.open("main", { directory: folder.path, capacity: "1MiB" });
-  store.internals.server.claim();
+  store.internals.maintenance.becomeServer();
   const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
     Store.open("main", { directory: ${JSON.stringify(folder.path)} });
     process.kill(process.pid, "SIGKILL");`;
@@ -92,7 +92,7 @@ test.each([
     using spill = new TestFolder();
     const options = { directory: folder.path, capacity: "16MiB", ...(spills && { spill: [spill.path] }) };
     using store = Store.open("main", options);
-    store.internals.server.release([store.put(new Uint8Array(1000), { name: "cache" })]);
+    store.internals.refs.release([store.put(new Uint8Array(1000), { name: "cache" })]);
     for (let i = 0; i < 14; i++) store.put(new Uint8Array(1_000_000), { pin: true });
     // A Store would take the request itself.
     const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 1000, flags: OpenFlag.EXISTING };
@@ -119,7 +119,7 @@ test("the server checks its stores periodically, reports a fault, and repairs it
   damageCount(server.directory, store, 47);
   await until("the log has the fault", () => faults.length > 0);
   expect(faults).toEqual([{ store: "main", reason: expect.stringContaining("does not hold the expected 39 names") }]);
-  store.internals.verify();
+  store.internals.maintenance.verify();
 }, 60_000);
 
 test("the server enables checksums in its stores and reports objects whose bytes have changed", async () => {

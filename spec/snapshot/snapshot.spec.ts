@@ -68,7 +68,7 @@ test("load keeps newer objects unless told to replace them, and containers keep 
 test("an object that contains a pending result is left out, instead of failing the save", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore(), 1), freshStore()];
-  from.put([from.put("first"), from.internals.refs.promise()], { name: "pending" });
+  from.put([from.put("first"), from.internals.pending.promise()], { name: "pending" });
   expect((await save(from, path.file)).left).toBe(1);
   await load(to, path.file);
   expect(namesIn(to)).toEqual(["n0"]);

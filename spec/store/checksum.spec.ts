@@ -56,7 +56,7 @@ test("after one open with `checksum`, every later object of the store has a chec
   sameStore(store, { checksum: true }).close();
   expect(store.stats().checksums).toBe(1);
   const after = store.put("from afterwards");
-  expect(store.internals.checkPayloads(false)).toMatchObject({ damaged: [], verified: 1, unchecked: 1 });
+  expect(store.internals.maintenance.checkPayloads(false)).toMatchObject({ damaged: [], verified: 1, unchecked: 1 });
   damagePayload(directory, store, "from afterwards");
   expect(faultOf(store).damaged).toHaveLength(1);
   expect([store.contains(before), store.contains(after)]).toEqual([true, false]);

@@ -8,28 +8,28 @@ cleanUpAfterEach();
 const PROMISE = `
   const { Store } = await import(process.argv[1]);
   const store = Store.open(process.argv[2], { directory: process.argv[3] });
-  const ref = store.internals.refs.promise();
+  const ref = store.internals.pending.promise();
   console.log(String(ref));
   await store.get("end");
 `;
 
 test("a promised object arrives at all of its waiters", async () => {
   const store = freshStore();
-  const ref = store.internals.refs.promise();
+  const ref = store.internals.pending.promise();
   const waiting = [store.get(ref), store.get([ref])];
   expect(store.peek(ref)).toBeUndefined();
-  expect(store.internals.writer.fulfil(ref, { rows: new Float64Array(10_000).fill(3) })).toBe(true);
+  expect(store.internals.pending.fulfil(ref, { rows: new Float64Array(10_000).fill(3) })).toBe(true);
   const [one, [other]] = (await Promise.all(waiting)) as [{ rows: Float64Array }, { rows: Float64Array }[]];
   expect(one.rows[9999]).toBe(3);
   expect(other!.rows[9999]).toBe(3);
-  expect(store.internals.writer.fulfil(ref, 2)).toBe(false);
+  expect(store.internals.pending.fulfil(ref, 2)).toBe(false);
 });
 
 test("a value may contain a promised object", async () => {
   const store = freshStore();
-  const ref = store.internals.refs.promise();
+  const ref = store.internals.pending.promise();
   const outer = store.put({ ref });
-  store.internals.writer.fulfil(ref, 7);
+  store.internals.pending.fulfil(ref, 7);
   expect(await store.get((await store.get(outer)).ref)).toBe(7);
 });
 
@@ -38,12 +38,12 @@ test("a value with a freed ref is refused for a promise, which can still be fulf
   const gone = store.put(1);
   store.free(gone);
   for (const value of [[gone], [gone, new Uint8Array(100_000)]]) {
-    const ref = store.internals.refs.promise();
-    expect(() => store.internals.writer.fulfil(ref, value)).toThrow(FreedError);
-    expect(store.internals.writer.fulfil(ref, 7)).toBe(true);
+    const ref = store.internals.pending.promise();
+    expect(() => store.internals.pending.fulfil(ref, value)).toThrow(FreedError);
+    expect(store.internals.pending.fulfil(ref, 7)).toBe(true);
     expect(store.peek(ref)).toBe(7);
     store.free(ref);
-    expect(store.internals.writer.fulfil(ref, value)).toBe(false);
+    expect(store.internals.pending.fulfil(ref, value)).toBe(false);
   }
 });
 
@@ -69,20 +69,20 @@ test.each(["SIGKILL", "a clean exit"])(
 test("a promise can be fulfilled again after the lock got stuck between the creation and the seal", async () => {
   const store = freshStore({ lockTimeoutMs: 200 });
   const lock = new StuckLock(store);
-  const { refs, writer } = store.internals;
-  const promised = refs.promise();
+  const { pending, segment } = store.internals;
+  const promised = pending.promise();
   const value = [store.put("inner")];
   {
-    const seal = writer.segment.core.plasmid_seal;
+    const seal = segment.core.plasmid_seal;
     const pauseAndSeal = (...args: Parameters<typeof seal>) => {
       lock.pause();
       return seal(...args);
     };
-    using _seal = spyOn(writer.segment.core, "plasmid_seal").mockImplementation(pauseAndSeal as typeof seal);
-    expect(() => writer.fulfil(promised, value)).toThrow(expect.objectContaining({ name: "LockTimeoutError" }));
+    using _seal = spyOn(segment.core, "plasmid_seal").mockImplementation(pauseAndSeal as typeof seal);
+    expect(() => pending.fulfil(promised, value)).toThrow(expect.objectContaining({ name: "LockTimeoutError" }));
   }
   lock.resume();
-  expect(await patiently(() => writer.fulfil(promised, value))).toBe(true);
+  expect(await patiently(() => pending.fulfil(promised, value))).toBe(true);
   expect(store.peek(promised)).toHaveLength(1);
   await patiently(() => store.check());
 });

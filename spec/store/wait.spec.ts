@@ -92,11 +92,11 @@ test("a wait whose last lookup fails is rejected with that error", async () => {
 
 test("many waits get their values even if the values arrive in batches with pauses", async () => {
   const store = freshStore();
-  const refs = Array.from({ length: 2000 }, () => store.internals.refs.promise());
+  const refs = Array.from({ length: 2000 }, () => store.internals.pending.promise());
   const values = Promise.all(refs.map(ref => store.get(ref)));
   for (const [i, ref] of refs.entries()) {
     if (i % 100 === 0) await Bun.sleep(1);
-    store.internals.writer.fulfil(ref, i);
+    store.internals.pending.fulfil(ref, i);
   }
   expect(await values).toEqual(refs.map((_, i) => i));
 });
@@ -143,10 +143,10 @@ function switches(): Map<string, number> {
 test("an abort signal does not retain the values of settled waits", async () => {
   const store = freshStore();
   const controllers = Array.from({ length: 20 }, () => new AbortController());
-  const refs = controllers.map(() => store.internals.refs.promise());
+  const refs = controllers.map(() => store.internals.pending.promise());
   const read = async () => {
     const values = Promise.all(refs.map((ref, i) => store.get(ref, { signal: controllers[i]!.signal })));
-    for (const ref of refs) store.internals.writer.fulfil(ref, new Uint8Array(40_000));
+    for (const ref of refs) store.internals.pending.fulfil(ref, new Uint8Array(40_000));
     expect(await values).toHaveLength(20);
   };
   await read();

@@ -52,7 +52,7 @@ test("cancel() drops calls that have not begun, signals a running one, and keeps
   pool.cancel(unsent);
   const [running, waiting] = [
     counter.call.listen(file),
-    counter.call.add(pool.store.internals.refs.promise() as ObjectRef<number>),
+    counter.call.add(pool.store.internals.pending.promise() as ObjectRef<number>),
   ];
   while (!existsSync(file)) await Bun.sleep(2);
   for (const ref of [running, running, waiting]) pool.cancel(ref);

@@ -46,10 +46,10 @@ test("a task that was sent ahead does not start next to one that has begun to wa
 test("a task whose argument arrives does not start next to one that has begun to wait meanwhile", async () => {
   await using warm = await openWarm();
   const { pool, log, starts } = warm;
-  const argument = pool.store.internals.refs.promise();
+  const argument = pool.store.internals.pending.promise();
   const [crashing, waiting] = [tasks.dieAfter.submit(argument), tasks.waitFor.submit("go", log)];
   await until(() => starts() === 1);
-  pool.store.internals.writer.fulfil(argument, 1);
+  pool.store.internals.pending.fulfil(argument, 1);
   await expect(pool.get(crashing)).rejects.toThrow(WorkerDiedError);
   pool.store.put(1, { name: "go" });
   expect(await pool.get(waiting)).toBeNumber();
@@ -58,11 +58,11 @@ test("a task whose argument arrives does not start next to one that has begun to
 test("tasks that wait for their arguments need no extra worker", async () => {
   await using pool = await open();
   const pid = await pool.run(pidOf);
-  const [a, b] = [pool.store.internals.refs.promise(), pool.store.internals.refs.promise()];
+  const [a, b] = [pool.store.internals.pending.promise(), pool.store.internals.pending.promise()];
   const waiting = Array.from({ length: 5 }, () => tasks.pidAfter.submit(a, b));
   const others = Array.from({ length: 5 }, () => tasks.pidAfter.submit(1, 2));
   expect(new Set(await pool.store.get(others))).toEqual(new Set([pid]));
-  for (const argument of [a, b]) pool.store.internals.writer.fulfil(argument, 1);
+  for (const argument of [a, b]) pool.store.internals.pending.fulfil(argument, 1);
   expect(new Set(await pool.store.get(waiting))).toEqual(new Set([pid]));
 });
 

@@ -32,10 +32,10 @@ test("the calls of each caller keep their order among many callers", async () =>
 
 test("a call that waits for its argument keeps its place in the order", async () => {
   await using log = await Log.create();
-  const text = pool.store.internals.refs.promise();
+  const text = pool.store.internals.pending.promise();
   const refs = [log.call.add("first"), log.call.add(text as never), log.call.add("third")];
   await Bun.sleep(50);
-  pool.store.internals.writer.fulfil(text, "second");
+  pool.store.internals.pending.fulfil(text, "second");
   await pool.store.get(refs);
   expect(await log.lines()).toEqual(["first", "second", "third"]);
 });

@@ -42,12 +42,12 @@ test("a cancelled task queued behind a running task never starts, and the runnin
 });
 
 test("a cancelled task that waits for its argument never runs", async () => {
-  const text = pool.store.internals.refs.promise();
+  const text = pool.store.internals.pending.promise();
   const waiting = tasks.note.submit(file, text as never);
   await Bun.sleep(50);
   pool.cancel(waiting);
   expect(await pool.get(waiting, { timeoutMs: 5000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
-  pool.store.internals.writer.fulfil(text, "x");
+  pool.store.internals.pending.fulfil(text, "x");
   await pool.get(tasks.add.submit(1, 1));
   expect(noted()).toBe("");
 });

@@ -57,7 +57,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("cancels the remaining tasks of a map that fails", async () => {
-    const text = pool.store.internals.refs.promise();
+    const text = pool.store.internals.pending.promise();
     function* items() {
       yield text as never;
       throw new RangeError("no more items");

@@ -185,7 +185,7 @@ test("a result outlives its killed program while another one has a ref", async (
   const result = pool.store.parse<Float64Array>(new TextDecoder().decode(value).trim());
   child.kill("SIGKILL");
   await child.exited;
-  pool.store.internals.server.reap();
+  pool.store.internals.maintenance.reap();
   // The store evicts all that nobody keeps.
   for (let i = 0; i < 20; i++) pool.store.put(new Uint8Array(4_000_000))[Symbol.dispose]();
   expect((await pool.get(result)).at(-1)).toBe(7);
@@ -205,7 +205,7 @@ test("the server releases results without a garbage collection", async () => {
   await using counter = await tasks.Counter.create({ name: "released" });
   const refs = [tasks.add.submit(1, 2), tasks.fail.submit("no"), counter.call.add(1)];
   await pool.store.wait(refs);
-  const handles = () => refs.map(ref => pool.store.internals.server.objectInfo(ref)?.handles);
+  const handles = () => refs.map(ref => pool.store.internals.inspector.objectInfo(ref)?.handles);
   for (let i = 0; i < 100 && handles().some(count => count !== 1); i++) await Bun.sleep(10);
   expect(handles()).toEqual([1, 1, 1]);
 });

@@ -8,6 +8,7 @@ import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { isFulfilled, peek } from "../runtime/values.ts";
+import { attachmentOf } from "../store/access.ts";
 import { Store } from "../store/store.ts";
 import { checkUpdate } from "../store/update/update-options.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
@@ -124,7 +125,7 @@ export class Cache<T = unknown> implements Disposable {
     const times = durationsOf(settings);
     const decodedEntries = new DecodedEntries(decodedBytesOf(settings), decoded === "shared");
     const entries = new Entries(name, settings);
-    if (decodedEntries.isShared) entries.store.internals.gc.onRequest = () => decodedEntries.dropArrays();
+    if (decodedEntries.isShared) attachmentOf(entries.store).gc.onRequest = () => decodedEntries.dropArrays();
     return new Cache<T>(name, entries, times, decodedEntries);
   }
 

@@ -7,6 +7,7 @@ import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
 import { isFull } from "../native/failure.ts";
 import { Exchange } from "../native/layout.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
+import { gateOf, inspectorOf, structuresOf, valuesOf } from "../store/access.ts";
 import { objectInfoOf } from "../store/admin/object-info.ts";
 import { checkStoreName } from "../store/name.ts";
 import { ReadMode } from "../store/read/read-mode.ts";
@@ -75,7 +76,7 @@ export class Entries {
     try {
       const bytes = this.store.stats().capacity;
       const groups = Math.min(capacity === undefined ? DEFAULT_GROUPS : MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
-      this.objects = this.store.internals.cachedObjects();
+      this.objects = valuesOf(this.store).cachedObjects();
       // Open the statistics table first, because it also holds the format version of the whole cache.
       const counters = this.#structure(STATS_NAME, { bytes: STATS_BYTES });
       this.#invalidationTable = this.#structure(INVALIDATIONS_NAME, {
@@ -83,11 +84,8 @@ export class Entries {
         isVersioned: false,
       });
       this.invalidations = new Invalidations(this.#invalidationTable);
-      this.counters = new StatsRecorder(this.store.internals.structures, counters);
-      this.flights = new Flights(
-        this.store.internals.structures,
-        this.#structure("computing", { bytes: claimBytes(groups) }),
-      );
+      this.counters = new StatsRecorder(structuresOf(this.store), counters);
+      this.flights = new Flights(structuresOf(this.store), this.#structure("computing", { bytes: claimBytes(groups) }));
       const offset = offsetOf(() => this.objects.clock());
       this.#clock = new SharedClock(idText(counters.ref), () => now() + offset, this.counters.clockLead);
     } catch (error) {
@@ -129,14 +127,14 @@ export class Entries {
    * it `mayHaveParts`.
    */
   sizeOfLastRead(ref: ObjectRef, mayHaveParts: boolean): ValueSize {
-    const { segment } = this.store.internals.structures;
+    const { segment } = structuresOf(this.store);
     const inband = this.objects.lastReadBytes;
     const hasArrays = segment.counts[Exchange.buffers / 4] !== 0;
     if (!hasArrays && !mayHaveParts) return { bytes: inband, hasArrays };
     const info = objectInfoOf(segment, ref);
     // If the object is already gone, report an infinite size, so that the caller doesn't cache its decoded value.
     if (info === undefined) return { bytes: Infinity, hasArrays };
-    const partBytes = mayHaveParts ? this.store.internals.server.partBytesOf(info) : 0;
+    const partBytes = mayHaveParts ? inspectorOf(this.store).partBytesOf(info) : 0;
     return { bytes: info.bytes + partBytes, hasArrays: hasArrays || partBytes > 0 };
   }
 
@@ -205,7 +203,7 @@ export class Entries {
 
   // Throws if the cache is closed or destroyed. Writing to the tables would not report that.
   #checkOpen(): void {
-    this.store.internals.structures.exists(this.#invalidationTable);
+    structuresOf(this.store).exists(this.#invalidationTable);
   }
 
   /** Returns the condition for storing a computed result: the key has not been set or deleted since this call. */
@@ -266,7 +264,7 @@ export class Entries {
     // A computation in progress started before this call, so its result must be discarded too.
     this.invalidate(this.invalidations.slotOfKey(name));
     // Write conditionally, so that a concurrent set or delete is not undone.
-    using turn = this.store.internals.updater.turnFor(name);
+    using turn = valuesOf(this.store).updater.turnFor(name);
     let first: Entry | undefined;
     for (; ; turn.lost(UPDATE_RETRY_MS)) {
       turn.wait();
@@ -287,7 +285,7 @@ export class Entries {
   /** Reads a name's packed entry, and identifies its object. */
   versionOf(name: string): Version {
     try {
-      return this.store.internals.resolver.resolveVersion(name, ReadMode.BLOCKING);
+      return valuesOf(this.store).resolver.resolveVersion(name, ReadMode.BLOCKING);
     } catch (error) {
       throw withValuePath(error);
     }
@@ -383,7 +381,7 @@ export class Entries {
       try {
         if (!this.store.closed) step();
       } catch (error) {
-        const { lock } = this.store.internals;
+        const lock = gateOf(this.store);
         if (lock.catches(error)) lock.run(() => this.sweep(prefix, level));
         // If the cache was destroyed meanwhile, there is nothing to free. The application's next call reports it.
         else if (!(error instanceof StoreError)) throw error;
@@ -401,7 +399,7 @@ export class Entries {
 
   close(): void {
     if (this.store.closed) return;
-    const { segment } = this.store.internals.structures;
+    const { segment } = structuresOf(this.store);
     this.counters.close();
     this.store.close();
     for (const { buffer } of this.#tables) segment.detachAndRelease(buffer);
@@ -417,7 +415,7 @@ export class Entries {
   }
 
   #structure(name: string, layout: Omit<StructureLayout, "isPersistent">): SharedStructure {
-    const table = this.store.internals.structures.open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
+    const table = structuresOf(this.store).open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
     this.#tables.push(table);
     return table;
   }

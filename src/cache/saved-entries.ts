@@ -2,6 +2,7 @@ import { warnOnce } from "../base/arguments.ts";
 import { FreedError, ObjectLostError } from "../base/errors.ts";
 import { NO_REF, type ObjectRef } from "../object/ref.ts";
 import { unixMs } from "../runtime/process.ts";
+import { attachmentOf, refsOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import type { Converter } from "../transfer/load-objects.ts";
 import { cacheNameOf, Entries } from "./entries.ts";
@@ -32,11 +33,11 @@ export class SavedEntries implements Converter, Disposable {
   /** With `once`, everything that has happened in this cache is newer than the file. @throws SaveFileError */
   constructor(store: Store, saved: unknown, { once, replace }: { once: boolean; replace: boolean }) {
     const state = saved === undefined ? undefined : checkState(saved);
-    const { segment, gc } = store.internals;
+    const { segment, gc } = attachmentOf(store);
     this.#entries = new Entries(cacheNameOf(store.name)!, { directory: segment.directory, gc: gc.mode });
     const { invalidations } = this.#entries;
     // Values of classes that this process does not know pass through unchanged.
-    this.#entries.store.internals.codec.disallowUserCode();
+    valuesOf(this.#entries.store).codec.disallowUserCode();
     this.#once = once;
     this.#replace = replace;
     this.#since = once ? 0 : invalidations.sequence;
@@ -59,7 +60,7 @@ export class SavedEntries implements Converter, Disposable {
   convert(name: string, ref: ObjectRef): boolean {
     if (isFailedName(name)) return false;
     const { store } = this.#entries;
-    return store.lease(store.internals.refs.borrow(ref)).use(stored => {
+    return store.lease(refsOf(store).borrow(ref)).use(stored => {
       const entry = unpackEntry(stored);
       return entry !== undefined && !this.#wasDeleted(name, entry) && this.#put(name, entry);
     });

@@ -4,6 +4,7 @@
  */
 
 import { unixMs } from "../runtime/process.ts";
+import { structuresOf, valuesOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { SaveFileError } from "../transfer/save-format.ts";
@@ -34,12 +35,12 @@ export function saveCacheState(store: Store): SavedState | undefined {
     ...(expirations && { expirations: new Uint8Array(expirations.buffer).slice() }),
     invalidations: new Uint8Array(table.buffer).slice(),
     sequence: new Invalidations(table).sequence,
-    clock: store.internals.cachedObjects().clock() + lead[0]!,
+    clock: valuesOf(store).cachedObjects().clock() + lead[0]!,
     unixMs: unixMs(),
   };
   // Otherwise they would keep the cache's memory allocated after its close, until a garbage collection.
   for (const open of [table, expirations, lead])
-    if (open !== undefined) store.internals.segment.detachAndRelease(open.buffer as ArrayBuffer);
+    if (open !== undefined) structuresOf(store).segment.detachAndRelease(open.buffer as ArrayBuffer);
   return state;
 }
 
@@ -54,7 +55,7 @@ export function loadCacheState(store: Store, saved: unknown): string | undefined
   const lead = clockLeadOf(store);
   if (state !== undefined && obstacle === undefined) {
     const { clock, invalidations, expirations } = state;
-    lead[0] = clock + Math.max(0, unixMs() - state.unixMs) - store.internals.cachedObjects().clock();
+    lead[0] = clock + Math.max(0, unixMs() - state.unixMs) - valuesOf(store).cachedObjects().clock();
     if (expirations !== undefined) restoreTable(store, EXPIRATIONS_NAME, expirations);
     restoreTable(store, INVALIDATIONS_NAME, invalidations);
   }
@@ -85,7 +86,7 @@ export function checkState(saved: unknown): SavedState {
 }
 
 function clockLeadOf(store: Store): Float64Array {
-  const { structures } = store.internals;
+  const structures = structuresOf(store);
   const table = structures.open(StructureKind.cache, STATS_NAME, { bytes: STATS_BYTES, isPersistent: true })!;
   const counters = new StatsRecorder(structures, table);
   counters.close();
@@ -99,5 +100,5 @@ function restoreTable(store: Store, name: string, contents: Uint8Array): void {
 /** With 0 `bytes`, returns undefined instead of creating the table. */
 function openTable(store: Store, name: string, bytes: number): SharedStructure | undefined {
   const layout = { bytes, isPersistent: true, isVersioned: false, isPassive: true };
-  return store.internals.structures.open(StructureKind.cache, name, layout);
+  return structuresOf(store).open(StructureKind.cache, name, layout);
 }

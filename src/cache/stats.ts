@@ -1,4 +1,5 @@
 import { type ProcessId, processKey } from "../base/process-id.ts";
+import { structuresOf } from "../store/access.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 
@@ -154,15 +155,14 @@ export class StatsRecorder extends StatsTable {
 /** Returns the statistics of the cache in a store, or undefined if the store holds no cache. */
 export function cacheStatsOf(store: Store, table?: StatsTable): CacheStats | undefined {
   const structure =
-    table === undefined &&
-    store.internals.structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true });
-  const counters = table ?? (structure ? new StatsTable(store.internals.structures, structure) : undefined);
+    table === undefined && structuresOf(store).open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true });
+  const counters = table ?? (structure ? new StatsTable(structuresOf(store), structure) : undefined);
   if (counters === undefined) return undefined;
   // Read these first, because they throw if the store is closed, and then the table is gone.
   const { evictedTotal, used, capacity } = store.stats();
   const counted = { total: counters.total(), processes: counters.processes() };
   // Release the table now, because a server reads it repeatedly, and may not collect garbage for a long time.
-  if (structure) store.internals.segment.detachAndRelease(structure.buffer);
+  if (structure) structuresOf(store).segment.detachAndRelease(structure.buffer);
   return { ...counted, evicted: evictedTotal, bytes: used, capacity };
 }
 

@@ -1,4 +1,5 @@
 import { isFull } from "../native/failure.ts";
+import { valuesOf } from "../store/access.ts";
 import type { Version } from "../store/read/resolver.ts";
 import type { Store } from "../store/store.ts";
 import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
@@ -25,7 +26,7 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
   const { store, invalidations } = entries;
   const { name, key, levels, change } = update;
   const isFresh = (entry: Entry) => entries.revalidate(entry, levels) && entries.isServable(entry) && entry.isFresh;
-  using turn = store.internals.updater.turnFor(name);
+  using turn = valuesOf(store).updater.turnFor(name);
   for (; ; turn.lost(UPDATE_RETRY_MS)) {
     turn.wait();
     // Read the sequence number first, so that any later deletion has a greater one.
@@ -52,7 +53,7 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
 /** Returns undefined if the name no longer has the version `old`. */
 function put(store: Store, name: string, packed: unknown[], old: Version): Updated | "not stored" | undefined {
   try {
-    return store.internals.updater.put(packed, old, { name, replace: true });
+    return valuesOf(store).updater.put(packed, old, { name, replace: true });
   } catch (error) {
     if (isFull(error)) return "not stored";
     throw withValuePath(error);

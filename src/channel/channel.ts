@@ -11,6 +11,7 @@ import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { COPY_NUMBER, hotReloads } from "../engine/hot-reload.ts";
+import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -103,7 +104,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @example `using frames = Channel.open<Float32Array>(store, "frames", { mode: "fanout", overflow: "drop-oldest" });`
    */
   static open<T = unknown>(store: Store, name: string, options?: ChannelOptions): Channel<T> {
-    const calls = ChannelCalls.open(checkStore(store).internals.structures, name, options);
+    const calls = ChannelCalls.open(structuresOf(checkStore(store)), name, options);
     const [chosen, actual] = [chosenOptions(calls.words), calls.options];
     const differing = OPTION_KEYS.filter(key => options?.[key] !== undefined && options[key] !== actual[key]);
     const conflict = differing.find(key => key in chosen);
@@ -126,7 +127,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    * @example `Channel.destroy(store, "jobs");`
    */
   static destroy(store: Store, name: string): boolean {
-    const { structures } = checkStore(store).internals;
+    const structures = structuresOf(checkStore(store));
     return structures.destroy(StructureKind.channel, name, last => {
       const calls = new ChannelCalls(structures, last, name);
       calls.end();

@@ -1,8 +1,9 @@
 import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
-import { POSTPONED } from "../native/code.ts";
+import { ItemFlag, POSTPONED } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { unixMs } from "../runtime/process.ts";
+import { gateOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
@@ -89,11 +90,13 @@ export class DeadLetters {
 
   // Stores a failure and opens its table, as far as that is possible without waiting for space or a stuck lock.
   #prepare(failure: Uint8Array): ObjectRef | undefined {
-    const { lock, writer } = this.#store.internals;
     try {
-      return lock.briefly(() => {
+      return gateOf(this.#store).briefly(() => {
         this.#targetFailures!.open({ creates: true });
-        return writer.putTransient(bundleOf([failure]));
+        return valuesOf(this.#store).writer.tryPut(
+          { inband: bundleOf([failure]), buffers: [], references: [] },
+          ItemFlag.TRANSIENT,
+        );
       });
     } catch (error) {
       if (error instanceof StoreError) return undefined;

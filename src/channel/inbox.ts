@@ -4,6 +4,7 @@ import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { gateOf, refsOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { BUNDLE_HEAD_BYTES } from "./bundle.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
@@ -176,10 +177,10 @@ export class Inbox {
 
   /** If `error` says that the store's lock is stuck, waits until it is free or the inbox is stopped. Else throws it. */
   async outlast(error: unknown): Promise<void> {
-    const { lock, structures } = this.#store.internals;
+    const lock = gateOf(this.#store);
     if (!lock.catches(error)) throw error;
     const isOver = () => this.#isStopped || lock.error === undefined;
-    await structures.until(isOver, undefined, () => undefined);
+    await this.#calls.structures.until(isOver, undefined, () => undefined);
   }
 
   /** True if the inbox was stopped, or the channel has ended and no retried message is still to come. */
@@ -504,10 +505,7 @@ export class Inbox {
         attempts: dataWords[w + Message.attempts / 4]!,
         stateAt: dataWords[w + Message.stateAt / 4]!,
         state: dataWords[w + Message.state / 4]!,
-        ref:
-          bytes < 0
-            ? this.#store.internals.refs.borrowAt(this.#calls.segment.dataWords, w + Message.ref / 4)
-            : undefined,
+        ref: bytes < 0 ? refsOf(this.#store).borrowAt(this.#calls.segment.dataWords, w + Message.ref / 4) : undefined,
         isSpilled: bytes === Code.SPILLED,
         part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
         original: undefined,

@@ -1,4 +1,5 @@
 import { unixMs } from "../runtime/process.ts";
+import { inspectorOf, structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -36,10 +37,10 @@ export interface ChannelInfo extends Required<ChannelOptions> {
  * @example `for (const { name, ready, running } of listChannels(store)) console.log(name, ready, running);`
  */
 export function listChannels(store: Store): ChannelInfo[] {
-  const { internals } = checkStore(store);
+  const structures = structuresOf(checkStore(store));
   const channels = new Map<string, ChannelInfo>();
-  for (const { structure } of internals.objects({ patterns: [prefixOfKind(StructureKind.channel)] })) {
-    const calls = structure?.kind === "channel" ? ChannelCalls.find(internals.structures, structure.name) : undefined;
+  for (const { structure } of inspectorOf(store).objects({ patterns: [prefixOfKind(StructureKind.channel)] })) {
+    const calls = structure?.kind === "channel" ? ChannelCalls.find(structures, structure.name) : undefined;
     try {
       if (calls !== undefined) channels.set(calls.name, infoOf(calls));
     } catch (error) {

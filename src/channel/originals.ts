@@ -1,5 +1,6 @@
 import { ExportFlag } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 
 /**
@@ -15,7 +16,7 @@ export interface Original {
 
 /** Keeps a copy of a small message's encoded bytes, so that a retry can decode it again. */
 export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, buffers: number): Original {
-  const { segment, codec } = store.internals;
+  const { segment, codec } = structuresOf(store);
   const copy = bytes.slice();
   return {
     decode() {
@@ -30,7 +31,7 @@ export function smallOriginal(store: Store, bytes: Uint8Array, inband: number, b
  * the decoded value.
  */
 export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Original {
-  const { segment, codec } = store.internals;
+  const { segment, codec } = structuresOf(store);
   const { byRef, words } = segment;
   // The channel frees a delivered message even if refs to it exist, so pin it. The pin ends if this process dies.
   if (byRef.export(ref, ExportFlag.OWNED, 0) < 0) {

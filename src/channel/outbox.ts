@@ -5,6 +5,8 @@ import { DATA_BYTES, Message } from "../native/layout.ts";
 import { NO_PIN } from "../native/ref-id.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { Encoded } from "../object/snapshot.ts";
+import { valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
@@ -316,7 +318,7 @@ export class Outbox {
   }
 
   putObject(encoded: EncodedValue): ObjectRef | Promise<ObjectRef> {
-    return this.#store.internals.writer.putEncoded(encoded, { timeoutMs: SPACE_TIMEOUT_MS });
+    return valuesOf(this.#store).writer.putWhenFits(new Encoded(encoded), { timeoutMs: SPACE_TIMEOUT_MS });
   }
 
   /** Frees the object of a message that will not be sent. */

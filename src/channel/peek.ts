@@ -5,6 +5,7 @@ import { TimeSlice } from "../base/time-slice.ts";
 import { DecodeError } from "../codec/index.ts";
 import { QueuedFlag } from "../native/code.ts";
 import { QueuedRow } from "../native/layout.ts";
+import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { BUNDLE_HEAD_BYTES, contentsOf } from "./bundle.ts";
 import type { ChannelCalls } from "./calls.ts";
@@ -101,6 +102,7 @@ export function valueIn(store: Store, message: Queued, object: unknown): unknown
   if (!message.has(QueuedFlag.PART)) return object;
   const start = message.word(QueuedRow.offset) - BUNDLE_HEAD_BYTES;
   const bytes = message.wide(QueuedRow.bytes);
-  store.internals.segment.data.set(contentsOf(object).subarray(start, start + bytes));
-  return store.internals.codec.copied(0, bytes, 0);
+  const { segment, codec } = structuresOf(store);
+  segment.data.set(contentsOf(object).subarray(start, start + bytes));
+  return codec.copied(0, bytes, 0);
 }

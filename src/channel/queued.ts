@@ -1,8 +1,10 @@
 /** Lists the messages in channels without consuming them. */
+
 import { FreedError, ObjectLostError } from "../base/errors.ts";
 import { QueuedFlag } from "../native/code.ts";
 import { ChannelQuery, QueuedRow, setU64, u64 } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { refsOf, structuresOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { contentsOf } from "./bundle.ts";
 import type { ChannelCalls } from "./calls.ts";
@@ -52,19 +54,19 @@ export class Queued {
   }
 
   refIn(store: Store, field: number = QueuedRow.ref): ObjectRef {
-    return store.internals.refs.borrowAt(this.#words, (this.#at + field) >> 2);
+    return refsOf(store).borrowAt(this.#words, (this.#at + field) >> 2);
   }
 
   /** Retains the message's failure, if it has one, until the result is disposed. */
   holdFailure(store: Store): Disposable | undefined {
     if (this.word(QueuedRow.failure) === 0) return undefined;
-    return store.internals.refs.tryHold(this.refIn(store, QueuedRow.failure));
+    return refsOf(store).tryHold(this.refIn(store, QueuedRow.failure));
   }
 
   /** Returns the encoded failure, unless the message has none or has left its channel. */
   failureBytes(store: Store): Uint8Array | undefined {
     if (this.word(QueuedRow.failure) === 0) return undefined;
-    return unlessGone(() => contentsOf(store.internals.copyOf(this.refIn(store, QueuedRow.failure))));
+    return unlessGone(() => contentsOf(valuesOf(store).resolver.copyOf(this.refIn(store, QueuedRow.failure))));
   }
 
   failure(store: Store): Failure | undefined {
@@ -112,7 +114,7 @@ export interface Answer {
 /** Answers the queries in one critical section. `expected` is a guess at the number of messages. */
 export function listAtOnce(store: Store, queries: readonly Query[], expected: number): Answer[] {
   if (queries.length === 0) return [];
-  const { segment } = store.internals;
+  const { segment } = structuresOf(store);
   const words = new Uint32Array(queries.length * QUERY_WORDS);
   queries.forEach(({ channel, after = 0, start = 0, end = -1 }, i) => {
     setU64(words, i * ChannelQuery.size + ChannelQuery.after, after);

@@ -3,6 +3,7 @@
 import { PlasmidError } from "../base/errors.ts";
 import { QueuedRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
+import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { ChannelCalls } from "./calls.ts";
 import { Channel } from "./channel.ts";
@@ -52,7 +53,7 @@ export async function convertMessages<T>(
     return await peek(store, calls, options, async message => {
       const ref = message.refIn(store);
       const isLarge = message.wide(QueuedRow.bytes) > maxRestoredBytes;
-      if (isLarge && store.internals.server.objectInfo(ref)?.state === "spilled") return undefined;
+      if (isLarge && inspectorOf(store).objectInfo(ref)?.state === "spilled") return undefined;
       const lease = store.lease(ref);
       try {
         return await convert(valueIn(store, message, lease.value) as EncodedValue);
@@ -66,14 +67,14 @@ export async function convertMessages<T>(
 }
 
 function findChannel(store: Store, name: string): ChannelCalls {
-  const calls = ChannelCalls.find(store.internals.structures, name);
+  const calls = ChannelCalls.find(structuresOf(store), name);
   if (calls !== undefined) return calls;
   const what = `the store "${store.name}" has no channel ${JSON.stringify(name)}`;
   throw new PlasmidError("ERR_PLASMID_NOT_FOUND", `${what}: \`plasmid channels\` lists the existing ones`);
 }
 
 function countDeadLetters(store: Store, { name, ready, delayed, running }: ChannelInfo): number {
-  const calls = ready + delayed + running === 0 ? undefined : ChannelCalls.find(store.internals.structures, name);
+  const calls = ready + delayed + running === 0 ? undefined : ChannelCalls.find(structuresOf(store), name);
   if (calls === undefined) return 0;
   try {
     using table = new FailureTable(calls).open({ creates: false });

@@ -4,6 +4,7 @@ import { checkOptions, showValue } from "../base/arguments.ts";
 import { FreedError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../base/errors.ts";
 import { checkShared } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { attachmentOf, nodeAccessOf, refsOf } from "../store/access.ts";
 import { ClusterNames } from "../store/cluster/cluster-names.ts";
 import { LocalServer, type NodeInfo } from "../store/cluster/local-server.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
@@ -43,7 +44,7 @@ export class NodeConnection implements Disposable {
   constructor(store: Store, server: LocalServer) {
     this.store = store;
     this.#server = server;
-    store.internals.clusterNames = new ClusterNames(store, server);
+    attachmentOf(store).clusterNames = new ClusterNames(store, server);
   }
 
   /**
@@ -80,7 +81,7 @@ export class NodeConnection implements Disposable {
           "use store.parse(text)",
         );
       try {
-        this.store.internals.node.prefetch(this.store.internals.refs.bind(ref));
+        nodeAccessOf(this.store).prefetch(refsOf(this.store).bind(ref));
       } catch (error) {
         // Any node can free an object at any time. A later get reports that; keep prefetching the rest.
         if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;

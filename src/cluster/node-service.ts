@@ -5,6 +5,7 @@ import { timeouts } from "../base/timeouts.ts";
 import { WaitGroup } from "../base/wait-group.ts";
 import { ObjectRef, parsedOriginOf } from "../object/ref.ts";
 import { decodeMessage } from "../rpc/encoding.ts";
+import { attachmentOf, gateOf, nodeAccessOf, refsOf } from "../store/access.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { type CloseOptions, Directory } from "./directory/directory.ts";
 import type { MembershipEvent } from "./directory/members.ts";
@@ -83,7 +84,7 @@ export class NodeService {
   readonly #membershipListeners = new Set<(event: MembershipEvent) => void>();
 
   private constructor(store: Store, savedNames: SavedNames, settings: ClusterSettings, log: ErrorLog) {
-    const access = store.internals.node;
+    const access = nodeAccessOf(store);
     access.join();
     // The server logs a stuck lock.
     access.lock.enable({ failed: error => log("postponed work failed", error) });
@@ -261,20 +262,20 @@ export class NodeService {
 
   /** Tells the nodes of remote objects at once that this node needs them. Never rejects: a later update makes up. */
   reportNeeded(refs: readonly ObjectRef[]): Promise<void> {
-    return this.#held.during(this.#store.internals.node.remoteWords(refs), async () => undefined);
+    return this.#held.during(nodeAccessOf(this.#store).remoteWords(refs), async () => undefined);
   }
 
   /** Pins local objects until the next server of this store has learned which of them the peers need. */
   pinForNextServer(refs: readonly ObjectRef[]): void {
-    this.#store.internals.lock.run(() => {
-      for (const ref of refs) this.#store.internals.node.track(wordsOfRef(ref), true);
+    gateOf(this.#store).run(() => {
+      for (const ref of refs) nodeAccessOf(this.#store).track(wordsOfRef(ref), true);
     });
   }
 
   /** Asks local processes to run a GC, since their unreachable refs may pin objects on a peer whose store is full. */
   collect(): void {
     this.#collectedAt = now();
-    this.#store.internals.node.collectAll();
+    nodeAccessOf(this.#store).collectAll();
   }
 
   /** A node's display name, even if it has left. */
@@ -310,8 +311,8 @@ export class NodeService {
   /** Returns the nodes that hold an object, its home node first. */
   async locate(text: string): Promise<string[]> {
     // Use a non-holding ref, so that locating an object does not keep it alive.
-    const ref = this.#store.internals.refs.parse(text);
-    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? this.#store.internals.originOf(ref)!;
+    const ref = refsOf(this.#store).parse(text);
+    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? refsOf(this.#store).originOf(ref)!;
     const copies = await this.#directory.holders(text.slice(8, 40));
     const ask = async (other: string) => {
       const refs = Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d);
@@ -373,7 +374,7 @@ export class NodeService {
     await this.#updating.wait();
     this.#peers.close();
     this.#updates.renewPins();
-    const access = this.#store.internals.node;
+    const access = nodeAccessOf(this.#store);
     const isRestarting = restartGraceMs > 0 && access.leaveForRestart(restartGraceMs);
     if (isRestarting)
       this.#savedNames.save(this.#directory.publishedNames, this.#directory.nameHistory, restartGraceMs);
@@ -424,8 +425,8 @@ export class NodeService {
     this.#peers.use(this.#directory);
     this.#savedNames.delete();
     for (const [name, text] of this.#directory.adoptedNames) this.#published.add(name, text);
-    for (const { words, bytes } of this.#store.internals.node.copies()) this.#copies.add(words, bytes);
-    this.#store.internals.gc.onRequest = isHint => {
+    for (const { words, bytes } of nodeAccessOf(this.#store).copies()) this.#copies.add(words, bytes);
+    attachmentOf(this.#store).gc.onRequest = isHint => {
       // Other nodes would run full collections, which are only for a writer that waits.
       if (!isHint) this.#askForCollections();
     };
@@ -470,7 +471,7 @@ export class NodeService {
 
   async #update(): Promise<void> {
     if (this.#updating.count > 0) return;
-    const { lock } = this.#store.internals;
+    const lock = gateOf(this.#store);
     this.#updating.add();
     try {
       this.#updates.renewPins();

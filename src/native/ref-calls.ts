@@ -1,5 +1,5 @@
 import type { Pointer } from "../runtime/ffi.ts";
-import { type PinName, type RefId } from "./ref-id.ts";
+import type { PinName, RefId } from "./ref-id.ts";
 import type { Symbols } from "./symbols.ts";
 
 export type RefCalls = ReturnType<typeof refCallsOf>;

@@ -165,6 +165,10 @@ export class Segment {
     return this.core.plasmid_spills(this.at) === 1;
   }
 
+  get capacityMiB(): number {
+    return this.core.plasmid_capacity_mib(this.at);
+  }
+
   /** The size of the replaced versions that `retireAfter` is going to release without a garbage collection. */
   get retiringBytes(): number {
     let bytes = 0;

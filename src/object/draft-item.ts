@@ -2,7 +2,7 @@ import { kindOfPrototype } from "../codec/buffers/typed-array.ts";
 import { Encoder } from "../codec/index.ts";
 import { wholeViewMessage } from "../codec/types/views.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
-import { type RefId } from "../native/ref-id.ts";
+import type { RefId } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { type Pointer, placeholderBuffer, ptr } from "../runtime/ffi.ts";
 import { refAt } from "./ref.ts";

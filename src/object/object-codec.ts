@@ -17,8 +17,8 @@ import { copiedLeases, leasedBuffers, leasedReferences, releaseLeases, scopedBuf
 import { LongText } from "./long-text.ts";
 import { MessageDecoder, MessageEncoder, messageOf } from "./message-codec.ts";
 import { Unassembled } from "./parts.ts";
-import { isRef, ObjectRef, type RefHome, refAt } from "./ref.ts";
-import { flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
+import { isRef, type ObjectRef, type RefHome, refAt } from "./ref.ts";
+import { Encoded, flatCopyOf, isImmutable, type Preserved, Snapshot } from "./snapshot.ts";
 
 /**
  * Typed arrays of at least this many bytes are stored out of band and read in place. Matches the core's PM_LARGE_BYTES.
@@ -70,8 +70,7 @@ export interface ValueWithBuffers {
 export class ObjectCodec {
   /** True while a value is being encoded into, or decoded from, the exchange area. */
   busy = false;
-  /** If true, leasing a long string returns a `LongText` instead of decoding it. */
-  returnsLongText = false;
+  #returnsLongText = false;
   #runsNoCode = false;
   readonly #segment: Segment;
   /** Counts this process's writes through views; see `Segment.privatized`. */
@@ -149,7 +148,7 @@ export class ObjectCodec {
    * for `plasmid_put_small`, and its length in bytes is returned. Any other value is returned as an `EncodedValue`.
    */
   encodeSmall(value: unknown, target = this.#segment.data, identity?: boolean): number | EncodedValue {
-    if (value instanceof Snapshot) return smallOrWhole(value, target);
+    if (value instanceof Encoded) return smallOrWhole(value, target);
     const encoder = this.#encoderWith(identity);
     this.busy = true;
     try {
@@ -164,9 +163,13 @@ export class ObjectCodec {
 
   /** Encodes a value now for a deferred put. @throws EncodeError */
   snapshot(value: unknown): Snapshot {
-    if (value instanceof Snapshot) return value;
-    if (this.busy) return this.reentrant(() => this.snapshot(value));
-    return new Snapshot(this.#encodeToScratch(value));
+    return value instanceof Snapshot ? value : this.withEncoded(value, encoded => new Snapshot(encoded));
+  }
+
+  /** Calls `use` with the encoded value, which is valid until the next use of the codec. @throws EncodeError */
+  withEncoded<T>(value: unknown, use: (encoded: EncodedValue) => T): T {
+    if (this.busy) return this.reentrant(() => this.withEncoded(value, use));
+    return use(this.#encodeToScratch(value));
   }
 
   // Encodes a value into scratch memory. The result is valid until the next call.
@@ -174,6 +177,16 @@ export class ObjectCodec {
     const encoded = this.encodeSmall(value);
     if (typeof encoded !== "number") return encoded;
     return { inband: this.#segment.data.subarray(0, encoded), buffers: NONE, references: NONE };
+  }
+
+  /** Calls `lease`. During the call, a long string is read as a `LongText` (its UTF-8 bytes) and is not decoded. */
+  withLongTexts<R>(lease: () => R): R {
+    this.#returnsLongText = true;
+    try {
+      return lease();
+    } finally {
+      this.#returnsLongText = false;
+    }
   }
 
   /** Decodes a snapshot. The result has its own buffers. */
@@ -444,12 +457,12 @@ export class ObjectCodec {
 
   // Whether to return a view of the encoded bytes instead of decoding them. That view then keeps their lease.
   #staysInPlace(message: Uint8Array): boolean {
-    return this.#mode === "messages" || (this.returnsLongText && LongText.isSingleString(message));
+    return this.#mode === "messages" || (this.#returnsLongText && LongText.isSingleString(message));
   }
 }
 
 /** Copies a snapshot to `target` and returns its length. If it has buffers or refs, or won't fit, returns it as is. */
-function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedValue {
+function smallOrWhole(snapshot: Encoded, target: Uint8Array): number | EncodedValue {
   const { inband, buffers, references } = snapshot;
   if (buffers.length > 0 || references.length > 0 || inband.length > target.length) return snapshot;
   target.set(inband);

@@ -3,22 +3,33 @@ import { type Weak, weakRef } from "../runtime/collector.ts";
 import type { EncodedValue } from "./item.ts";
 import { isRef, type ObjectRef } from "./ref.ts";
 
-/**
- * An encoded value that shares no memory with the original, so the caller may mutate the original. Every put accepts a
- * snapshot in place of the value. It copies large buffers, so it is used only when a put is deferred.
- */
-export class Snapshot implements EncodedValue {
+/** A value that is encoded already. Every put accepts it in place of the value. */
+export class Encoded implements EncodedValue {
   readonly inband: Uint8Array;
   readonly buffers: readonly Uint8Array[];
   readonly references: readonly ObjectRef[];
-  /** Parts are immutable, so they are not copied. */
   readonly parts?: readonly ObjectRef[];
 
   constructor({ inband, buffers, references, parts }: EncodedValue) {
-    this.inband = inband.slice();
-    this.buffers = buffers.length === 0 ? buffers : buffers.map(privateCopy);
+    this.inband = inband;
+    this.buffers = buffers;
     this.references = references;
     this.parts = parts;
+  }
+}
+
+/**
+ * An encoded value that shares no memory with the original, so the caller may mutate the original. It copies large
+ * buffers, so it is used only when a put is deferred. Parts are immutable, so they are not copied.
+ */
+export class Snapshot extends Encoded {
+  constructor({ inband, buffers, references, parts }: EncodedValue) {
+    super({
+      inband: inband.slice(),
+      buffers: buffers.length === 0 ? buffers : buffers.map(privateCopy),
+      references,
+      parts,
+    });
   }
 
   /** Whether another encoding has the same bytes and refs. */

@@ -6,6 +6,7 @@ import { channelReports } from "../channel/tools.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
+import { maintenanceOf } from "../store/access.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
@@ -142,7 +143,7 @@ const dispatch = dispatcher<Commands>({
   caches: request => run(request, signal => listCaches(directory, request.caches, signal)),
   // Parse with `ObjectRef`, not the store: a ref that the store parses would hold the object and prevent eviction.
   evict: request =>
-    runOnStore(request, store => void store.internals.server.evict(parseTarget(ObjectRef, request.evict))),
+    runOnStore(request, store => void maintenanceOf(store).evict(parseTarget(ObjectRef, request.evict))),
   convert: request =>
     runOnStore(request, store =>
       store

@@ -3,7 +3,7 @@ import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/e
 import { cacheNameOf } from "../cache/entries.ts";
 import { isFailedName } from "../cache/names.ts";
 import { type CacheStats, cacheStatsOf } from "../cache/stats.ts";
-import { pagesOf } from "../store/admin/object-info.ts";
+import { inspectorOf } from "../store/access.ts";
 import { openMessages, Store } from "../store/store.ts";
 import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
@@ -79,7 +79,7 @@ async function statsOf(name: string, directory: string | undefined, signal: Abor
 
 function* countEntries(store: Store): Generator<void, number> {
   let count = 0;
-  for (const rows of pagesOf(store.internals.segment)) {
+  for (const rows of inspectorOf(store).pages()) {
     for (let row = 0; row < rows.count; row++) {
       const { name } = rows.names(row);
       if (name !== undefined && !isFailedName(name)) count++;

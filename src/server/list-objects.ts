@@ -2,7 +2,8 @@ import { parseEntryName } from "../cache/names.ts";
 import { ScanFlag } from "../native/code.ts";
 import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
-import { type ObjectInfo, type ObjectRows, pagesOf, patternsOf, type Scan } from "../store/admin/object-info.ts";
+import { inspectorOf } from "../store/access.ts";
+import { type ObjectInfo, type ObjectRows, patternsOf, type Scan } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import { prefixOfKind, StructureKind } from "../store/structure-name.ts";
 import { counterValueOf } from "../sync/counter-value.ts";
@@ -58,7 +59,7 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
     matches: (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false),
     describe(info) {
       // Finding the parts counts as a use, which must not decide what is evicted.
-      const partBytes = info.name !== undefined && info.pins > 0 ? store.internals.server.partBytesOf(info) : 0;
+      const partBytes = info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
       return partBytes === 0 ? info : { ...info, partBytes };
     },
   };
@@ -118,7 +119,7 @@ function* listUnsorted(
   if (after !== null && !isRefText(after)) throw invalidCursor();
   const objects: string[] = [];
   let last = after;
-  for (const rows of pagesOf(store.internals.segment, { ...scan, after: after ?? undefined })) {
+  for (const rows of inspectorOf(store).pages({ ...scan, after: after ?? undefined })) {
     for (let row = 0; row < rows.count; row++) {
       if (!matches(rows, row)) continue;
       if (objects.length === limit) return { objects, cursor: last };
@@ -141,7 +142,7 @@ function* listSorted(
 ): Generator<void, Page> {
   const entries: Entry[] = [];
   let more = false;
-  for (const rows of pagesOf(store.internals.segment, scan)) {
+  for (const rows of inspectorOf(store).pages(scan)) {
     for (let row = 0; row < rows.count; row++) {
       const key = KEYS[sort](rows, row);
       const slot = rows.word(row, ObjectRow.ref);

@@ -1,6 +1,7 @@
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
 import { pidLabel } from "../base/process-id.ts";
 import { formatBytes } from "../base/size-text.ts";
+import { gateOf, maintenanceOf } from "../store/access.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import type { CreationDefaults } from "../store/options.ts";
 import { Store } from "../store/store.ts";
@@ -29,7 +30,7 @@ export class ServedStores {
       for (const name of new Set(stores)) {
         const { store, isCreated } = openServed(name, wanted);
         this.#stores.set(name, store);
-        locks.add(name, store.internals.lock);
+        locks.add(name, gateOf(store));
         this.#histories.set(store, new StoreHistory(store));
         if (isCreated) this.#created.add(store);
       }
@@ -84,7 +85,7 @@ export class ServedStores {
   removeCreated(): void {
     for (const store of this.#created) {
       try {
-        store.internals.server.reap();
+        maintenanceOf(store).reap();
         // A client may have started using the store in the meantime.
         const { objects, clients } = store.stats();
         if (objects === 0 && clients === 1) Store.destroy(store.name, { directory: this.#directory });
@@ -100,7 +101,7 @@ export class ServedStores {
     for (const history of this.#histories.values()) history.stop();
     for (const store of this.#stores.values()) {
       // Unregister as the store's server first: `close` doesn't detach this process while it still has views or refs.
-      store.internals.server.resign();
+      maintenanceOf(store).resign();
       store.close();
     }
   }
@@ -121,7 +122,7 @@ function openServed(
     store = Store.open(name, { directory, checksum, ...options, ...(spill.length > 0 && { spill }) });
     isCreated = true;
   }
-  const server = store.internals.server.claim();
+  const server = maintenanceOf(store).becomeServer();
   if (server === undefined) return { store, isCreated };
   store.close();
   throw new OccupiedError(`the store "${name}" already has a server: process ${pidLabel(server)}`);

@@ -3,8 +3,8 @@ import { PlasmidError } from "../base/errors.ts";
 import { Ring } from "../base/ring.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
-import { type HeldBytes, heldBytesOf } from "../store/admin/held-bytes.ts";
-import { statsOf } from "../store/admin/stats.ts";
+import { gateOf, inspectorOf } from "../store/access.ts";
+import type { HeldBytes } from "../store/admin/held-bytes.ts";
 import type { Store } from "../store/store.ts";
 import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
@@ -58,7 +58,7 @@ export class StoreHistory {
   }
 
   async #record(): Promise<void> {
-    const { lock } = this.#store.internals;
+    const lock = gateOf(this.#store);
     if (lock.error !== undefined) return;
     try {
       this.#samples.push(this.#sample(this.#held && now() < this.#nextScanMs ? this.#held : await this.#scan()));
@@ -69,18 +69,17 @@ export class StoreHistory {
   }
 
   async #scan(): Promise<HeldBytes> {
-    const { segment } = this.#store.internals;
-    const held = await finishInTurns(heldBytesOf(segment), this.#stopped.signal);
-    this.#nextScanMs = now() + statsOf(segment).objects * HISTORY_SCAN_PAUSE_MS_PER_OBJECT;
+    const inspector = inspectorOf(this.#store);
+    const held = await finishInTurns(inspector.heldBytesSteps(), this.#stopped.signal);
+    this.#nextScanMs = now() + inspector.stats().objects * HISTORY_SCAN_PAUSE_MS_PER_OBJECT;
     this.#held = held;
     return held;
   }
 
   #sample(held: HeldBytes): Sample {
     const store = this.#store;
-    const { capacity, used, diskBytes, objects, sealedTotal, evictedTotal, spilledTotal, restoredTotal } = statsOf(
-      store.internals.segment,
-    );
+    const { capacity, used, diskBytes, objects, sealedTotal, evictedTotal, spilledTotal, restoredTotal } =
+      inspectorOf(store).stats();
     const cache = cacheNameOf(store.name) === undefined ? undefined : cacheStatsOf(store)?.total;
     const totals = { sealedTotal, evictedTotal, spilledTotal, restoredTotal };
     return { time: Date.now(), capacity, used, diskBytes, objects, ...totals, held, cache };

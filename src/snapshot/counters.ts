@@ -1,3 +1,4 @@
+import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT } from "../sync/counter.ts";
@@ -22,7 +23,7 @@ export function addCounter(store: Store, record: CounterRecord, number: number, 
   const value = BigInt(record.value);
   const done = 2n * BigInt(number);
   if (Atomics.load(journal, STEP) >= done) return false;
-  const { structures, segment } = store.internals;
+  const structures = structuresOf(store);
   const { buffer } = structures.open(StructureKind.counter, record.name, COUNTER_LAYOUT)!;
   const cell = new BigInt64Array(buffer, 0, 1);
   const wasAdded = Atomics.load(journal, STEP) === done - 1n && seemsAdded(cell, journal[BEFORE]!, value);
@@ -32,7 +33,7 @@ export function addCounter(store: Store, record: CounterRecord, number: number, 
     Atomics.add(cell, 0, value);
   }
   Atomics.store(journal, STEP, done);
-  segment.detachAndRelease(buffer);
+  structures.segment.detachAndRelease(buffer);
   return true;
 }
 
@@ -49,8 +50,10 @@ function seemsAdded(cell: BigInt64Array, before: bigint, added: bigint): boolean
 /** Creates the counter with its saved value. Returns false if it exists. */
 export function createCounter(store: Store, { name, value }: CounterRecord): boolean {
   if (counterValueOf(store, name) !== undefined) return false;
-  const { structures, segment } = store.internals;
+  const structures = structuresOf(store);
   const initial = new Uint8Array(BigInt64Array.of(BigInt(value)).buffer);
-  segment.detachAndRelease(structures.open(StructureKind.counter, name, { ...COUNTER_LAYOUT, initial })!.buffer);
+  structures.segment.detachAndRelease(
+    structures.open(StructureKind.counter, name, { ...COUNTER_LAYOUT, initial })!.buffer,
+  );
   return true;
 }

@@ -13,6 +13,7 @@ import { optionsOf } from "../channel/options.ts";
 import { listAtOnce, listInSteps, type Queued } from "../channel/queued.ts";
 import { QueuedRow } from "../native/layout.ts";
 import { unixMs } from "../runtime/process.ts";
+import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { namesOfKind } from "./find-structures.ts";
 
@@ -86,8 +87,7 @@ function* openNew(store: Store, listings: Map<string, Listing>, held: Disposable
   const known = listings.size;
   for (const name of namesOfKind(store, "channel")) {
     yield;
-    const channel =
-      name === undefined || listings.has(name) ? undefined : ChannelCalls.find(store.internals.structures, name);
+    const channel = name === undefined || listings.has(name) ? undefined : ChannelCalls.find(structuresOf(store), name);
     if (channel === undefined) continue;
     held.defer(() => channel.close());
     held.use(new FailureTable(channel).open({ creates: false }));

@@ -11,6 +11,7 @@ import { writeRef } from "../native/ref-id.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { xxHash32 } from "../runtime/hash.ts";
 import { unixMs } from "../runtime/process.ts";
+import { structuresOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { checkSignal } from "../store/wait/wait-options.ts";
 import { SPACE_TIMEOUT_MS } from "../transfer/load-objects.ts";
@@ -46,7 +47,7 @@ export class ChannelLoader implements Disposable {
   #waitedMs = 0;
 
   constructor(store: Store, record: ChannelRecord, { onlyIfMissing, signal }: LoadSettings) {
-    const { structures } = store.internals;
+    const structures = structuresOf(store);
     const { name, save, options } = record;
     this.name = name;
     this.#store = store;
@@ -104,7 +105,7 @@ export class ChannelLoader implements Disposable {
   }
 
   #createOverflow(record: ChannelRecord, capacity: number): Target {
-    const channel = ChannelCalls.open(this.#store.internals.structures, this.#overflowName, { capacity });
+    const channel = ChannelCalls.open(structuresOf(this.#store), this.#overflowName, { capacity });
     const [name, overflow] = [this.name, this.#overflowName].map(each => JSON.stringify(each));
     const text = `The channel ${name} has no room for all of its saved messages. The rest are in ${overflow}: requeue them from there.`;
     warnOnce(text, () => text);
@@ -166,7 +167,7 @@ class Target {
     const put = async (parts: Uint8Array[]) => {
       const message = { inband: bundleOf(parts), buffers: [], references: [] };
       const wait = { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#signal };
-      return held.use((await this.#store.internals.writer.putMeasured(message, wait)).ref);
+      return held.use((await valuesOf(this.#store).writer.putTransient(message, wait)).ref);
     };
     const rows = new Uint32Array((messages.length * QueuedRow.size) / 4);
     const failures = new Map<Uint8Array, ObjectRef>();

@@ -3,6 +3,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import type { Cache } from "../cache/cache.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { SavedEntries } from "../cache/saved-entries.ts";
+import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import type { SavedStore } from "../transfer/load.ts";
 import type { ObjectSettings } from "../transfer/load-objects.ts";
@@ -102,7 +103,7 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
   const file = settings.opened ?? own;
   let result = { ...NOTHING };
   // A file that this very store has saved holds nothing but old data.
-  if (file !== undefined && !(settings.once && (await file.header())?.origin === store.internals.id)) {
+  if (file !== undefined && !(settings.once && (await file.header())?.origin === inspectorOf(store).id)) {
     const { digest } = await file
       .verify(() => checkRunning(store, settings))
       .catch(error => {

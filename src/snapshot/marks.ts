@@ -2,6 +2,7 @@
 
 import { basename } from "node:path";
 import { xxHash64 } from "../runtime/hash.ts";
+import { structuresOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
@@ -37,7 +38,7 @@ export class Mark implements Disposable {
   private constructor(store: Store, name: string) {
     const layout = { bytes: BYTES, isPersistent: true, isPassive: true };
     this.#store = store;
-    this.#structure = store.internals.structures.open(StructureKind.snapshot, name, layout)!;
+    this.#structure = structuresOf(store).open(StructureKind.snapshot, name, layout)!;
     this.#words = new Uint32Array(this.#structure.buffer);
   }
 
@@ -85,13 +86,13 @@ export class Mark implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#store.internals.segment.detachAndRelease(this.#structure.buffer);
+    structuresOf(this.#store).segment.detachAndRelease(this.#structure.buffer);
   }
 }
 
 /** Like `Mark.ofPath(…).state`, but creates nothing, so it works in a full store. */
 export function stateOf(store: Store, path: string): LoadState {
-  const { structures, segment } = store.internals;
+  const structures = structuresOf(store);
   const structure = structures.open(StructureKind.snapshot, nameOf(path), {
     bytes: 0,
     isPersistent: true,
@@ -99,7 +100,7 @@ export function stateOf(store: Store, path: string): LoadState {
   });
   if (structure === undefined) return LoadState.NONE;
   const state = Atomics.load(new Uint32Array(structure.buffer), STATE) as LoadState;
-  segment.detachAndRelease(structure.buffer);
+  structures.segment.detachAndRelease(structure.buffer);
   return state;
 }
 

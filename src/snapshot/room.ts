@@ -1,6 +1,7 @@
 // After a reboot, the process that loads a snapshot may be one that states no settings for the store.
 
 import { PlasmidError } from "../base/errors.ts";
+import { attachmentOf, maintenanceOf } from "../store/access.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import type { StoreHeader } from "../transfer/save-format.ts";
@@ -13,11 +14,10 @@ const SPARE_OBJECTS = 16;
  * be from another machine. If the room is really needed, the load reports a full store.
  */
 export function makeRoom(store: Store, header: StoreHeader, fileBytes: number, records: number): void {
-  const { core, at } = store.internals.segment;
+  const maintenance = maintenanceOf(store);
   // Objects are padded in the store, but not in the file.
   const neededBytes = 2 * fileBytes;
-  if (core.plasmid_grow_default(at, header.capacity) < 0 && neededBytes < header.capacity)
-    core.plasmid_grow_default(at, neededBytes);
+  if (!maintenance.growDefault(header.capacity) && neededBytes < header.capacity) maintenance.growDefault(neededBytes);
   // The other settings can only be chosen, so they are left alone if the file fits.
   const { capacity, maxObjects, spillFolders } = store.stats();
   const { spill } = header;
@@ -29,9 +29,10 @@ export function makeRoom(store: Store, header: StoreHeader, fileBytes: number, r
     choose(store, { maxObjects: header.maxObjects });
 }
 
-function choose({ name, internals }: Store, options: OpenOptions): void {
+function choose(store: Store, options: OpenOptions): void {
+  const { directory } = attachmentOf(store).segment;
   try {
-    openMessages(name, { directory: internals.segment.directory, mustExist: true, convert: false, ...options }).close();
+    openMessages(store.name, { directory, mustExist: true, convert: false, ...options }).close();
   } catch (error) {
     if (!(error instanceof PlasmidError)) throw error;
   }

@@ -2,6 +2,7 @@ import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Cache } from "../cache/cache.ts";
 import { saveCacheState } from "../cache/saved-state.ts";
+import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "../transfer/bytes.ts";
 import { canonicalPath, replaceFile } from "../transfer/replace-file.ts";
@@ -114,7 +115,7 @@ async function awaitLoad(store: Store, path: string, signal: AbortSignal | undef
     using file = SnapshotFile.open(path);
     const header = await file?.header();
     if (stateOf(store, path) !== state) continue;
-    if (!header?.once || header.store !== store.name || header.origin === store.internals.id) return state;
+    if (!header?.once || header.store !== store.name || header.origin === inspectorOf(store).id) return state;
     throw refuse(`it holds an earlier life of the store "${store.name}", and has not been loaded`, "or remove it");
   }
 }

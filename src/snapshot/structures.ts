@@ -1,3 +1,4 @@
+import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreHeader } from "../transfer/save-format.ts";
 import type { Restorer, StructureCounts, StructureRecord, Structures } from "../transfer/structures.ts";
@@ -66,7 +67,7 @@ class StructureLoader implements Restorer {
       this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
       this.#mark = this.#held.use(Mark.ofOrigin(store, this.#origin));
     }
-    const isFirstFile = this.#origin !== store.internals.id && this.#mark.claim(record.save);
+    const isFirstFile = this.#origin !== inspectorOf(store).id && this.#mark.claim(record.save);
     if (record.type === "counter")
       return (isFirstFile && addCounter(store, record, number, this.#mark.journal)) || createCounter(store, record);
     if (this.#channel?.name !== record.name) {

@@ -2,25 +2,22 @@ import { warnOnce } from "../base/arguments.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
-import { type PinName } from "../native/ref-id.ts";
+import type { PinName } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
 import { type ExportOptions, isRefText, type ObjectRef, type Origin, type RefHome } from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
-import { type ObjectInfo, objectsOf, type Scan } from "./admin/object-info.ts";
-import { type CheckedPayloads, checkPayloads } from "./admin/payloads.ts";
-import type { ServerAccess } from "./admin/server-access.ts";
+import type { Inspector } from "./admin/inspector.ts";
+import type { Maintenance } from "./admin/maintenance.ts";
 import { WriteWarnings } from "./admin/write-warnings.ts";
 import type { ClusterNames } from "./cluster/cluster-names.ts";
 import type { NodeAccess } from "./node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
-import { ReadMode } from "./read/read-mode.ts";
 import { Resolver } from "./read/resolver.ts";
 import type { RetiringReader } from "./read/retiring-reader.ts";
 import { SpilledObjects } from "./read/spilled-objects.ts";
 import { Refs } from "./refs.ts";
-import { Origins } from "./remote/origins.ts";
 import { SharedStructures } from "./shared/structures.ts";
 import type { Target } from "./target.ts";
 import type { Updater } from "./update/updater.ts";
@@ -33,6 +30,7 @@ import { WakeLoop } from "./wait/wake-loop.ts";
 import { CachedObjects } from "./write/cached-objects.ts";
 import { Drafts } from "./write/drafts.ts";
 import { Exports } from "./write/exports.ts";
+import { PendingObjects } from "./write/pending-objects.ts";
 import { NO_CLUSTER_ADVICE } from "./write/publisher.ts";
 import { Writer } from "./write/writer.ts";
 
@@ -42,7 +40,7 @@ export interface StoreSettings extends SpaceSettings {
   readonly polling: boolean;
 }
 
-/** The components of one Store, and the operations that only this package uses. */
+/** The components of one Store. The layers above use them through `access.ts`. */
 export class StoreInternals implements RefHome {
   readonly name: string;
   closed = false;
@@ -55,17 +53,18 @@ export class StoreInternals implements RefHome {
   readonly resolver: Resolver;
   readonly pendingReads: PendingReads;
   readonly writer: Writer;
+  readonly pending: PendingObjects;
   readonly drafts: Drafts;
   readonly exports: Exports;
   readonly lock: LockGate;
   readonly waits: WaitQueue;
+  readonly reclaimer: SpaceReclaimer;
   readonly gc: Governor;
   readonly warnings: WriteWarnings;
   /** Set if the store was opened through a connection to a cluster node. */
   clusterNames: ClusterNames | undefined;
   readonly #wakeLoop: WakeLoop;
-  readonly #reclaimer: SpaceReclaimer;
-  readonly #origins: Origins;
+  #inspector: Inspector | undefined;
   #node: NodeAccess | undefined;
   #structures: SharedStructures | undefined;
   #updater: Updater | undefined;
@@ -77,30 +76,25 @@ export class StoreInternals implements RefHome {
     this.codec = new ObjectCodec(segment, this, settings.codec);
     this.refs = new Refs(segment, this);
     this.warnings = new WriteWarnings(segment);
-    this.lock = new LockGate(segment);
+    this.lock = new LockGate(segment, store);
     this.waits = new WaitQueue(segment.name, this.lock, settings.polling, closed => this.#endedError(closed));
     this.gc = new Governor(segment, settings.gc);
     const { codec, refs, warnings, waits, gc } = this;
     const reclaimer = new SpaceReclaimer(segment, waits, gc, settings);
-    this.#reclaimer = reclaimer;
-    this.#origins = new Origins(segment);
+    this.reclaimer = reclaimer;
     this.spilled = new SpilledObjects(segment, codec, reclaimer);
     this.resolver = new Resolver(segment, codec, refs, warnings, this, this.spilled, gc);
     this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
     this.writer = new Writer(segment, codec, refs, reclaimer, gc, this.lock);
+    this.pending = new PendingObjects(segment, codec, refs, this.writer, reclaimer, this.lock);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
-    this.exports = new Exports(segment, refs, reclaimer, () => this.#origins.node);
+    this.exports = new Exports(segment, refs, reclaimer, () => refs.origins.node);
     this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
       // Print directly: `process.emitWarning` needs another event loop iteration, and there is none at exit.
       warnings.flush(console.error);
       if (last) this.close();
     });
     waits.attach(this.#wakeLoop);
-  }
-
-  /** See `Origins.id`. */
-  get id(): string {
-    return this.#origins.id;
   }
 
   /** Returns `clusterNames` if a read has the option `anywhere`. Without a cluster, the read uses the local name. */
@@ -115,17 +109,22 @@ export class StoreInternals implements RefHome {
     return this.clusterNames;
   }
 
-  /** Operations for `plasmid serve`. Like `node`, they are loaded on first use, because few programs need them. */
-  get server(): ServerAccess {
-    const { ServerAccess } = require("./admin/server-access.ts") as typeof import("./admin/server-access.ts");
-    return new ServerAccess(this.segment, this.refs, this.codec);
+  // These are loaded on first use, because few programs need them.
+
+  get inspector(): Inspector {
+    if (this.#inspector !== undefined) return this.#inspector;
+    const { Inspector } = require("./admin/inspector.ts") as typeof import("./admin/inspector.ts");
+    this.#inspector = new Inspector(this.segment, this.refs, this.codec);
+    return this.#inspector;
   }
 
-  /** Operations for the node of a cluster. */
+  get maintenance(): Maintenance {
+    const { Maintenance } = require("./admin/maintenance.ts") as typeof import("./admin/maintenance.ts");
+    return new Maintenance(this.segment, this.refs, this.codec);
+  }
+
   get node(): NodeAccess {
-    if (this.#node !== undefined) return this.#node;
-    const { NodeAccess } = require("./node/node-access.ts") as typeof import("./node/node-access.ts");
-    this.#node = new NodeAccess(this.segment, this.waits, this.#reclaimer, this.gc, this, this.#origins);
+    this.#node ??= new (require("./node/node-access.ts") as typeof import("./node/node-access.ts")).NodeAccess(this);
     return this.#node;
   }
 
@@ -136,7 +135,7 @@ export class StoreInternals implements RefHome {
 
   /** Access to the mutable shared memory in which locks, channels and caches keep their state. */
   get structures(): SharedStructures {
-    this.#structures ??= new SharedStructures(this.segment, this.codec, this.refs, this.waits, this.#reclaimer);
+    this.#structures ??= new SharedStructures(this.segment, this.codec, this.refs, this.waits, this.reclaimer);
     return this.#structures;
   }
 
@@ -161,28 +160,6 @@ export class StoreInternals implements RefHome {
     return new RetiringReader(this, resolver, name, retireAfterMs);
   }
 
-  /** Like `Store.objects`, for the objects of a scan. */
-  objects(scan: Scan): Generator<ObjectInfo, void> {
-    this.segment.core.plasmid_reap(this.segment.at);
-    return objectsOf(this.segment, undefined, scan);
-  }
-
-  /** Like `Store.peek`, but copies large arrays. */
-  copyOf(ref: ObjectRef): unknown {
-    return this.resolver.resolve(ref, ReadMode.COPY).value;
-  }
-
-  /** Like `Store.check`, but keeps the lock until it has verified everything. Repairs what it finds only if `repairs`. */
-  verify(repairs = false): void {
-    const { core, at } = this.segment;
-    this.segment.check(repairs ? core.plasmid_check_at_once(at) : core.plasmid_verify(at));
-  }
-
-  /** Verifies the checksums of all objects in memory. With `repairs`, quarantines the damaged ones. */
-  checkPayloads(repairs: boolean): CheckedPayloads {
-    return checkPayloads(this.segment, repairs);
-  }
-
   pin(target: Target): void {
     const { pin, pinNamed } = this.segment.byRef;
     this.refs.call(target, typeof target === "string" && !isRefText(target) ? pinNamed : pin);
@@ -205,7 +182,7 @@ export class StoreInternals implements RefHome {
   }
 
   originOf(target: ObjectRef): Origin | undefined {
-    return this.#origins.originOf(target);
+    return this.refs.originOf(target);
   }
 
   close(): void {

@@ -2,9 +2,10 @@ import { showValue, warnOnce } from "../base/arguments.ts";
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
 import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
-import { type RefId, writeRef } from "../native/ref-id.ts";
+import type { RefId } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";
+import { releaseLeases } from "../object/lease-rows.ts";
 import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome, refAt, weakCopyOf } from "../object/ref.ts";
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
@@ -14,6 +15,7 @@ import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts"
 
 /** Creates the refs of one store, attaches refs that were parsed or created elsewhere, and looks up names. */
 export class Refs {
+  readonly origins: Origins;
   readonly #segment: Segment;
   readonly #home: RefHome;
   #name: string | undefined;
@@ -23,6 +25,7 @@ export class Refs {
   constructor(segment: Segment, home: RefHome) {
     this.#segment = segment;
     this.#home = home;
+    this.origins = new Origins(segment);
   }
 
   /** Creates a ref that owns the native handle `token`. `words` holds the object's slot and id at index `at`. */
@@ -103,28 +106,6 @@ export class Refs {
     return rows.field(0, "token");
   }
 
-  /**
-   * Returns a ref to an object that `Writer.fulfil` will create later. The object is lost if this process exits first,
-   * and freed once nothing retains it.
-   * Pass `ref` to take over an object that another process was going to create.
-   *
-   * @throws TableFullError, FreedError, ObjectLostError
-   */
-  promise(ref?: RefId): ObjectRef {
-    const { core, at } = this.#segment;
-    if (ref === undefined) return this.adopt(this.#segment.check(core.plasmid_promise_new(at)));
-    const rows = new RemoteRows(1);
-    writeRef(rows.words, 0, ref);
-    this.#segment.check(core.plasmid_promise(at, rows.words, 1));
-    return this.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
-  }
-
-  /** Like `promise` for a new object, but the caller must release the ref's token. */
-  promiseBare(): BareRef {
-    const { core, at } = this.#segment;
-    return this.bare(this.#segment.check(core.plasmid_promise_new(at)));
-  }
-
   /** Like `bind`, but ignores a freed or lost object. @throws InvalidArgumentError if the argument is not a ref. */
   tryBind(ref: ObjectRef): ObjectRef {
     try {
@@ -164,6 +145,36 @@ export class Refs {
     if (code === Code.NOT_FOUND) return undefined;
     if (code < 0) throw this.#segment.failure(code, JSON.stringify(name));
     return this.borrowAt(words);
+  }
+
+  /** Looks up an object by id. Returns a ref that doesn't retain it, or undefined if the object isn't in this store. */
+  localRef(ref: RefId): ObjectRef | undefined {
+    const { byRef, words } = this.#segment;
+    const token = this.#segment.checkLock(byRef.retain(weakCopyOf(ref, null, 0)));
+    if (token < 0) return undefined;
+    const local = refAt(words);
+    this.forget(token);
+    return local;
+  }
+
+  /** See `Origins.originOf`. */
+  originOf(ref: RefId): Origin | undefined {
+    return this.origins.originOf(ref);
+  }
+
+  /** Retains an object without creating a ref. Returns a token for `forget` or `adopt`, or a negative error code. */
+  retain(ref: RefId): number {
+    return this.#segment.byRef.retain(ref);
+  }
+
+  /** Releases the object that a token retains. */
+  forget(token: number): void {
+    this.#segment.core.plasmid_forget(this.#segment.at, token);
+  }
+
+  /** Releases the refs' handles now instead of at the next garbage collection. */
+  release(refs: readonly ObjectRef[]): void {
+    releaseLeases(this.#segment, [], refs);
   }
 
   find(name: string): ObjectRef | undefined {
@@ -210,7 +221,7 @@ export class Refs {
   #holdIfRemote(given: Target): void {
     const target = targetOf(given, this.#home);
     const origin = typeof target === "string" ? undefined : parsedOriginOf(target);
-    if (origin === undefined || origin.node === new Origins(this.#segment).id) return;
+    if (origin === undefined || origin.node === this.origins.id) return;
     const held = this.tryHold(this.tryBind(target as ObjectRef));
     if (held === undefined) return;
     this.#recentFrees ??= new RecentFrees();

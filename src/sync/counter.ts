@@ -1,6 +1,7 @@
 import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
+import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -71,12 +72,12 @@ export class Counter {
 
   #cell(): BigInt64Array {
     // If the counter was freed, it is recreated at 0.
-    if (!this.#store.internals.structures.exists(this.#structure)) this.#open();
+    if (!structuresOf(this.#store).exists(this.#structure)) this.#open();
     return this.#number;
   }
 
   #open(): void {
-    this.#structure = this.#store.internals.structures.open(StructureKind.counter, this.name, COUNTER_LAYOUT)!;
+    this.#structure = structuresOf(this.#store).open(StructureKind.counter, this.name, COUNTER_LAYOUT)!;
     this.#number = new BigInt64Array(this.#structure.buffer, 0, 1);
   }
 

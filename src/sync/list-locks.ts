@@ -1,4 +1,5 @@
 import type { ProcessId } from "../base/process-id.ts";
+import { inspectorOf, structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type ClaimInfo, Claims } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
@@ -31,10 +32,10 @@ export interface LockInfo {
  * @example `for (const { name, owners, waiters } of listLocks(store)) console.log(name, owners, waiters);`
  */
 export function listLocks(store: Store): LockInfo[] {
-  const { structures } = checkStore(store).internals;
+  const structures = structuresOf(checkStore(store));
   const locks: LockInfo[] = [];
   const patterns = [StructureKind.lock, StructureKind.semaphore].map(prefixOfKind);
-  for (const { structure: found } of store.internals.objects({ patterns })) {
+  for (const { structure: found } of inspectorOf(store).objects({ patterns })) {
     if (found?.kind !== "lock" && found?.kind !== "semaphore") continue;
     const { kind, name } = found;
     const structure = structures.open(StructureKind[kind], name, { bytes: 0, isPersistent: false });

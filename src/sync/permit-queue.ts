@@ -3,6 +3,7 @@ import { FreedError, TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
 import { isThisProcess, pidLabel } from "../base/process-id.ts";
 import { idText } from "../object/ref.ts";
+import { structuresOf } from "../store/access.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import { StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -156,14 +157,14 @@ export class PermitQueue {
       claim = this.#request(request);
       return claim !== undefined;
     };
-    await this.store.internals.structures.until(poll, options, () => this.#timeoutError());
+    await structuresOf(this.store).until(poll, options, () => this.#timeoutError());
     return claim!;
   }
 
   release({ claims, row, permits }: Claim): void {
     this.#claimed--;
     claims.release(row, permits);
-    if (this.#callers !== 0) this.store.internals.structures.poll();
+    if (this.#callers !== 0) structuresOf(this.store).poll();
   }
 
   #request(request: ClaimRequest): Claim | undefined {
@@ -194,7 +195,7 @@ export class PermitQueue {
   }
 
   #open(): void {
-    const { structures } = this.store.internals;
+    const structures = structuresOf(this.store);
     const structure = structures.open(this.#kind, this.name, { bytes: claimBytes(), isPersistent: false })!;
     this.#claims = new Claims(structures, structure);
     this.#row = 0;

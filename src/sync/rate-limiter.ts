@@ -9,6 +9,7 @@ import { Code, LimitAction } from "../native/code.ts";
 import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
 import { idText, refAt } from "../object/ref.ts";
 import { sha256 } from "../runtime/hash.ts";
+import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import type { Store } from "../store/store.ts";
 import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
@@ -153,7 +154,7 @@ export class RateLimiter {
   }
 
   #resultOf(code: number): RateLimit {
-    const { counts } = this.#store.internals.structures.segment;
+    const { counts } = structuresOf(this.#store).segment;
     const result = {
       ok: code === 1,
       remaining: counts[Limited.remaining / 4]!,
@@ -173,7 +174,7 @@ export class RateLimiter {
 
   // The last attempt makes do without what could not be restored or spilled.
   #retry(failure: number, action: number, key: string, uses: number): number {
-    const { segment } = this.#store.internals.structures;
+    const { segment } = structuresOf(this.#store);
     const { core, at, counts } = segment;
     let code = failure;
     for (let attempt = 1; code < 0 && attempt <= SPILL.attempts; attempt++) {
@@ -195,7 +196,7 @@ export class RateLimiter {
   }
 
   #callCore(action: number, key: string, uses: number): number {
-    const { structures } = this.#store.internals;
+    const structures = structuresOf(this.#store);
     const { core, at } = structures.segment;
     const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : sha256(key));
     const { table, overflow } = this.#structures;
@@ -218,7 +219,7 @@ export class RateLimiter {
   }
 
   #open(): void {
-    const { structures } = this.#store.internals;
+    const structures = structuresOf(this.#store);
     this.#structures = openLimiterTable(structures, this.name, this.windowMs, this.#keys);
     const { ref, buffer } = this.#structures.table;
     const realTime = () => structures.segment.core.plasmid_clock_ms();

@@ -6,12 +6,13 @@ import { isTerminal, STDERR } from "../base/write-all.ts";
 import { findEmptyContext } from "../engine/empty-context.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { attachmentOf } from "../store/access.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { ActorOptions, ActorPool, FoundActor } from "./client/actor.ts";
 import type { ActorId } from "./client/actor-proxy.ts";
-import { beforeBlocking, PoolClient } from "./client/client.ts";
+import { PoolClient } from "./client/client.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar } from "./client/progress.ts";
 import type { CloseOptions } from "./client/shutdown.ts";
@@ -125,7 +126,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.#host.onEnd = () => this.wake(1);
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
-    beforeBlocking(store, missing => {
+    attachmentOf(store).pendingReads.beforeBlocking.push(missing => {
       if (missing.some(ref => this.#host.scheduler.isWaiting(ref))) {
         const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";
         throw new InvalidArgumentError(what, { store: store.name }, "write await pool.get(ref)");

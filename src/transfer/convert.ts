@@ -4,9 +4,10 @@ import { ENVELOPE_FORMAT, REFERENCE_MARK } from "../codec/wire/constants.ts";
 import { enclose } from "../codec/wire/envelope.ts";
 import { formatOf } from "../codec/wire/header.ts";
 import { packRefs } from "../native/ref-id.ts";
-import { type EncodedValue } from "../object/item.ts";
+import type { EncodedValue } from "../object/item.ts";
 import { BUFFER_THRESHOLD } from "../object/object-codec.ts";
 import { type ObjectRef, unpackRefs } from "../object/ref.ts";
+import { refsOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { type PartMessages, referenceTable, withParts } from "./stored-parts.ts";
 
@@ -44,9 +45,7 @@ export function applied(
     buffers:
       buffers?.map(buffer => (typeof buffer === "number" ? original.buffers[buffer]! : buffer)) ?? original.buffers,
     references:
-      references === undefined
-        ? original.references
-        : unpackRefs(references).map(ref => store.internals.refs.borrow(ref)),
+      references === undefined ? original.references : unpackRefs(references).map(ref => refsOf(store).borrow(ref)),
   };
 }
 

@@ -4,6 +4,7 @@ import { isFull } from "../native/failure.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { deepEquals } from "../runtime/values.ts";
+import { gateOf, refsOf, valuesOf } from "../store/access.ts";
 import type { PutOptions } from "../store/options.ts";
 import type { Store } from "../store/store.ts";
 import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../store/write/drafts.ts";
@@ -66,7 +67,7 @@ export class ObjectLoader implements Disposable {
       const copy = await this.#put(header, TRANSIENT);
       isLoaded = copy !== null && converter.convert(name, copy);
       this.#keep(header, number, copy);
-    } else if (name !== undefined && keepsExisting && this.#store.internals.refs.lookUp(name) !== undefined) {
+    } else if (name !== undefined && keepsExisting && refsOf(this.#store).lookUp(name) !== undefined) {
       await this.recall(header, number);
     } else {
       const ref = await this.#put(header, this.#optionsOf(header));
@@ -119,7 +120,7 @@ export class ObjectLoader implements Disposable {
   }
 
   #release(ref: ObjectRef | null | undefined): void {
-    if (ref && !this.#store.closed) this.#store.internals.release(ref);
+    if (!this.#store.closed) ref?.[Symbol.dispose]();
   }
 
   async #skip(header: ObjectHeader): Promise<void> {
@@ -172,11 +173,11 @@ export class ObjectLoader implements Disposable {
   /** The common case, which needs no handle and no waiting. Returns undefined for any other. */
   #putPlain({ name, isContained, contains, buffers }: ObjectHeader, inband: Uint8Array, options: PutOptions) {
     if (name === undefined || options === TRANSIENT || isContained || contains || buffers.length > 0) return undefined;
-    const { writer, segment, lock } = this.#store.internals;
+    const { writer } = valuesOf(this.#store);
     try {
       const message = { inband, buffers: [], references: [] };
-      const ref = lock.briefly(() => writer.putIf(message, options as PutOptions & { name: string }));
-      segment.core.plasmid_forget(segment.at, ref.token);
+      const ref = gateOf(this.#store).briefly(() => writer.putIf(message, options as PutOptions & { name: string }));
+      refsOf(this.#store).forget(ref.token);
       return ref;
     } catch (error) {
       if (isFull(error) || error instanceof LockTimeoutError) return undefined;
@@ -185,16 +186,15 @@ export class ObjectLoader implements Disposable {
   }
 
   async #putMessage(message: EncodedValue, options: PutOptions): Promise<ObjectRef> {
-    const { writer } = this.#store.internals;
     const { signal, converter } = this.#settings;
     const wait = { timeoutMs: converter === undefined ? SPACE_TIMEOUT_MS : 0, signal };
-    if (options === TRANSIENT) return (await writer.putMeasured(message, wait)).ref;
-    return await writer.putAsync(message, { ...options, ...wait });
+    if (options === TRANSIENT) return (await valuesOf(this.#store).writer.putTransient(message, wait)).ref;
+    return await this.#store.putAsync(message, { ...options, ...wait });
   }
 
   async #putInPlace(message: MessageLayout, options: PutOptions): Promise<ObjectRef> {
     const isTransient = options === TRANSIENT;
-    using draft = this.#store.internals.drafts.allocateMessage({ ...message, isTransient }, options);
+    using draft = valuesOf(this.#store).drafts.allocateMessage({ ...message, isTransient }, options);
     let end = 0;
     for (const length of message.buffers) {
       const start = bufferStart(end);

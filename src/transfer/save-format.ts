@@ -23,7 +23,7 @@ export interface StoreHeader {
   /** Whether the saved store began by loading this path with `once`. Its next life must do the same before it saves. */
   once?: true;
   /** The store's spill settings, if objects were on disk. `bytes` is the size of all objects, in memory or on disk. */
-  spill?: { directories: string[]; limit: number; fileBytes: number; bytes: number };
+  spill?: { directories: readonly string[]; limit: number; fileBytes: number; bytes: number };
 }
 
 /** An object record. Objects are numbered from 0 in file order. */

@@ -3,10 +3,11 @@ import { StandardWriter } from "../codec/standard.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import { formatOf } from "../codec/wire/header.ts";
 import { Mine, ObjectState, ScanFlag } from "../native/code.ts";
-import { ObjectRow, u64 } from "../native/layout.ts";
+import { ObjectRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { type ObjectInfo, type ObjectRows, objectInfoOf, pagesOf } from "../store/admin/object-info.ts";
+import { inspectorOf, refsOf, valuesOf } from "../store/access.ts";
+import type { ObjectInfo, ObjectRows } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
 import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
@@ -69,17 +70,10 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
 }
 
 function headerOf(store: Store): StoreHeader {
-  const { segment, id } = store.internals;
+  const inspector = inspectorOf(store);
   const { capacity, maxObjects, used, spilled, spilledBytes } = store.stats();
-  const header = { store: store.name, capacity, maxObjects, origin: id };
-  if (spilled === 0) return header;
-  const sizes = new Uint32Array(4);
-  const length = segment.check(segment.core.plasmid_spill_options(segment.at, sizes));
-  const directories = new TextDecoder().decode(segment.data.slice(0, length - 1)).split("\0");
-  return {
-    ...header,
-    spill: { directories, limit: u64(sizes, 0), fileBytes: u64(sizes, 8), bytes: used + spilledBytes },
-  };
+  const header = { store: store.name, capacity, maxObjects, origin: inspector.id };
+  return spilled === 0 ? header : { ...header, spill: { ...inspector.spillSettings(), bytes: used + spilledBytes } };
 }
 
 class Saver {
@@ -106,7 +100,7 @@ class Saver {
       store,
       { format, sharesParts: true },
       object => this.#write(object),
-      ref => this.#bindings.has(idOf(ref)) || (objectInfoOf(store.internals.segment, ref)?.contained ?? 0) > 1,
+      ref => this.#bindings.has(idOf(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
     );
   }
 
@@ -114,7 +108,7 @@ class Saver {
   async survey(): Promise<{ left: number; hasUnnamedRoots: boolean }> {
     let left = 0;
     let hasUnnamedRoots = false;
-    for (const rows of pagesOf(this.#store.internals.segment)) {
+    for (const rows of inspectorOf(this.#store).pages()) {
       for (let row = 0; row < rows.count; row++) {
         if (isLeftOut(rows, row)) left++;
         hasUnnamedRoots ||= isUnnamedRoot(rows, row);
@@ -134,7 +128,7 @@ class Saver {
   /** Scans by name, because a scan by slot would miss a name that moves to a slot which it has passed. */
   async saveNamed(): Promise<void> {
     const batch: Root[] = [];
-    for (const rows of pagesOf(this.#store.internals.segment, { flags: ScanFlag.BY_NAME })) {
+    for (const rows of inspectorOf(this.#store).pages({ flags: ScanFlag.BY_NAME })) {
       for (let row = 0; row < rows.count; row++) {
         const root = this.#rootAt(rows, row);
         if (root !== undefined) batch.push(root);
@@ -146,7 +140,7 @@ class Saver {
   }
 
   async saveUnnamed(): Promise<void> {
-    for (const rows of pagesOf(this.#store.internals.segment)) {
+    for (const rows of inspectorOf(this.#store).pages()) {
       for (let row = 0; row < rows.count; row++) {
         const root = isUnnamedRoot(rows, row) ? this.#rootAt(rows, row) : undefined;
         if (root !== undefined) await this.#saveRoot(root);
@@ -201,15 +195,16 @@ class Saver {
 
   /** Returns false if the object has been removed since it was listed, or contains one that was freed. */
   async #saveRoot({ ref, binding }: Root): Promise<boolean> {
-    const { internals } = this.#store;
     const id = this.#bindings.size > 0 ? idOf(ref) : undefined;
     const isContained = id !== undefined && this.#bindings.has(id);
-    const small = isContained ? undefined : (internals.resolver.peekSmall(ref)?.value as EncodedValue | undefined);
+    const small = isContained
+      ? undefined
+      : (valuesOf(this.#store).resolver.peekSmall(ref)?.value as EncodedValue | undefined);
     if (small !== undefined && formatOf(small.inband) <= this.#format) {
       await this.#writeObject(binding, small);
       return true;
     }
-    const held = internals.refs.tryHold(ref);
+    const held = refsOf(this.#store).tryHold(ref);
     if (held === undefined) return false;
     try {
       if (isContained) await this.#copier.copy(held, true);
@@ -217,10 +212,10 @@ class Saver {
       return true;
     } catch (error) {
       if (!isGone(error)) throw error;
-      if (internals.refs.contains(held)) this.incomplete++;
+      if (this.#store.contains(held)) this.incomplete++;
       return false;
     } finally {
-      internals.release(held);
+      held[Symbol.dispose]();
     }
   }
 
@@ -263,15 +258,15 @@ class Saver {
     const pinned = { forGood: (flags & Mine.PINNED) !== 0, byName: (flags & Mine.PINNED_BY_NAME) !== 0 };
     if (!isReadable(ObjectState[word(ObjectRow.state)]) || structure !== undefined) return undefined;
     if (name === undefined && !pinned.forGood) return undefined;
-    const ref = this.#store.internals.refs.borrowAt(rows.words, (row * ObjectRow.size) / 4);
+    const ref = refsOf(this.#store).borrowAt(rows.words, (row * ObjectRow.size) / 4);
     return { ref, binding: this.#bindingOf(ref, name, word(ObjectRow.pins), pinned) };
   }
 
   /** Returns the object that has replaced `former` under a name, if any. */
   #successorOf(name: string, former: ObjectRef): Root | undefined {
-    const { refs, segment } = this.#store.internals;
+    const refs = refsOf(this.#store);
     for (let ref = refs.lookUp(name); ref !== undefined && !ref.equals(former); ref = refs.lookUp(name)) {
-      const info = objectInfoOf(segment, ref);
+      const info = inspectorOf(this.#store).objectInfo(ref);
       if (info?.name === name && isReadable(info.state))
         return { ref, binding: this.#bindingOf(ref, name, info.pins, info.pinned) };
       former = ref;

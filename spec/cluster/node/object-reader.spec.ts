@@ -34,7 +34,7 @@ test("a long encoded value is read in place, and its lease ends afterwards", asy
   using store = Store.open("main", { directory: folder.path, capacity: "16MiB" });
   using messages = openMessages("main", { directory: folder.path });
   const ref = store.put("text ".repeat(100_000));
-  const leases = () => store.internals.server.objectInfo(ref)!.leases;
+  const leases = () => store.internals.inspector.objectInfo(ref)!.leases;
   await readerOf(messages).read(ref, async payload => {
     expect((payload as Uint8Array[])[0]).toHaveLength(500_005);
     expect(leases()).toBe(1);
@@ -133,7 +133,7 @@ describe("for a peer that reads only format 1", () => {
     expect((await reader.describe(wordsOf(ref), 1)).objects).toMatchObject([{ inband: converted.length }]);
     expect((await bytesOf(reader, ref, 1)).equals(converted)).toBe(true);
     expect(convert).toHaveBeenCalledTimes(1);
-    expect(store.internals.server.objectInfo(ref)!.leases).toBe(0);
+    expect(store.internals.inspector.objectInfo(ref)!.leases).toBe(0);
   });
 
   test("a failed conversion is reported with its reason", async () => {

@@ -8,7 +8,10 @@ import { failure } from "../../../src/native/failure.ts";
 /** Returns the outcomes of receiving an object whose allocation fails with `code`. */
 async function receive(code: number, isMissingAfterwards: boolean): Promise<string[]> {
   const outcomes: string[] = [];
-  const access = { receive: () => Promise.reject(failure(code, {})), isPromised: () => isMissingAfterwards };
+  const access = {
+    receive: () => Promise.reject(failure(code, {})),
+    pending: { isPending: () => isMissingAfterwards },
+  };
   const receiver = new Receiver(access as never, null!, null!, null!, () => 1 << 20, new AbortController().signal, {
     stored: () => outcomes.push("stored"),
     failed: () => outcomes.push("failed"),

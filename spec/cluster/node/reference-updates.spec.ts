@@ -103,6 +103,6 @@ test("an evicted copy is noticed without checking the others", async () => {
   access.fill(wordsOf(...refs), new Int32Array(COUNT).fill(1), new Uint8Array(COUNT));
   for (const ref of refs) copies.add(wordsOf(ref), 2 ** 20);
   await update();
-  store.internals.server.evict(refs[1000]!);
+  store.internals.maintenance.evict(refs[1000]!);
   expect(await update()).toEqual({ sent: [["copies", idOf(1000)]], work: RUN });
 });

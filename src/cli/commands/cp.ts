@@ -1,5 +1,6 @@
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { inspectorOf } from "../../store/access.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import { ObjectCopier } from "../../transfer/copy-objects.ts";
@@ -53,7 +54,7 @@ export const cp = command("cp", {
       for (const name of names) {
         const object = parseTarget(from, name);
         const ref = typeof object === "string" ? refOf(from, object) : object;
-        const info = from.internals.server.objectInfo(ref);
+        const info = inspectorOf(from).objectInfo(ref);
         if (info?.structure !== undefined)
           throw new Failure(`${objectLabel(info)} belongs to its store, and cannot be copied`);
         const newName = as ?? (typeof object === "string" ? object : info?.name);

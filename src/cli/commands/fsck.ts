@@ -1,4 +1,5 @@
 import { CorruptError, type DamagedObject } from "../../base/errors.ts";
+import { maintenanceOf } from "../../store/access.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
@@ -33,9 +34,10 @@ export const fsck = command("fsck", {
   });
 
 function examine(store: Store, { json, check }: Options): void {
-  const fault = faultOf(() => store.internals.verify(!check));
-  const remaining = fault === null || check ? fault : faultOf(() => store.internals.verify(true));
-  const payloads = remaining === null && store.stats().checksums !== 0 ? store.internals.checkPayloads(!check) : null;
+  const fault = faultOf(() => maintenanceOf(store).verify(!check));
+  const remaining = fault === null || check ? fault : faultOf(() => maintenanceOf(store).verify(true));
+  const payloads =
+    remaining === null && store.stats().checksums !== 0 ? maintenanceOf(store).checkPayloads(!check) : null;
   const { objects, clients, quarantinedTotal } = store.stats();
   const mended = fault !== null && remaining === null;
   const damaged = payloads?.damaged ?? [];

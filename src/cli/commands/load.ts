@@ -6,6 +6,7 @@ import { explainFormat } from "../../formats/file-formats.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { SnapshotFile } from "../../snapshot/file.ts";
 import { type LoadResult, type LoadSettings, loadFile, loadRecords } from "../../snapshot/load.ts";
+import { refsOf } from "../../store/access.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
@@ -92,7 +93,7 @@ async function loadRegularFile(path: string, options: Options, signal: AbortSign
   using existing = options.replace ? undefined : openExisting(name, options);
   // Fail early, because counters and messages cannot be taken back.
   const checkName = (taken: string) => {
-    if (existing?.internals.refs.lookUp(taken) !== undefined)
+    if (existing !== undefined && refsOf(existing).lookUp(taken) !== undefined)
       throw new NameTakenError("the name is taken", { store: name, object: JSON.stringify(taken) });
   };
   const { cacheState } = await file.verify(() => {}, checkName);

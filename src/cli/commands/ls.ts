@@ -3,7 +3,8 @@ import { cacheNameOf } from "../../cache/entries.ts";
 import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
-import { type ObjectInfo, pagesOf, patternsOf, type Scan } from "../../store/admin/object-info.ts";
+import { inspectorOf } from "../../store/access.ts";
+import { type ObjectInfo, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { type CacheOptions, isAboutKeys, NAMESPACE_OPTION, withCacheStore } from "../shared/cache-key.ts";
 import { count, UsageError } from "../shared/command.ts";
@@ -108,18 +109,18 @@ function listObjects(options: Options): void {
 
 /** Yields the objects of a scan, and relates the named ones to their parts. */
 function* listed(store: Store, scan: Scan): Generator<Listed> {
-  const { segment, server } = store.internals;
+  const inspector = inspectorOf(store);
   const additions = new Map<string, Pick<Listed, "partBytes" | "partOf">>();
-  for (const rows of pagesOf(segment, scan)) {
+  for (const rows of inspector.pages(scan)) {
     for (let row = 0; row < rows.count; row++) {
       if (rows.word(row, ObjectRow.references) === 0) continue;
       const info = rows.info(row);
-      const parts = info.name === undefined ? [] : server.partsOf(info);
+      const parts = info.name === undefined ? [] : inspector.partsOf(info);
       for (const { ref } of parts) additions.set(ref, { partOf: info.name });
       if (parts.length > 0) additions.set(info.ref, { partBytes: parts.reduce((sum, { bytes }) => sum + bytes, 0) });
     }
   }
-  for (const info of store.internals.objects(scan)) yield Object.assign(info, additions.get(info.ref));
+  for (const info of inspector.objects(scan)) yield Object.assign(info, additions.get(info.ref));
 }
 
 function* objectLines(store: Store, { prefix = "", sort, json }: Options): Generator<string> {

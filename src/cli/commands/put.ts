@@ -20,6 +20,7 @@ import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../formats/json-parser.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../formats/read-collection.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
@@ -175,7 +176,7 @@ function sizeOf(fd: number): number | undefined {
 
 async function putBytes(store: Store, reader: ByteReader, size: number, options: PutOptions): Promise<void> {
   // Read the file directly into the object's memory, without an intermediate buffer.
-  using draft = await store.internals.drafts.allocateBytes(size, options);
+  using draft = await valuesOf(store).drafts.allocateBytes(size, options);
   const length = await reader.fill(draft.view);
   if (length < size || (await reader.take(1)).length > 0)
     throw new Failure("the file changed while it was being read: try again");

@@ -3,7 +3,8 @@ import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
-import { type ForcedCollections, forcedCollectionsOf } from "../../store/admin/forced-collections.ts";
+import { inspectorOf } from "../../store/access.ts";
+import type { ForcedCollections } from "../../store/admin/forced-collections.ts";
 import type { Usage } from "../../store/admin/usage.ts";
 import type { NodeInfo } from "../../store/cluster/local-server.ts";
 import { Store } from "../../store/store.ts";
@@ -105,7 +106,9 @@ async function clusterText({ directory, json }: Options): Promise<string> {
 function linesOf(store: Store, { json, sort }: Options): string[] {
   const { used, capacity, objects, clients, diskBytes } = store.stats();
   const usage = store.usage().sort(ORDERS[sort]);
-  const gc = forcedCollectionsOf(store.internals.segment).filter(row => !isThisProcess(row));
+  const gc = inspectorOf(store)
+    .forcedCollections()
+    .filter(row => !isThisProcess(row));
   if (json) return [jsonText({ name: store.name, used, capacity, objects, clients, diskBytes, usage, gc })];
   const disk = diskBytes === 0 ? "" : `, ${formatBytes(diskBytes)} on disk`;
   // Exclude this process from the client count.

@@ -6,7 +6,7 @@ import { DecodeError } from "../../codec/index.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import type { EncodedValue } from "../../object/item.ts";
-import { pagesOf } from "../../store/admin/object-info.ts";
+import { inspectorOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { withParts } from "../../transfer/stored-parts.ts";
 import { cacheOf } from "./cache-key.ts";
@@ -45,7 +45,7 @@ export async function* keysOf(store: Store, selection: Selection): AsyncGenerato
   // The name of an inner namespace starts with its length.
   const patterns = [...names.startsOf(prefix), ...Array.from({ length: 10 }, (_, digit) => names.prefix + digit)];
   try {
-    for (const rows of pagesOf(store.internals.segment, { patterns, flags: ScanFlag.BY_NAME })) {
+    for (const rows of inspectorOf(store).pages({ patterns, flags: ScanFlag.BY_NAME })) {
       for (let row = 0; row < rows.count; row++) {
         const { name = "" } = rows.names(row);
         const parsed = parseEntryName(name);

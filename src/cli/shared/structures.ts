@@ -1,5 +1,6 @@
 import { BadNameError } from "../../base/errors.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { prefixOfKind, StructureKind, type StructureName } from "../../store/structure-name.ts";
 import { counterValueOf } from "../../sync/counter-value.ts";
@@ -9,11 +10,10 @@ const READABLE = ["counter", "channel"] as const;
 
 /** Returns the structure that an argument means: by its ref, its label in `ls`, or its name. Objects take precedence. */
 export function structureNamed(store: Store, text: string): StructureName | undefined {
-  const { server, refs, structures } = store.internals;
-  if (isRefText(text)) return server.objectInfo(ObjectRef.parse(text))?.structure;
+  if (isRefText(text)) return inspectorOf(store).objectInfo(ObjectRef.parse(text))?.structure;
   try {
-    if (refs.lookUp(text) !== undefined) return undefined;
-    const kind = READABLE.find(kind => structures.has(StructureKind[kind], text));
+    if (refsOf(store).lookUp(text) !== undefined) return undefined;
+    const kind = READABLE.find(kind => structuresOf(store).has(StructureKind[kind], text));
     if (kind !== undefined) return { kind, name: text };
   } catch (error) {
     // The names of structures are shorter. Reading the object reports a name that is invalid for both.
@@ -22,7 +22,7 @@ export function structureNamed(store: Store, text: string): StructureName | unde
   const kind = (Object.keys(StructureKind) as StructureName["kind"][]).find(kind => text.startsWith(`${kind} `));
   if (kind === undefined) return undefined;
   // Scan, because the stored names of some kinds end in settings that the label lacks.
-  const objects = store.internals.objects({ patterns: [prefixOfKind(StructureKind[kind])] });
+  const objects = inspectorOf(store).objects({ patterns: [prefixOfKind(StructureKind[kind])] });
   return objects.find(({ structure }) => structure?.name === text.slice(kind.length + 1))?.structure;
 }
 

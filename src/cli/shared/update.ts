@@ -1,4 +1,5 @@
 import { isRefText } from "../../object/ref.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
@@ -12,6 +13,6 @@ export async function updateName(
   options: UpdateOptions & WaitOptions,
 ): Promise<void> {
   if (isRefText(name)) throw new UsageError("a ref names one immutable version: to change entries, give the name");
-  store.internals.codec.disallowUserCode();
+  valuesOf(store).codec.disallowUserCode();
   await store.updateAsync(name, change, options);
 }

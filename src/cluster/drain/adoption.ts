@@ -2,7 +2,7 @@ import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError, PlasmidError } from "../../base/errors.ts";
 import { isThisProcess } from "../../base/process-id.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import { holderSteps } from "../../store/admin/holders.ts";
+import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import { formatNode } from "../../store/remote/origins.ts";
 import { MAX_REFS, REF_WORDS, REMOTE_WORDS } from "../objects/messages.ts";
 import { joinWords, refKey, wordsOfRef } from "../objects/ref-key.ts";
@@ -37,7 +37,7 @@ export class Adoption {
     const needs = await this.#needs(peer, new Set(checkSurveyRequest(body)));
     // Read this first, so that an object that starts to arrive during the scan does not reduce the room.
     const { capacity, used, spillFolders } = store.stats();
-    const steps = holderSteps(store.internals.segment);
+    const steps = inspectorOf(store).holderSteps();
     let step = steps.next();
     for (; !step.done; step = steps.next()) await nextTurn();
     const evictable = step.value[0]!.draft.bytes;
@@ -114,7 +114,7 @@ export class Adoption {
     const { store, peers } = this.#parts;
     const others = new Set(peers.ids().filter(node => node !== peer && living.has(node)));
     const needs: Uint32Array[] = [];
-    for (const batch of store.internals.node.retainedRemotes()) {
+    for (const batch of nodeAccessOf(store).retainedRemotes()) {
       needs.push(...batch.filter(ref => !others.has(formatNode(ref[5]!, ref[6]!))));
       await nextTurn();
     }
@@ -140,15 +140,15 @@ export class Adoption {
   // Makes this node the object's home, if it has arrived. Repeating this for the same object is harmless.
   #take(peer: string, ref: ObjectRef, pinMs: number): boolean {
     const { store, moved } = this.#parts;
-    const { internals } = store;
     const words = wordsOfRef(ref);
-    if (internals.node.isPromised(words)) return false;
-    if (!internals.node.rehome(words) && !(internals.originOf(ref)!.isHere && store.contains(ref))) return false;
+    if (pendingOf(store).isPending(ref)) return false;
+    if (!nodeAccessOf(store).rehome(words) && !(refsOf(store).originOf(ref)!.isHere && store.contains(ref)))
+      return false;
     moved.addAdopted(words, peer);
     if (pinMs === Number.POSITIVE_INFINITY) {
-      if (!internals.server.objectInfo(ref)?.pinned.forGood) store.pin(ref);
-    } else if (pinMs > internals.exports.timeLeft(ref)) {
-      internals.exports.pin(ref, { ttlMs: pinMs });
+      if (!inspectorOf(store).objectInfo(ref)?.pinned.forGood) store.pin(ref);
+    } else if (pinMs > nodeAccessOf(store).exports.timeLeft(ref)) {
+      nodeAccessOf(store).exports.pin(ref, { ttlMs: pinMs });
     }
     return true;
   }
@@ -158,6 +158,6 @@ export class Adoption {
     const { store } = this.#parts;
     const { ready } = await store.wait(refs, { count: 1, timeoutMs: Math.max(1, deadline - now()) });
     // An object that was freed or lost also counts as ready. For those, another request throws.
-    for (const ref of ready) if (!store.contains(ref)) store.internals.node.prefetch(ref);
+    for (const ref of ready) if (!store.contains(ref)) nodeAccessOf(store).prefetch(ref);
   }
 }

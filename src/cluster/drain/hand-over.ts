@@ -1,6 +1,7 @@
 import { race } from "../../base/race.ts";
 import { idText } from "../../object/ref.ts";
-import { REF_WORDS, REMOTE_WORDS, refsOf } from "../objects/messages.ts";
+import { nodeAccessOf, refsOf } from "../../store/access.ts";
+import { REF_WORDS, REMOTE_WORDS, refsHomedAt } from "../objects/messages.ts";
 import { remoteRef } from "../objects/moved-objects.ts";
 import { isOlderRelease, ObjectSearch } from "../objects/object-search.ts";
 import { ClusterProtocolError } from "../objects/protocol-error.ts";
@@ -110,7 +111,7 @@ export class HandOver implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const token of this.#tokens.values()) this.#parts.store.internals.node.release(token);
+    for (const token of this.#tokens.values()) refsOf(this.#parts.store).forget(token);
     this.#tokens.clear();
   }
 
@@ -183,9 +184,9 @@ export class HandOver implements Disposable {
 
   // Returns false if the object has ended.
   #retain({ key, ref }: Item): boolean {
-    const access = this.#parts.store.internals.node;
+    const access = nodeAccessOf(this.#parts.store);
     if (!this.#parts.store.contains(ref)) return false;
-    const token = this.#tokens.get(key) ?? access.retain(ref);
+    const token = this.#tokens.get(key) ?? access.refs.retain(ref);
     if (token >= 0) this.#tokens.set(key, token);
     return token >= 0;
   }
@@ -194,7 +195,7 @@ export class HandOver implements Disposable {
   async #moveBatch(batch: readonly Item[], target: Target): Promise<boolean> {
     const { store, node } = this.#parts;
     for (let left = batch; left.length > 0; ) {
-      const refs = store.internals.node.remoteWords(left.map(({ ref }) => ref));
+      const refs = nodeAccessOf(store).remoteWords(left.map(({ ref }) => ref));
       const request = { refs, pinMs: left.map(({ pinMs }) => pinMs) };
       const { slots, refusal } = checkAdoptReply(await this.#send(target.node, DrainPath.ADOPT, request));
       if (slots.length !== left.length) throw new ClusterProtocolError(`expected ${left.length} slots`);
@@ -276,7 +277,7 @@ export class HandOver implements Disposable {
         ),
       );
       for (const answer of objects) {
-        const refs = answer.state === "sealed" ? refsOf(this.#parts.node.number, answer.references) : [];
+        const refs = answer.state === "sealed" ? refsHomedAt(this.#parts.node.number, answer.references) : [];
         for (let at = 0; at < refs.length; at += REF_WORDS)
           inventory.addNeeded(Uint32Array.from(refs.slice(at, at + REF_WORDS)));
       }

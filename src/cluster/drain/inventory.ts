@@ -1,5 +1,6 @@
 import { TimeSlice } from "../../base/time-slice.ts";
 import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import { REF_WORDS } from "../objects/messages.ts";
 import { remoteRef } from "../objects/moved-objects.ts";
 import { isKeeper } from "../objects/name-keepers.ts";
@@ -80,9 +81,9 @@ export class Inventory {
   /** Adds an object that another node needs. `words` holds its id, and a slot that may be wrong. */
   addNeeded(words: Uint32Array): void {
     const { store, peers } = this.#parts;
-    const access = store.internals.node;
-    const ref = access.refOf(words);
-    const origin = store.internals.originOf(ref)!;
+    const access = nodeAccessOf(store);
+    const ref = access.refs.borrowAt(words);
+    const origin = refsOf(store).originOf(ref)!;
     if (!origin.isHere && peers.isAlive(origin.node)) return void this.forwarded.push(remoteRef(words, origin));
     // The object's home is gone, so the copy here may be the last one.
     if (!origin.isHere) access.rehome(words);
@@ -93,16 +94,16 @@ export class Inventory {
 
   // Returns undefined unless this node is the object's home and has it.
   #addLocal(given: ObjectRef): Item | undefined {
-    const { internals } = this.#parts.store;
+    const { store } = this.#parts;
     const words = wordsOfRef(given);
     const key = refKey(words);
-    const { isHere, slot } = internals.originOf(given)!;
+    const { isHere, slot } = refsOf(store).originOf(given)!;
     if (!isHere || this.items.has(key)) return this.items.get(key);
-    if (internals.node.isPromised(words)) return void this.unsealed.add(key);
-    const ref = internals.refs.borrowAt(words.with(0, slot));
-    const info = internals.server.objectInfo(ref);
+    if (pendingOf(store).isPending(given)) return void this.unsealed.add(key);
+    const ref = refsOf(store).borrowAt(words.with(0, slot));
+    const info = inspectorOf(store).objectInfo(ref);
     if (info?.state !== "sealed" && info?.state !== "spilled") return undefined;
-    const pinMs = info.pinned.forGood ? Number.POSITIVE_INFINITY : internals.exports.timeLeft(ref);
+    const pinMs = info.pinned.forGood ? Number.POSITIVE_INFINITY : nodeAccessOf(store).exports.timeLeft(ref);
     const bytes = Math.max(info.bytes, info.extent);
     const item = { key, ref, bytes, isContainer: info.references > 0, pinMs, names: [], isNeeded: false };
     this.items.set(key, item);

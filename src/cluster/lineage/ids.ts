@@ -1,5 +1,6 @@
 import { Code } from "../../native/code.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { REF_WORDS } from "../objects/messages.ts";
 import { Use } from "./messages.ts";
@@ -15,18 +16,17 @@ export function wordsOfIds(ids: readonly string[]): Int32Array {
 
 /** Returns a ref that retains a task's result, or undefined if this store has no entry for it. */
 export function holdResult(store: Store, id: string): ObjectRef | undefined {
-  return store.internals.refs.tryHold(refAt(wordsOfIds([id])));
+  return refsOf(store).tryHold(refAt(wordsOfIds([id])));
 }
 
 /** Returns the `Use` of each result in this store. A copy that only stays as a cache does not count as referenced. */
 export function usesOf(store: Store, ids: readonly string[]): Uint8Array {
-  const { node, server } = store.internals;
   const isRetained = (id: string) => {
-    const ref = server.localRef(node.refOf(wordsOfIds([id])));
-    const info = ref && server.objectInfo(ref);
+    const ref = refsOf(store).localRef(refAt(wordsOfIds([id])));
+    const info = ref && inspectorOf(store).objectInfo(ref);
     return info !== undefined && info.pins + info.contained + info.leases + info.handles > 0;
   };
-  return Uint8Array.from(node.states(wordsOfIds(ids)), (code, i) => {
+  return Uint8Array.from(nodeAccessOf(store).states(wordsOfIds(ids)), (code, i) => {
     if (code === Code.FREED) return Use.FREED;
     // The entry of a pending result lasts only while something refers to it.
     return code === Code.NOT_SEALED || (code !== Code.LOST && isRetained(ids[i]!)) ? Use.REFERENCED : Use.NONE;

@@ -1,6 +1,7 @@
 import { coalesced, startTimeout } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
-import { idText, type ObjectRef } from "../../object/ref.ts";
+import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
+import { gateOf, maintenanceOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
@@ -63,8 +64,8 @@ export class Lineage {
       host.observer = this.#records;
     }
     node.explainLosses(words => {
-      const ref = store.internals.refs.borrowAt(words);
-      store.internals.lock
+      const ref = refsOf(store).borrowAt(words);
+      gateOf(store)
         .retry(() => this.#recover(ref))
         .catch(error => log("recovering a lost object failed", { reason: String(error) }));
       return true;
@@ -102,7 +103,7 @@ export class Lineage {
   async #recover(ref: ObjectRef): Promise<void> {
     const id = idText(ref);
     if (this.#lost.has(id)) return;
-    const home = this.#store.internals.originOf(ref)!.node;
+    const home = refsOf(this.#store).originOf(ref)!.node;
     // The entry may be fulfilled, redirected or removed at any time, for example by a recomputation on this node.
     const isWanted = () => !this.#isStopped && isPending(this.#store, ref) && this.#isStillAt(ref, home);
     if (home === this.#node.number) return;
@@ -121,9 +122,9 @@ export class Lineage {
   // While the lock is stuck, nothing can change.
   #isStillAt(ref: ObjectRef, home: string): boolean {
     try {
-      return this.#store.internals.originOf(ref)?.node === home;
+      return refsOf(this.#store).originOf(ref)?.node === home;
     } catch (error) {
-      if (this.#store.internals.lock.catches(error)) return true;
+      if (gateOf(this.#store).catches(error)) return true;
       throw error;
     }
   }
@@ -137,13 +138,13 @@ export class Lineage {
   }
 
   #apply(ref: ObjectRef, home: string, outcome: Outcome): void {
-    const access = this.#store.internals.node;
+    const access = nodeAccessOf(this.#store);
     const words = wordsOf(ref);
     if (outcome === undefined) access.reportMissing(words);
     else if ("at" in outcome) access.redirect(words, outcome.at);
     else if ("silentOwner" in outcome)
       this.#reject(ref, home, "", `node ${this.#node.nameOf(outcome.silentOwner)}, which submitted its task, is gone`);
-    else if (outcome.refusal.cause === "freed") access.fail(words, Code.FREED);
+    else if (outcome.refusal.cause === "freed") access.pending.fail(refAt(words), Code.FREED);
     else this.#reject(ref, home, outcome.task, reasonOf(outcome.refusal));
   }
 
@@ -156,16 +157,16 @@ export class Lineage {
     this.#refusedCount++;
     this.#log("a lost result cannot be recomputed", { reason: message });
     rejectResults(this.#store, [ref], new Failure({ kind: "lost", message, task, pid: 0 }));
-    startTimeout(() => this.#store.internals.lock.run(() => this.#dropError(ref, home)), REFUSAL_TTL_MS).unref();
+    startTimeout(() => gateOf(this.#store).run(() => this.#dropError(ref, home)), REFUSAL_TTL_MS).unref();
   }
 
   // The store treats the error as a copy of the result. Without it, a read asks `home` again, which may have returned.
   #dropError(ref: ObjectRef, home: string): void {
     try {
-      if (!this.#isStopped && this.#isStillAt(ref, home)) this.#store.internals.server.evict(ref);
+      if (!this.#isStopped && this.#isStillAt(ref, home)) maintenanceOf(this.#store).evict(ref);
     } catch (error) {
       // Any other error means that the entry has been evicted or removed already.
-      if (this.#store.internals.lock.catches(error)) throw error;
+      if (gateOf(this.#store).catches(error)) throw error;
     }
   }
 
@@ -174,8 +175,8 @@ export class Lineage {
     if (this.#isStopped || (this.#lost.size === 0 && !this.#recomputer?.isBusy)) return;
     const isLost = (ref: ObjectRef) =>
       isPending(this.#store, ref) &&
-      (this.#lost.has(idText(ref)) || this.#store.internals.originOf(ref)?.isHere === true);
-    this.#store.internals.lock.run(() => {
+      (this.#lost.has(idText(ref)) || refsOf(this.#store).originOf(ref)?.isHere === true);
+    gateOf(this.#store).run(() => {
       this.#host?.scheduler.awaitLostInputs(isLost);
       this.#watchInputs();
     });

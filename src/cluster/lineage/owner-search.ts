@@ -1,6 +1,7 @@
 import { backoffDelay } from "../../base/backoff.ts";
 import { now, sleep } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { gateOf } from "../../store/access.ts";
 import type { NodeService } from "../node-service.ts";
 import { RECOVERY_BACKOFF_MS } from "../timeouts.ts";
 import { type Answer, askToRecover, type Loss, MAX_IDS, type Verdict } from "./messages.ts";
@@ -76,7 +77,7 @@ export class OwnerSearch {
     for (const [i, search] of searches.entries()) {
       if (!this.#searches.has(search)) continue;
       const answer = answers === undefined ? this.#answerForSilence(node, search) : answers[i];
-      this.#node.messages.internals.lock.run(() => {
+      gateOf(this.#node.messages).run(() => {
         if (!search.isWanted()) this.#end(search, undefined);
         else if (answer !== undefined) this.#onAnswer(node, search, answer);
       });

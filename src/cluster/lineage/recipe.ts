@@ -1,6 +1,7 @@
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, isRefText, type ObjectRef } from "../../object/ref.ts";
 import * as is from "../../rpc/schema.ts";
+import { inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { isJobOptions, type JobOptions } from "../../tasks/protocol/messages.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
@@ -66,14 +67,14 @@ export function recipeOf(
   call: TaskCall,
   accepts: (bytes: number, refCount: number) => boolean,
 ): Recipe | undefined {
-  const length = messages.internals.node.copy(wordsOf(call.args), 0, scratch, 0);
+  const length = nodeAccessOf(messages).copy(wordsOf(call.args), 0, scratch, 0);
   if (length >= 0) {
     const list = { inband: scratch.slice(0, length), buffers: NONE, references: NONE };
     return accepts(length, call.results.length) ? withList(call, list, length) : undefined;
   }
-  const { bytes = 0, references = 0 } = messages.internals.server.objectInfo(call.args) ?? {};
+  const { bytes = 0, references = 0 } = inspectorOf(messages).objectInfo(call.args) ?? {};
   if (!accepts(bytes, call.results.length + references)) return undefined;
-  const lease = messages.lease(messages.internals.refs.borrow(call.args));
+  const lease = messages.lease(refsOf(messages).borrow(call.args));
   try {
     const list = lease.value as EncodedValue;
     return withList(call, { ...list, buffers: list.buffers.map(buffer => buffer.slice()) }, bytes);
@@ -131,6 +132,6 @@ export function callOf(
     ...(each && { each }),
     ...(file !== undefined && { file }),
     ...(inputs.length > 0 && { consumes: true }),
-    ...(needs.length > 0 && { needs: needs.map(index => store.internals.refs.borrow(inputs[index]!)) }),
+    ...(needs.length > 0 && { needs: needs.map(index => refsOf(store).borrow(inputs[index]!)) }),
   };
 }

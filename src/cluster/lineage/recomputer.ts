@@ -1,6 +1,8 @@
 import { inNextTurn, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError } from "../../base/errors.ts";
 import { idText, ObjectRef, type Origin, parsedOriginOf, refAt } from "../../object/ref.ts";
+import { Encoded } from "../../object/snapshot.ts";
+import { gateOf, nodeAccessOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
@@ -110,7 +112,7 @@ export class Recomputer {
   #locate(id: string, failed: string): Origin | undefined {
     using ref = holdResult(this.#store, id);
     if (ref === undefined) return undefined;
-    const { node, slot, isHere } = this.#store.internals.originOf(ref)!;
+    const { node, slot, isHere } = refsOf(this.#store).originOf(ref)!;
     if (isHere || !isPending(this.#store, ref)) return { node: this.#node.number, slot: ref.slot >>> 0 };
     return node === failed || this.#isGone(node) ? undefined : { node, slot };
   }
@@ -132,7 +134,7 @@ export class Recomputer {
   }
 
   #release(refs: readonly ObjectRef[]): void {
-    if (!this.#store.closed) this.#store.internals.server.release(refs);
+    if (!this.#store.closed) refsOf(this.#store).release(refs);
   }
 
   async #run(entry: Entry<Recipe>, failed: string): Promise<void> {
@@ -146,9 +148,7 @@ export class Recomputer {
       // Unwind the stack, because a chain of tasks may be long.
       await undefined;
       const refusals = await Promise.all(
-        recipe.inputs.map((_, index) =>
-          this.#store.internals.lock.retry(() => this.#recoverInput(recipe, index, inputs)),
-        ),
+        recipe.inputs.map((_, index) => gateOf(this.#store).retry(() => this.#recoverInput(recipe, index, inputs))),
       );
       const refusal = refusals.find(found => found !== undefined);
       if (refusal === undefined) await this.#submit(entry, run, inputs);
@@ -169,17 +169,17 @@ export class Recomputer {
     const [id, text] = [recipe.inputs[index]!, recipe.refs[index]!];
     const own = await this.recover({ id, node: "" });
     if (own !== null && "at" in own) {
-      inputs[index] = this.#store.internals.refs.hold(refAt(wordsOfIds([id])));
+      inputs[index] = refsOf(this.#store).hold(refAt(wordsOfIds([id])));
       return undefined;
     }
     const { task } = recipe;
     if (own !== null) return refusalFor(task, own.refusal);
-    const { refs, server } = this.#store.internals;
+    const refs = refsOf(this.#store);
     const ref = ObjectRef.parse(text);
-    const wasRetained = server.localRef(ref) !== undefined;
+    const wasRetained = refs.localRef(ref) !== undefined;
     if (refs.tryBind(ref).handle === null) return { cause: "freedInput", task };
     inputs[index] = ref;
-    const { node, isHere } = this.#store.internals.originOf(ref)!;
+    const { node, isHere } = refsOf(this.#store).originOf(ref)!;
     const isAvailable = isHere || !isPending(this.#store, ref) || (wasRetained && !this.#isGone(node));
     return isAvailable ? undefined : await this.#findInput(task, ref, node);
   }
@@ -198,7 +198,7 @@ export class Recomputer {
         ? { cause: "lostInput", task, detail: this.#node.nameOf(home) }
         : { cause: "freedInput", task };
     if ("refusal" in outcome) return refusalFor(task, outcome.refusal);
-    if (outcome.at.node !== this.#node.number) this.#store.internals.node.redirect(wordsOf(ref), outcome.at);
+    if (outcome.at.node !== this.#node.number) nodeAccessOf(this.#store).redirect(wordsOf(ref), outcome.at);
     return undefined;
   }
 
@@ -206,9 +206,11 @@ export class Recomputer {
     const store = this.#store;
     const { derivation: recipe } = entry;
     const { inband, buffers, task } = recipe;
-    const list = { inband, buffers, references: inputs };
-    const { lock, writer } = store.internals;
-    const args = await lock.retry(() => writer.putEncoded(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS }));
+    const list = new Encoded({ inband, buffers, references: inputs });
+    const lock = gateOf(store);
+    const args = await lock.retry(() =>
+      valuesOf(store).writer.putWhenFits(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS }),
+    );
     const near = await lock.retry(() => this.#nearOf(recipe));
     const homes = new Map<ObjectRef, Origin>();
     const results: ObjectRef[] = [];
@@ -221,7 +223,7 @@ export class Recomputer {
       await lock.retry(() => {
         for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(id, run, homes));
         // The host releases the refs that it gets.
-        const given = results.map(ref => store.internals.refs.hold(ref));
+        const given = results.map(ref => refsOf(store).hold(ref));
         this.#host.submit(callOf(store, recipe, { args, results: given, inputs, near, onNoCode }), this.#client);
       });
       this.#release(inputs);
@@ -238,7 +240,7 @@ export class Recomputer {
       // A result that this process still has to create would be lost for good when it exits.
       for (const [ref, home] of homes)
         lock.run(() => {
-          if (!store.closed && store.internals.originOf(ref)?.isHere) store.internals.node.redirect(wordsOf(ref), home);
+          if (!store.closed && refsOf(store).originOf(ref)?.isHere) nodeAccessOf(store).redirect(wordsOf(ref), home);
         });
       freeArguments(store, args);
       inNextTurn(() => this.#release([args, ...results, ...(near === undefined ? [] : [near])]));
@@ -248,26 +250,30 @@ export class Recomputer {
   // Returns a pending result for the task to fulfil, and records in `homes` where it was expected from. If the result
   // still exists or was freed, it returns a substitute that nothing else refers to.
   #takeOver(id: string, { failed }: Run, homes: Map<ObjectRef, Origin>): ObjectRef {
-    const { refs, node: access } = this.#store.internals;
+    const pending = pendingOf(this.#store);
     const ref = holdResult(this.#store, id);
     if (ref === undefined) {
       const isFreed =
         usesOf(this.#store, [id])[0] === Use.FREED || this.#records.graph.entryOf(id)?.freed?.includes(id);
-      return isFreed ? refs.promise() : refs.promise(refAt(wordsOfIds([id])));
+      return isFreed ? pending.promise() : pending.promise(refAt(wordsOfIds([id])));
     }
-    const home = this.#store.internals.originOf(ref)!;
-    if ((failed.has(home.node) || this.#isGone(home.node)) && !home.isHere && access.redirect(wordsOf(ref))) {
+    const home = refsOf(this.#store).originOf(ref)!;
+    if (
+      (failed.has(home.node) || this.#isGone(home.node)) &&
+      !home.isHere &&
+      nodeAccessOf(this.#store).redirect(wordsOf(ref))
+    ) {
       homes.set(ref, home);
       return ref;
     }
     this.#release([ref]);
-    return refs.promise();
+    return pending.promise();
   }
 
   #nearOf({ near }: Recipe): ObjectRef | undefined {
     const ref = near === undefined ? undefined : ObjectRef.parse(near);
     if (ref === undefined || this.#isGone(parsedOriginOf(ref)?.node ?? this.#node.number)) return undefined;
-    return this.#store.internals.refs.tryBind(ref).handle === null ? undefined : ref;
+    return refsOf(this.#store).tryBind(ref).handle === null ? undefined : ref;
   }
 }
 

@@ -1,5 +1,6 @@
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { idText, ObjectRef } from "../../object/ref.ts";
+import { gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { Job } from "../../tasks/core/job.ts";
@@ -86,7 +87,7 @@ export class Records implements CallObserver {
       }
     } catch (error) {
       // The host submits the call again when the lock is free.
-      if (this.#store.internals.lock.catches(error)) throw error;
+      if (gateOf(this.#store).catches(error)) throw error;
       this.#exclude(call.results, { cause: "failed", task, detail: String(error) });
     }
   }
@@ -111,8 +112,8 @@ export class Records implements CallObserver {
 
   /** Records where a task has stored its results. Small ones may have come to this node with the report. */
   finish(entry: Entry<Recipe>, results: readonly ObjectRef[]): void {
-    this.#store.internals.lock.run(() => {
-      const origins = results.values().map(result => this.#store.internals.originOf(result));
+    gateOf(this.#store).run(() => {
+      const origins = results.values().map(result => refsOf(this.#store).originOf(result));
       this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#node.number);
     });
   }
@@ -129,22 +130,21 @@ export class Records implements CallObserver {
     this.graph.add(recipe);
     this.#addedSinceSweep++;
     for (const index of directInputsOf(recipe))
-      this.#store.internals.lock.run(() => this.#retain(recipe.inputs[index]!, recipe.refs[index]!));
+      gateOf(this.#store).run(() => this.#retain(recipe.inputs[index]!, recipe.refs[index]!));
   }
 
   // Keeps a local input that cannot be recomputed from being evicted. A container would keep unknown amounts alive.
   #retain(id: string, text: string): void {
     if (!this.graph.wantsRetained(id)) return;
-    const { refs, server } = this.#store.internals;
-    const ref = refs.tryHold(ObjectRef.parse(text));
-    const info = ref && server.objectInfo(ref);
+    const ref = refsOf(this.#store).tryHold(ObjectRef.parse(text));
+    const info = ref && inspectorOf(this.#store).objectInfo(ref);
     const isPlain = (info?.state === "sealed" || info?.state === "spilled") && info.references === 0;
     if (isPlain && this.graph.retain(id, info.bytes)) this.#retained.set(id, ref!);
     else ref?.[Symbol.dispose]();
   }
 
   #sweep(): void {
-    if (this.#store.internals.lock.error !== undefined) return;
+    if (gateOf(this.#store).error !== undefined) return;
     const entries = this.graph.nextToCheck(MIN_SWEPT + SWEEP_FACTOR * this.#addedSinceSweep);
     this.#addedSinceSweep = 0;
     try {
@@ -152,7 +152,7 @@ export class Records implements CallObserver {
       const unused = this.#unreferenced(due, usesOf(this.#store, resultsOf(due)));
       for (const [node, group] of Map.groupBy(unused, entry => entry.node)) void this.#askOthers(node, group);
     } catch (error) {
-      if (!this.#store.internals.lock.catches(error)) this.#log("checking lineage failed", error);
+      if (!gateOf(this.#store).catches(error)) this.#log("checking lineage failed", error);
     }
     this.journal.update();
   }

@@ -12,6 +12,7 @@ import {
 } from "../../base/errors.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import { Code } from "../../native/code.ts";
+import { refAt } from "../../object/ref.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { formatNode } from "../../store/remote/origins.ts";
 import { FETCH_BACKOFF_MS, SILENT_NODE_RETRY_MS } from "../timeouts.ts";
@@ -267,7 +268,7 @@ export class Fetcher {
       if (wanted.priority < 2) return;
       this.#log("fetching an object failed", error);
     }
-    if (code !== Code.LOST) this.#access.fail(wanted.words, code);
+    if (code !== Code.LOST) this.#access.pending.fail(refAt(wanted.words), code);
     else if (!this.explainLoss(wanted.words)) this.#access.reportMissing(wanted.words);
   }
 

@@ -20,7 +20,7 @@ export function presenceOf(access: NodeAccess, copies: Copies, body: unknown): P
   if (refs.length !== REF_WORDS) throw new ClusterProtocolError("refs must hold exactly one ref");
   const [state] = access.states(Int32Array.from(refs));
   if (state === Code.FREED || state === Code.LOST) return "ended";
-  return state === 0 && !copies.has(idText(access.refOf(refs))) ? "unlisted" : "other";
+  return state === 0 && !copies.has(idText(access.refs.borrowAt(refs))) ? "unlisted" : "other";
 }
 
 /** Asks a node whether it has an object. The directory cannot answer that, because it lists only large copies. */

@@ -89,7 +89,7 @@ export const checkObjectsRequest = validator(
 export const checkRefsMessage = validator("a list of refs", is.object({ refs, ended: is.optional(refs) }));
 
 /** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */
-export function refsOf(node: string, remotes: Uint32Array): Uint32Array {
+export function refsHomedAt(node: string, remotes: Uint32Array): Uint32Array {
   if (remotes.length === 0) return remotes;
   const low = Number.parseInt(node.slice(8), 16);
   const high = Number.parseInt(node.slice(0, 8), 16);

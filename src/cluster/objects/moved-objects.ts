@@ -1,5 +1,6 @@
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef, type Origin } from "../../object/ref.ts";
+import { nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { SlotChange } from "../../store/node/slot-changes.ts";
 import { formatNode } from "../../store/remote/origins.ts";
 import type { Store } from "../../store/store.ts";
@@ -43,7 +44,7 @@ export class MovedObjects {
     this.#store = store;
     this.#peers = peers;
     this.#held = held;
-    this.#tracked = new TrackedObjects(store.internals.node);
+    this.#tracked = new TrackedObjects(nodeAccessOf(store));
   }
 
   /** Records that `node` has adopted a local object. From now on, a free on either node reaches the other. */
@@ -58,7 +59,7 @@ export class MovedObjects {
 
   /** Answers another node's `ObjectSearch`. */
   find(body: unknown): FindReply {
-    const access = this.#store.internals.node;
+    const access = nodeAccessOf(this.#store);
     const local = this.#localRefs(checkRefsMessage(body).refs);
     const holdings = access.states(new Int32Array(local)).map((state, i) => {
       if (state === Code.FREED) return Holding.FREED;
@@ -72,7 +73,7 @@ export class MovedObjects {
   /** Returns a ref that retains another node's object (seven words). @throws FreedError, TableFullError */
   retain(remote: Uint32Array): ObjectRef {
     const { node, slot } = homeOf(remote);
-    return this.#store.parse(`plasmid:${idText(this.#store.internals.refs.borrowAt(remote))}@${slot}/${node}`);
+    return this.#store.parse(`plasmid:${idText(refsOf(this.#store).borrowAt(remote))}@${slot}/${node}`);
   }
 
   /**
@@ -80,7 +81,7 @@ export class MovedObjects {
    * `canStay`, a ref stays with its old home unless the new one has replied, which would otherwise evict the object.
    */
   async follow(moves: Uint32Array, { canStay = false } = {}): Promise<void> {
-    const access = this.#store.internals.node;
+    const access = nodeAccessOf(this.#store);
     const changed: Uint32Array[] = [];
     for (let at = 0; at < moves.length; at += REMOTE_WORDS) {
       const move = moves.subarray(at, at + REMOTE_WORDS);
@@ -96,7 +97,7 @@ export class MovedObjects {
   /** Frees objects that were freed on their other home, or on a node that does not know their new home. */
   free(body: unknown): void {
     const local = this.#localRefs(checkRefsMessage(body).refs);
-    for (let at = 0; at < local.length; at += REF_WORDS) this.#store.internals.node.free(local.subarray(at));
+    for (let at = 0; at < local.length; at += REF_WORDS) nodeAccessOf(this.#store).free(local.subarray(at));
   }
 
   /** Passes on the free of an object whose new home is unknown. */
@@ -149,8 +150,7 @@ export class MovedObjects {
   }
 
   #originOf(words: Uint32Array, at: number): Origin {
-    const { internals } = this.#store;
-    return internals.originOf(internals.refs.borrowAt(words, at))!;
+    return refsOf(this.#store).originOf(refsOf(this.#store).borrowAt(words, at))!;
   }
 }
 

@@ -13,6 +13,7 @@ import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
+import { gateOf, inspectorOf, nodeAccessOf } from "../../store/access.ts";
 import type { SpilledFile } from "../../store/node/spilled-file.ts";
 import type { Store } from "../../store/store.ts";
 import { DESCRIBE_TIMEOUT_MS, SPILL_VERIFICATION_TTL_MS } from "../timeouts.ts";
@@ -56,7 +57,7 @@ export class ObjectReader {
    * reported as "unsealed", which makes the peer retry. `format` is the latest message format that the peer can read.
    */
   async describe(refs: Uint32Array, format = ENVELOPE_FORMAT): Promise<PackedAnswers> {
-    const access = this.#store.internals.node;
+    const access = nodeAccessOf(this.#store);
     const small = new Int32Array(refs.length / REF_WORDS);
     let bytes = 0;
     for (let i = 0; i < small.length; i++) {
@@ -71,7 +72,7 @@ export class ObjectReader {
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
         parts < MAX_PARTS
-          ? await this.#describe(access.refOf(refs, i * REF_WORDS), format, deadline)
+          ? await this.#describe(access.refs.borrowAt(refs, i * REF_WORDS), format, deadline)
           : { state: "unsealed" };
       if (answer.state === "sealed") parts += answer.buffers.length + answer.references.length / REMOTE_WORDS;
       objects.push(answer);
@@ -85,7 +86,7 @@ export class ObjectReader {
    * @throws FreedError, ObjectLostError; ObjectNotFoundError if this node's copy has an earlier format
    */
   async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>, format = 1): Promise<void> {
-    const isOnDisk = this.#store.internals.server.objectInfo(ref)?.state === "spilled";
+    const isOnDisk = inspectorOf(this.#store).objectInfo(ref)?.state === "spilled";
     const file = isOnDisk ? await this.#openOrRestore(ref, format) : undefined;
     const workIfSame = async (stored: number, payload: Payload) => {
       if (stored < format) throw new ObjectNotFoundError(`this node has the object in format ${stored}`);
@@ -107,7 +108,7 @@ export class ObjectReader {
 
   async #describe(ref: ObjectRef, format: number, deadline: number, attempts = MAX_ATTEMPTS): Promise<ObjectAnswer> {
     try {
-      const info = this.#store.internals.server.objectInfo(ref);
+      const info = inspectorOf(this.#store).objectInfo(ref);
       if (info !== undefined && info.references > MAX_REFERENCES)
         return { state: "failed", reason: `it has over ${MAX_REFERENCES} refs: split it into several containers` };
       const isSpilled = info?.state === "spilled";
@@ -124,7 +125,7 @@ export class ObjectReader {
       // The object was spilled, or its file compacted, since its state was read. Its new file needs no room here.
       if (error instanceof StoreFullError && attempts > 1)
         return await this.#describe(ref, format, deadline, attempts - 1);
-      const { lock } = this.#store.internals;
+      const lock = gateOf(this.#store);
       if (lock.catches(error) && lock.stuckMs < timeouts.lockedStoreMs) return { state: "unsealed" };
       return { state: "failed", reason: (error as Error).message };
     }
@@ -166,7 +167,7 @@ export class ObjectReader {
   // Returns an object's spill file if it is intact and needs no conversion. Otherwise restores the object to memory and
   // returns undefined. If the file is damaged, the restore marks the object as lost and throws.
   async #openOrRestore(ref: ObjectRef, format: number): Promise<SpilledFile | undefined> {
-    const file = await this.#store.internals.node.openSpilled(ref);
+    const file = await nodeAccessOf(this.#store).openSpilled(ref);
     if (file !== undefined && file.format <= format && (await this.#isIntact(ref, file))) return file;
     await file?.close();
     // Restore asynchronously: leasing a spilled object would block the event loop during the read.
@@ -192,7 +193,7 @@ export class ObjectReader {
       inband: inband!,
       buffers,
       format,
-      references: this.#store.internals.node.remoteWords(references),
+      references: nodeAccessOf(this.#store).remoteWords(references),
       ...(payload !== undefined && { payload }),
     };
   }

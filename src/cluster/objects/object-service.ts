@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import { PlasmidError } from "../../base/errors.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { gateOf, inspectorOf, maintenanceOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Copies } from "./copies.ts";
 import type { ExportedObjects } from "./exported-objects.ts";
@@ -13,7 +14,7 @@ import {
   checkRefsMessage,
   type PackedAnswers,
   REF_WORDS,
-  refsOf,
+  refsHomedAt,
 } from "./messages.ts";
 import type { ObjectReader } from "./object-reader.ts";
 import { PayloadSender } from "./payload-sender.ts";
@@ -39,7 +40,7 @@ export class ObjectService {
 
   constructor(parts: ObjectParts) {
     this.#parts = parts;
-    this.#sender = new PayloadSender(parts.store.internals.node, parts.reader, parts.traffic);
+    this.#sender = new PayloadSender(nodeAccessOf(parts.store), parts.reader, parts.traffic);
   }
 
   /** Describes objects to a peer and records its references to them. */
@@ -57,7 +58,7 @@ export class ObjectService {
       i = answers.small.indexOf(-1, i + 1);
       if (object.state === "unsealed") early.push(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
       if (object.state !== "sealed") continue;
-      const contained = refsOf(store.internals.node.number!, object.references);
+      const contained = refsHomedAt(nodeAccessOf(store).number!, object.references);
       exported.add(peer, at, contained);
       if (object.format === ENVELOPE_FORMAT && object.references.length > 0) {
         exported.markVersions(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
@@ -66,7 +67,7 @@ export class ObjectService {
       traffic.addSent(peer, object.payload?.length ?? 0);
     }
     // While the lock is stuck, sealed objects are reported as unsealed too.
-    if (early.length > 0) store.internals.lock.run(() => ready.add(peer, early));
+    if (early.length > 0) gateOf(store).run(() => ready.add(peer, early));
     return answers;
   }
 
@@ -84,22 +85,22 @@ export class ObjectService {
   free(peer: string, body: unknown): void {
     const { store } = this.#parts;
     const { refs, ended = [] } = checkRefsMessage(body);
-    const access = store.internals.node;
+    const access = nodeAccessOf(store);
     for (let at = 0; at < refs.length; at += REF_WORDS) {
       const words = refs.slice(at, at + REF_WORDS);
       words[0] = 0;
-      if (store.internals.originOf(access.refOf(words))?.node === peer) access.free(words);
+      if (refsOf(store).originOf(access.refs.borrowAt(words))?.node === peer) access.free(words);
     }
-    for (let at = 0; at < ended.length; at += REF_WORDS) this.#evictIfUnused(access.refOf(ended, at));
+    for (let at = 0; at < ended.length; at += REF_WORDS) this.#evictIfUnused(access.refs.borrowAt(ended, at));
   }
 
   #evictIfUnused(remote: ObjectRef): void {
-    const { internals } = this.#parts.store;
-    const ref = internals.server.localRef(remote);
-    const info = ref && internals.server.objectInfo(ref);
+    const { store } = this.#parts;
+    const ref = refsOf(store).localRef(remote);
+    const info = ref && inspectorOf(store).objectInfo(ref);
     if (info?.state !== "sealed" || info.pins + info.contained + info.leases + info.handles > 0) return;
     try {
-      if (!internals.originOf(ref!)?.isHere) internals.server.evict(ref!);
+      if (!refsOf(store).originOf(ref!)?.isHere) maintenanceOf(store).evict(ref!);
     } catch (error) {
       // It has been evicted meanwhile, or will be when its space is needed.
       if (!(error instanceof PlasmidError)) throw error;
@@ -113,7 +114,7 @@ export class ObjectService {
 
   /** Reports an object's state on this node. */
   presence(body: unknown): Presence {
-    return presenceOf(this.#parts.store.internals.node, this.#parts.copies, body);
+    return presenceOf(nodeAccessOf(this.#parts.store), this.#parts.copies, body);
   }
 }
 

@@ -3,6 +3,7 @@ import { FreedError, NotSealedError, ObjectLostError } from "../../base/errors.t
 import { isPart } from "../../codec/wire/envelope.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { gateOf, inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import { formatNode } from "../../store/remote/origins.ts";
 import type { Store } from "../../store/store.ts";
 import { wordsOfRef } from "./ref-key.ts";
@@ -12,20 +13,20 @@ import { wordsOfRef } from "./ref-key.ts";
  * needs them, and a full store would drop mere copies. `store` must have been opened with `openMessages`.
  */
 export async function adoptParts(store: Store, gone: string): Promise<void> {
-  const { node: access, server, lock } = store.internals;
+  const access = nodeAccessOf(store);
   const adopt = (remote: Uint32Array) => {
-    const ref = server.localRef(access.refOf(remote));
+    const ref = refsOf(store).localRef(access.refs.borrowAt(remote));
     if (ref !== undefined && isUsedPart(store, ref)) access.rehome(wordsOfRef(ref));
   };
   for (const batch of access.retainedRemotes()) {
-    for (const remote of batch) if (formatNode(remote[5]!, remote[6]!) === gone) lock.run(() => adopt(remote));
+    for (const remote of batch) if (formatNode(remote[5]!, remote[6]!) === gone) gateOf(store).run(() => adopt(remote));
     await nextTurn();
     if (store.closed) return;
   }
 }
 
 function isUsedPart(store: Store, ref: ObjectRef): boolean {
-  const info = store.internals.server.objectInfo(ref);
+  const info = inspectorOf(store).objectInfo(ref);
   if (info?.state !== "sealed" || info.contained === 0) return false;
   try {
     const lease = store.lease(ref);

@@ -1,4 +1,5 @@
 import { nextTurn, now } from "../../base/clock.ts";
+import { refAt } from "../../object/ref.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import type { SlotChange } from "../../store/node/slot-changes.ts";
 import { formatNode } from "../../store/remote/origins.ts";
@@ -74,7 +75,8 @@ export class Orphans {
     for (const [i, { home, silent }] of (await this.#search.findAll(orphans)).entries()) {
       const remote = orphans[i]!;
       if (home !== undefined) moves.push(remoteRef(remote, home));
-      else if (silent.size > 0 && this.#access.isPromised(remote)) this.#pending.set(refKey(remote), remote);
+      else if (silent.size > 0 && this.#access.pending.isPending(refAt(remote)))
+        this.#pending.set(refKey(remote), remote);
     }
     await this.#moved.follow(joinWords(moves, REMOTE_WORDS));
   }

@@ -51,7 +51,7 @@ export class PayloadSender {
       // A zero-copy send leaves the socket using the object's pages. Hold the object until the socket closes.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     };
-    return this.#reader.read(this.#access.refOf([ref.slot, ref.a, ref.b, ref.c, ref.d]), sendPayload, format);
+    return this.#reader.read(this.#access.refs.borrowAt([ref.slot, ref.a, ref.b, ref.c, ref.d]), sendPayload, format);
   }
 
   // Sends the payload from a native thread. Returns false if that thread cannot use this socket.

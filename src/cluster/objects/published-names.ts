@@ -1,6 +1,7 @@
 import { now } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import { idText, ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import { nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import type { SlotChange } from "../../store/node/slot-changes.ts";
 import type { Store } from "../../store/store.ts";
@@ -34,7 +35,7 @@ export class PublishedNames {
 
   constructor(store: Store, list: NameList) {
     this.#store = store;
-    this.#access = store.internals.node;
+    this.#access = nodeAccessOf(store);
     this.#tracked = new TrackedObjects(this.#access);
     this.#list = list;
   }
@@ -60,7 +61,7 @@ export class PublishedNames {
   async keep(name: string): Promise<void> {
     const named = this.#names.get(name);
     if (named === undefined) return;
-    await addKeeper(this.#store, name, this.#store.internals.refs.parse(String(named.ref)));
+    await addKeeper(this.#store, name, refsOf(this.#store).parse(String(named.ref)));
     if (!this.#names.get(name)?.ref.equals(named.ref)) removeKeeper(this.#store, name, named.ref);
   }
 

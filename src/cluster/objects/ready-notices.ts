@@ -1,4 +1,5 @@
 import { now } from "../../base/clock.ts";
+import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { READY_NOTICE_TIMEOUT_MS, READY_WATCH_TIMEOUT_MS } from "../timeouts.ts";
 import { REF_WORDS } from "./messages.ts";
@@ -35,7 +36,7 @@ export class ReadyNotices {
   async #wait(node: string, refs: readonly Uint32Array[]): Promise<void> {
     const { signal } = this.#stop;
     const waiting = this.#waiting.get(node)!;
-    const words = new Map(refs.map(ref => [this.#store.internals.refs.borrowAt(ref), ref]));
+    const words = new Map(refs.map(ref => [refsOf(this.#store).borrowAt(ref), ref]));
     const deadline = now() + READY_WATCH_TIMEOUT_MS;
     let pending = [...words.keys()];
     try {

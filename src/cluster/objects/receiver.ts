@@ -3,7 +3,7 @@ import { now, sleep } from "../../base/clock.ts";
 import { AlreadySealedError, FreedError, NotSealedError, ObjectLostError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { isFull } from "../../native/failure.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { ArrivingObject } from "../../store/node/arriving-object.ts";
 import type { NodeAccess } from "../../store/node/node-access.ts";
 import { FETCH_BEHIND_TASKS_MS, FETCH_SPACE_SLICE_MS, SILENT_NODE_RETRY_MS } from "../timeouts.ts";
@@ -96,7 +96,7 @@ export class Receiver {
         return;
       } catch (error) {
         // The object is no longer wanted, or is already here.
-        if (!this.#access.isPromised(wanted.words)) return;
+        if (!this.#access.pending.isPending(refAt(wanted.words))) return;
         if (RACES.some(type => error instanceof type)) return this.#outcomes.retry(wanted);
         if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
       }

@@ -2,7 +2,7 @@ import { now } from "../../base/clock.ts";
 import { FreedError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
-import { idText } from "../../object/ref.ts";
+import { idText, refAt } from "../../object/ref.ts";
 import type { FetchRequest, NodeAccess } from "../../store/node/node-access.ts";
 import { formatNode } from "../../store/remote/origins.ts";
 import { HOLDER_LOOKUP_TIMEOUT_MS, MIN_SEARCH_INTERVAL_MS } from "../timeouts.ts";
@@ -12,7 +12,7 @@ import {
   type ObjectAnswer,
   type PackedAnswers,
   REF_WORDS,
-  refsOf,
+  refsHomedAt,
   unpackAnswers,
 } from "./messages.ts";
 import { type MovedObjects, remoteRef } from "./moved-objects.ts";
@@ -85,7 +85,7 @@ export class Sources {
       // The objects may contain refs to other objects of that node. By replying, it has registered those refs for us.
       for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
-          this.#held.markReported(node, at, refsOf(node, answer.references));
+          this.#held.markReported(node, at, refsHomedAt(node, answer.references));
       }
       return checked;
     } catch (error) {
@@ -99,8 +99,8 @@ export class Sources {
   /** Returns the fetch with the object's current home, or undefined if it no longer comes from another node. */
   current(wanted: PendingFetch): PendingFetch | undefined {
     const { words, priority } = wanted;
-    if (!this.#access.isPromised(words)) return undefined;
-    const remote = this.#access.remoteWords([this.#access.refOf(words)]);
+    if (!this.#access.pending.isPending(refAt(words))) return undefined;
+    const remote = this.#access.remoteWords([this.#access.refs.borrowAt(words)]);
     const home = formatNode(remote[5]!, remote[6]!);
     if (home === wanted.home) return wanted;
     return home === this.#access.number ? undefined : { words, remote, priority, home, retries: 0 };

@@ -1,6 +1,7 @@
 import { inNextTurn, now, startTimeout } from "../../base/clock.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { cancelledCall, failureOf } from "../../tasks/protocol/failure.ts";
@@ -103,12 +104,11 @@ export class ActorService {
     const arrival = new AbortController();
     const entry: IncomingCall = { result: undefined, end: undefined, arrival, cancels: 0 };
     caller.calls.set(sent.number, entry);
-    this.#store.internals.lock.run(() => this.#start(caller, entry, arrival, sent));
+    gateOf(this.#store).run(() => this.#start(caller, entry, arrival, sent));
   }
 
   #start(caller: Caller, entry: IncomingCall, arrival: AbortController, sent: SentActorCall): void {
     const { number, actor, method, args, result } = sent;
-    const { lock, refs } = this.#store.internals;
     const promised = promiseResult(this.#store, ObjectRef.parse(result));
     entry.result = promised;
     const given = this.#store.parse(args);
@@ -117,7 +117,7 @@ export class ActorService {
     arrived.catch(() => undefined);
     const call = async () => {
       await arrived;
-      const own = await lock.retry(() => refs.promise(promised));
+      const own = await gateOf(this.#store).retry(store => pendingOf(store).promise(promised));
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
       this.#host.callActor({ number: actor }, method, given, own);

@@ -3,6 +3,7 @@ import { now, sleep, startInterval, type Timeout } from "../../base/clock.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
+import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
@@ -10,7 +11,6 @@ import { relativePartOf } from "../../tasks/code/version.ts";
 import type { Job } from "../../tasks/core/job.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
@@ -109,7 +109,7 @@ export class ClusterTasks implements Placement {
   }
 
   #place(job: Job): void {
-    this.#store.internals.lock.run(() => this.#submitWhenReady(job));
+    gateOf(this.#store).run(() => this.#submitWhenReady(job));
   }
 
   #submitWhenReady(job: Job): void {
@@ -120,7 +120,7 @@ export class ClusterTasks implements Placement {
       .filter(ref => this.#isPending(ref))
       .map(ref => this.#actorCalls.ended(ref) ?? scheduler.ended(ref));
     if (ends.length === 0) this.#submit(job);
-    else void Promise.all(ends).then(() => this.#store.internals.lock.run(() => this.#submit(job)));
+    else void Promise.all(ends).then(() => gateOf(this.#store).run(() => this.#submit(job)));
   }
 
   #submit(job: Job): void {
@@ -262,9 +262,6 @@ export class ClusterTasks implements Placement {
 
   // Whether `ref` is a pending result, whose location is unknown until its task finishes.
   #isPending(ref: ObjectRef): boolean {
-    return (
-      this.#store.internals.originOf(ref)?.node === this.#node.number &&
-      this.#store.internals.node.isPromised(wordsOf(ref))
-    );
+    return refsOf(this.#store).originOf(ref)?.node === this.#node.number && pendingOf(this.#store).isPending(ref);
   }
 }

@@ -1,6 +1,7 @@
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
@@ -61,7 +62,7 @@ export class Guests {
 
   perform(effect: Extract<Effect, { guest: Guest }>): void {
     const { guest } = effect;
-    const { lock } = this.#parts.store.internals;
+    const lock = gateOf(this.#parts.store);
     if (effect.type === "prepare") lock.run(() => this.#prepare(guest));
     else if (effect.type === "discard") lock.run(() => this.#discard(guest, effect.hasStarted));
     const holdings = this.#holdings.get(guest);
@@ -113,14 +114,13 @@ export class Guests {
           .finally(() => needs?.forEach(ref => void this.#parts.host.release(ref)));
       }
     } catch (error) {
-      if (this.#parts.store.internals.lock.catches(error)) throw error;
+      if (gateOf(this.#parts.store).catches(error)) throw error;
       this.#reject(guest, error);
     }
   }
 
   #hold(guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, { local, bundle }: CodeSource): Holdings {
     const { store } = this.#parts;
-    const { refs } = store.internals;
     const { module, task, code, each, stream, sizes } = sent;
     const options = receivedOptions(sent.options);
     const { priority, usedRetries } = guest.grant;
@@ -133,8 +133,8 @@ export class Guests {
       stream: stream || undefined,
       isGuest: true,
       consumes: needs !== undefined,
-      needs: needs?.map(ref => refs.borrow(ref)),
-      args: typeof sent.args === "string" ? store.parse(sent.args) : refs.promise(),
+      needs: needs?.map(ref => refsOf(store).borrow(ref)),
+      args: typeof sent.args === "string" ? store.parse(sent.args) : pendingOf(store).promise(),
       results: stream ? withoutValues(store, results) : results,
       options: priority === (options.priority ?? 0) ? options : { ...options, priority },
       ...(usedRetries !== undefined && { usedRetries }),
@@ -153,8 +153,11 @@ export class Guests {
       if (!isPending(store, args)) return;
       const layout = { inband: sent.args.length, buffers: [], references: [] };
       const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS };
-      const { node, lock } = store.internals;
-      const object = await lock.retry(() => node.receive(Uint32Array.from(wordsOf(args)), layout, options), { signal });
+      const lock = gateOf(store);
+      const object = await lock.retry(
+        () => nodeAccessOf(store).receive(Uint32Array.from(wordsOf(args)), layout, options),
+        { signal },
+      );
       object.fill(sent.args);
       await lock.retry(() => object.seal());
       return;
@@ -227,11 +230,11 @@ export class Guests {
     const holdings = this.#holdings.get(guest);
     if (holdings === undefined) return;
     const { call, results } = holdings;
-    const access = this.#parts.store.internals.node;
+    const access = nodeAccessOf(this.#parts.store);
     for (const [i, words] of call.results.map(wordsOf).entries()) {
       const [slot] = (guest.grant.call as SentCall).results[i]!;
       if (!hasStarted) access.redirect(words, { node: guest.client.owner, slot });
-      else if (access.isPromised(words)) access.fail(words, Code.LOST);
+      else if (access.pending.isPending(refAt(words))) access.pending.fail(refAt(words), Code.LOST);
     }
     this.#forget(holdings);
     // A running job keeps the lost entries. Without them, what it stores would reach the next attempt's results by ID.

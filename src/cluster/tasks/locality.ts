@@ -1,5 +1,6 @@
 import { race } from "../../base/race.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere } from "../../tasks/protocol/arguments.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
@@ -20,7 +21,7 @@ export function bestNodeFor(call: TaskCall, store: Store, node: NodeService): st
   const own = node.number;
   const { needs = [], near } = call;
   // The node that has an object, if this one does not.
-  const homeOf = (ref: ObjectRef) => (bytesHere(store, ref) > 0 ? own : (store.internals.originOf(ref)?.node ?? own));
+  const homeOf = (ref: ObjectRef) => (bytesHere(store, ref) > 0 ? own : (refsOf(store).originOf(ref)?.node ?? own));
   const nearHome = near && homeOf(near);
   if (needs.length === 0 && nearHome !== undefined) return nearHome;
   const sizes = needs.map(ref => bytesHere(store, ref));

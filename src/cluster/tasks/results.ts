@@ -4,6 +4,7 @@ import { now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { wordsOf } from "../../tasks/protocol/ref-words.ts";
@@ -23,7 +24,7 @@ const LENGTH = new Int32Array(1);
  * in format 3 must be fetched, which converts it for a node of 0.3.
  */
 export function readInline(store: Store, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
-  const length = store.internals.node.copy(wordsOf(ref), 0, scratch, usedBytes);
+  const length = nodeAccessOf(store).copy(wordsOf(ref), 0, scratch, usedBytes);
   if (length < 0 || formatOf(scratch, usedBytes, usedBytes + length) === ENVELOPE_FORMAT) return undefined;
   return scratch.slice(usedBytes, usedBytes + length);
 }
@@ -32,14 +33,14 @@ export function readInline(store: Store, ref: ObjectRef, usedBytes = 0): Uint8Ar
 export function writeInline(store: Store, ref: ObjectRef, bytes: Uint8Array): boolean {
   WORDS.set(wordsOf(ref));
   LENGTH[0] = bytes.length;
-  return store.internals.node.fill(WORDS, LENGTH, bytes)[0] === 0;
+  return nodeAccessOf(store).fill(WORDS, LENGTH, bytes)[0] === 0;
 }
 
 /** Creates a pending result under the ID that the calling node chose. It may already have waiters here. */
 export function promiseResult(store: Store, ref: ObjectRef): ObjectRef {
-  const { internals } = store;
-  const result = internals.refs.promise(weakCopyOf(ref, null, 0));
-  if (internals.originOf(result)?.node !== internals.node.number) internals.node.redirect(wordsOf(result));
+  const result = pendingOf(store).promise(weakCopyOf(ref, null, 0));
+  if (refsOf(store).originOf(result)?.node !== nodeAccessOf(store).number)
+    nodeAccessOf(store).redirect(wordsOf(result));
   return result;
 }
 
@@ -54,7 +55,7 @@ export function collectResults(store: Store, results: readonly ObjectRef[], node
     const value = sent[i] ?? 0;
     if (typeof value !== "number" && writeInline(store, results[i]!, value)) continue;
     if (typeof value !== "number") isStored = false;
-    store.internals.node.redirect(wordsOf(results[i]!), { node, slot: typeof value === "number" ? value : 0 });
+    nodeAccessOf(store).redirect(wordsOf(results[i]!), { node, slot: typeof value === "number" ? value : 0 });
   }
   return isStored;
 }

@@ -1,6 +1,7 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
+import { refsOf } from "../../store/access.ts";
 import type { NodeInfo } from "../../store/cluster/local-server.ts";
 import type { Store } from "../../store/store.ts";
 import type { Amounts } from "../../tasks/core/budgets.ts";
@@ -106,7 +107,7 @@ export class TaskNode {
 
   readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string], unknown> = {
     [TaskPath.PROBE]: (callsBack, peer) => (callsBack ? this.#callBack(peer) : null),
-    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, this.#store.internals.refs.parse(ref))),
+    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, refsOf(this.#store).parse(ref))),
     // With these replies, a node of an earlier release keeps its tasks.
     [TaskPath.IDLE]: message => (message === "load" ? { workers: 0, free: 0, idle: 0 } : 0),
     [TaskPath.RUN]: ({ parts }) => parts.map(() => "lacking"),

@@ -1,6 +1,7 @@
 import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { gateOf, nodeAccessOf } from "../../store/access.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
 import type { Job } from "../../tasks/core/job.ts";
 import { sentOptions } from "../../tasks/protocol/messages.ts";
@@ -248,8 +249,8 @@ export class TaskQueue implements ClusterQueue {
         void this.#send(effect.node, effect.batch);
         break;
       case "streaming":
-        store.internals.lock.run(() =>
-          store.internals.node.redirect(wordsOf(effect.job.call.results[1]!), { node: effect.node, slot: 0 }),
+        gateOf(store).run(() =>
+          nodeAccessOf(store).redirect(wordsOf(effect.job.call.results[1]!), { node: effect.node, slot: 0 }),
         );
         break;
       case "collect":
@@ -273,7 +274,7 @@ export class TaskQueue implements ClusterQueue {
   #collect(job: Job, node: string, sent: SentResults = []): void {
     const { results } = job.call;
     let isStored = false;
-    this.#parts.store.internals.lock.run(() => {
+    gateOf(this.#parts.store).run(() => {
       isStored = collectResults(this.#parts.store, results, node, sent);
     });
     this.#isStored &&= isStored;
@@ -292,7 +293,7 @@ export class TaskQueue implements ClusterQueue {
   async #send(node: string, batch: Batch): Promise<void> {
     let reply: BatchReply | undefined;
     try {
-      const { lock } = this.#parts.store.internals;
+      const lock = gateOf(this.#parts.store);
       const messages = await lock.retry(() => batch.messages.map(message => this.#encode(message)));
       reply = checkBatchReply(await this.#parts.node.request(node, TaskPath.BATCH, { ...batch, messages }));
     } catch {

@@ -1,4 +1,5 @@
 /** PUT and DELETE requests that change some entries of a map or set, and keep the others. */
+
 import { TimedOutError } from "../../base/errors.ts";
 import { SharedMap } from "../../collections/index.ts";
 import { checkKeyed } from "../../formats/change-collection.ts";
@@ -6,6 +7,7 @@ import { isGzip } from "../../formats/chunks.ts";
 import { keyToSet } from "../../formats/entry.ts";
 import { fieldOf } from "../../formats/members.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
+import { refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";
 import type { ServerCall } from "../context.ts";
@@ -27,17 +29,16 @@ export async function updateName(
   pin?: UpdateOptions["pin"],
 ): Promise<ObjectRef> {
   if (isRefText(name)) throw badRequest("a ref names one immutable version: to change entries, give the name");
-  const { refs, updater } = store.internals;
   const checked = (old: unknown) => {
     if (isConditional(call.request)) {
       // If this is a later version than `old`, the update's put fails and it tries again.
-      const owner = refs.lookUp(name);
+      const owner = refsOf(store).lookUp(name);
       evaluatePreconditions(call.request, owner && objectValidators(owner));
     }
     return change(old);
   };
   try {
-    return (await updater.updateAsync(name, checked, { pin, signal: requestSignal(call) })).ref;
+    return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: requestSignal(call) })).ref;
   } catch (error) {
     // Otherwise this would be a 404, as for a GET that has waited in vain.
     throw error instanceof TimedOutError ? new HttpError(503, error.code, error.message) : error;
@@ -55,7 +56,7 @@ export function mayNameEntry({ request, query }: ServerCall, store: Store, name:
     format !== "jsonLines" &&
     format !== "arrow" &&
     request.headers["content-encoding"] === undefined &&
-    store.internals.refs.lookUp(name) !== undefined
+    refsOf(store).lookUp(name) !== undefined
   );
 }
 

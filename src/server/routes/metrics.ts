@@ -1,7 +1,8 @@
 import type { Registry } from "prom-client";
 import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
-import { type ForcedCollections, forcedCollectionsOf } from "../../store/admin/forced-collections.ts";
+import { inspectorOf } from "../../store/access.ts";
+import type { ForcedCollections } from "../../store/admin/forced-collections.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
@@ -141,7 +142,7 @@ export async function metricsText(context: ServerContext): Promise<string> {
     );
   addForcedCollections(
     registry,
-    stores.inspect(store => forcedCollectionsOf(store.internals.segment)),
+    stores.inspect(store => inspectorOf(store).forcedCollections()),
   );
   if (node !== undefined) addCluster(registry, node);
   if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);

@@ -1,5 +1,6 @@
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
+import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { Body, Offer } from "../http/forms.ts";
@@ -7,8 +8,8 @@ import type { Validators } from "../http/preconditions.ts";
 
 /** Resolves a name or ref string to a ref, without protecting the object from eviction. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {
-  const target = parseTarget(store.internals.refs, text);
-  const ref = typeof target === "string" ? store.internals.refs.lookUp(target) : target;
+  const target = parseTarget(refsOf(store), text);
+  const ref = typeof target === "string" ? refsOf(store).lookUp(target) : target;
   if (ref !== undefined) return ref;
   throw new ObjectNotFoundError("nothing has this name", { store: store.name, object: JSON.stringify(text) });
 }

@@ -1,6 +1,7 @@
 import { FreedError, NameTakenError, ObjectNotFoundError } from "../../base/errors.ts";
 import { withoutSpelled } from "../../formats/change-collection.ts";
 import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
+import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import {
@@ -54,8 +55,7 @@ function checkedTargetOf(call: ServerCall, store: Store): string {
   const ref = lookUp(store, text);
   // If the ref's object is missing, skip the preconditions, so that the request fails with the usual error. In a
   // cluster, check them anyway, because the object may be on another node.
-  if (isRefText(text) && call.context.node === undefined && store.internals.server.localRef(ref) === undefined)
-    return text;
+  if (isRefText(text) && call.context.node === undefined && refsOf(store).localRef(ref) === undefined) return text;
   evaluatePreconditions(call.request, objectValidators(ref));
   return isRefText(text) ? text : ref.toString();
 }
@@ -64,14 +64,14 @@ function checkedTargetOf(call: ServerCall, store: Store): string {
 function waitForObject(call: ServerCall, store: Store, text: string): Promise<unknown> | undefined {
   if (!call.query.has("wait")) return undefined;
   const timeoutMs = seconds(call.query, "wait") * 1000;
-  const target = parseTarget(store.internals.refs, text);
+  const target = parseTarget(refsOf(store), text);
   if (timeoutMs === 0 || store.contains(target)) return undefined;
   return store.wait([target], { timeoutMs, signal: requestSignal(call) });
 }
 
 /** Whether `text` is a ref to an object that this cluster node does not hold. */
 function isRemote({ context }: ServerCall, store: Store, text: string): boolean {
-  return context.node !== undefined && isRefText(text) && !store.contains(store.internals.refs.parse(text));
+  return context.node !== undefined && isRefText(text) && !store.contains(refsOf(store).parse(text));
 }
 
 async function fetchAndSend(call: ServerCall, store: Store, text: string): Promise<void> {
@@ -81,7 +81,7 @@ async function fetchAndSend(call: ServerCall, store: Store, text: string): Promi
     await store.wait([ref], { timeoutMs, signal: requestSignal(call) });
     await sendObject(call, store, localText(ref));
   } finally {
-    store.internals.server.release([ref]);
+    refsOf(store).release([ref]);
   }
 }
 
@@ -106,7 +106,7 @@ async function write(call: ServerCall): Promise<void> {
   const hasCondition = isConditional(request) && !onlyNew;
   const check = (owner: ObjectRef | undefined) => evaluatePreconditions(request, owner && objectValidators(owner));
   const condition = (): PutCondition => {
-    const owner = store.internals.refs.lookUp(name);
+    const owner = refsOf(store).lookUp(name);
     try {
       check(owner);
       return stillBoundTo(owner);
@@ -122,7 +122,7 @@ async function write(call: ServerCall): Promise<void> {
     [CONDITION]: hasCondition && replace ? condition : undefined,
   } satisfies ConditionalPutOptions;
   // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
-  if (hasCondition) check(store.internals.refs.lookUp(name));
+  if (hasCondition) check(refsOf(store).lookUp(name));
   let ref: ObjectRef;
   let warning: string | undefined;
   try {
@@ -130,13 +130,13 @@ async function write(call: ServerCall): Promise<void> {
     else ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
-    if (hasCondition && error instanceof NameTakenError) check(store.internals.refs.lookUp(name));
+    if (hasCondition && error instanceof NameTakenError) check(refsOf(store).lookUp(name));
     throw error;
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
   const location = `${call.context.settings.basePath}/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
   // Drop the server's own ref, so that the object is evictable unless it is pinned.
-  store.internals.server.release([ref]);
+  refsOf(store).release([ref]);
   const form = OFFERS.find(({ type }) => type === typeOf(request))?.name ?? "json";
   sendJson(response, 201, { ref: ref.toString(), name, warning }, { location, etag: formTag(ref, form) });
 }
@@ -155,7 +155,7 @@ function remove(call: ServerCall): Promise<void> | undefined {
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {
-    freed = store.free(parseTarget(store.internals.refs, text));
+    freed = store.free(parseTarget(refsOf(store), text));
   } catch (error) {
     if (!(error instanceof FreedError)) throw error;
     freed = false;
@@ -250,13 +250,13 @@ const FLAGS = [
 const ACTIONS: Readonly<Record<string, Action>> = {
   pin: {
     about: "Keeps an object until it is unpinned or freed.",
-    act: (store, name) => store.pin(parseTarget(store.internals.refs, name)),
+    act: (store, name) => store.pin(parseTarget(refsOf(store), name)),
   },
   // Pass the unparsed string: one from `ref.export()` can say which pin to remove, and parsing would lose that.
   unpin: { about: "Removes a pin.", act: (store, name) => store.unpin(name) },
   touch: {
     about: "Marks an object as recently used, which delays its eviction.",
-    act: (store, name) => store.touch(parseTarget(store.internals.refs, name)),
+    act: (store, name) => store.touch(parseTarget(refsOf(store), name)),
   },
   evict: {
     about: "Evicts an object from memory: spills it to disk, or removes it if it is unreferenced.",

@@ -2,6 +2,7 @@ import { processId } from "../../base/process-id.ts";
 import { channelReport } from "../../channel/tools.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, structuresOf } from "../../store/access.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import { openMessages, type Store } from "../../store/store.ts";
@@ -29,7 +30,7 @@ export interface Related {
 
 function relatedOf(store: Store, refs: readonly ObjectRef[]): Related[] {
   return refs.slice(0, MAX_RELATED).map(ref => {
-    const info = store.internals.server.objectInfo(ref);
+    const info = inspectorOf(store).objectInfo(ref);
     return { ref: ref.toString(), name: info?.name, structure: info?.structure };
   });
 }
@@ -65,13 +66,13 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
   const open = () => openMessages(store.name, { directory: context.settings.directory, mustExist: true });
   const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);
   const holders = store.holders(ref);
-  const object = store.internals.server.objectInfo(ref);
+  const object = inspectorOf(store).objectInfo(ref);
   if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
   const creator = processId(object.creator, object.creatorNamespace);
   if (creator.pid !== 0) object.site = await finishInTurns(siteSteps(creator, store.name, object.ref));
-  const containers = object.contained === 0 ? [] : await finishInTurns(store.internals.server.containerSteps(ref));
+  const containers = object.contained === 0 ? [] : await finishInTurns(inspectorOf(store).containerSteps(ref));
   const containedIn = relatedOf(store, containers);
   if (object.structure !== undefined) {
     using own = open();
@@ -85,7 +86,7 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
   try {
     const message = lease.value as EncodedValue;
     const contains = relatedOf(store, message.references);
-    const infos = Array.from(partRefsOf(message).values(), part => store.internals.server.objectInfo(part));
+    const infos = Array.from(partRefsOf(message).values(), part => inspectorOf(store).objectInfo(part));
     const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
     const value = infos.some(staysOnDisk)
       ? { kind: "on-disk" }
@@ -98,7 +99,7 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
 
 function previewStructure(store: Store, { kind, name }: StructureName): Preview {
   // A table of failures belongs to the channel with its name, unless release 0.3 has destroyed that.
-  if ((kind === "channel" || kind === "failures") && store.internals.structures.has(StructureKind.channel, name))
+  if ((kind === "channel" || kind === "failures") && structuresOf(store).has(StructureKind.channel, name))
     return { kind: "channel", ...channelReport(store, name) };
   const value = kind === "counter" ? counterValueOf(store, name) : undefined;
   return value === undefined ? { kind: "structure" } : { kind: "counter", value: String(value) };

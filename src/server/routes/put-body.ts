@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerCall } from "../context.ts";
@@ -26,7 +27,7 @@ async function putOctets(
   options: ConditionalPutOptions,
 ): Promise<ObjectRef> {
   checkArrayBytes(length);
-  using draft = await store.internals.drafts.allocateBytes(length, options, () => ({ signal: requestSignal(call) }));
+  using draft = await valuesOf(store).drafts.allocateBytes(length, options, () => ({ signal: requestSignal(call) }));
   draft.condition = options[CONDITION];
   await copyBody(call, draft.ownView);
   return draft.seal();

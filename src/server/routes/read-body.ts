@@ -2,6 +2,7 @@ import type { Release } from "../../base/budget.ts";
 import { timeoutSignal } from "../../base/clock.ts";
 import { Encoder } from "../../codec/index.ts";
 import { placeholderBuffer } from "../../runtime/ffi.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Draft } from "../../store/write/draft.ts";
 import { CONDITION, type ConditionalPutOptions } from "../../store/write/put-condition.ts";
@@ -57,7 +58,7 @@ export function copyBody({ request, context }: ServerCall, to: Uint8Array): Prom
  */
 export function allocateAround(
   call: ServerCall,
-  { internals: { drafts } }: Store,
+  store: Store,
   bytes: number,
   options: ConditionalPutOptions,
   around: (buffer: ArrayBuffer) => unknown,
@@ -66,8 +67,8 @@ export function allocateAround(
   try {
     const inband = new Encoder({ bufferThreshold: 1 }).encode(around(placeholder));
     const message = { inband, buffers: [bytes], references: [] };
-    return drafts
-      .allocateMessageAsync(message, options, () => ({ signal: requestSignal(call) }))
+    return valuesOf(store)
+      .drafts.allocateMessageAsync(message, options, () => ({ signal: requestSignal(call) }))
       .then(draft => Object.assign(draft, { condition: options[CONDITION] }));
   } finally {
     placeholder.transfer(0);

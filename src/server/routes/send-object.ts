@@ -4,6 +4,7 @@ import { NotSealedError } from "../../base/errors.ts";
 import { entryAt } from "../../formats/entry.ts";
 import { bytesIn } from "../../formats/pieces.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, maintenanceOf, valuesOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
@@ -78,7 +79,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // If the object is only on disk, its bytes were read into process memory, so count the whole body as copied.
-    const copied = bytesIn(store.internals.server.objectInfo(ref)?.state === "spilled" ? pieces : copies);
+    const copied = bytesIn(inspectorOf(store).objectInfo(ref)?.state === "spilled" ? pieces : copies);
     // Small copies, such as a .npy header, don't count against the memory budget for responses.
     const bytes = copied > SMALL_BODY_BYTES ? copied : 0;
     const release = reserved === undefined ? bodies.copies.tryTake(bytes) : bodies.copies.exchange(reserved, bytes);
@@ -122,7 +123,7 @@ async function fetchPartsAndSend(get: Get, missing: MissingPart): Promise<void> 
 function leaseOf(store: Store, text: string): Leased | MissingPart {
   const ref = lookUp(store, text);
   try {
-    return { ref, lease: store.internals.server.withLongTexts(() => store.lease(ref)) };
+    return { ref, lease: valuesOf(store).codec.withLongTexts(() => store.lease(ref)) };
   } catch (error) {
     if (error instanceof NotSealedError && store.contains(ref)) return { part: error.object! };
     if (lookUp(store, text).equals(ref)) throw error;
@@ -160,7 +161,7 @@ function sendCached({ call, store, name, reserved }: Get): Promise<void> | undef
   const shared = bodies.find(key);
   const etag = shared?.etag ?? bodies.findTag(key);
   // Once an object is freed, only responses already in progress may use its body.
-  if (etag === undefined || !store.internals.server.touch(ref)) return undefined;
+  if (etag === undefined || !maintenanceOf(store).touch(ref)) return undefined;
   if (sendNotModified(call, ref, etag)) return Promise.resolve();
   if (shared === undefined) return undefined;
   reserved?.();

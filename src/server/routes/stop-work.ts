@@ -3,6 +3,7 @@
 import { NodeUnavailableError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { idText, isRefText, ObjectRef } from "../../object/ref.ts";
+import { gateOf } from "../../store/access.ts";
 import { isFinal } from "../../tasks/core/job.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
@@ -69,7 +70,7 @@ async function cancelTask(call: ServerCall): Promise<void> {
   const store = path.store!;
   const host = context.tasks.of(store);
   const [result, by] = [resultOf(path.task!), operatorOf(call, host)];
-  const job = await context.stores.get(store).internals.lock.retry(() => host.scheduler.cancelFor(by, result));
+  const job = await gateOf(context.stores.get(store)).retry(() => host.scheduler.cancelFor(by, result));
   if (job === undefined) {
     const elsewhere = host.placement === undefined ? "" : ". Only its own node and the one that runs it know a task";
     const what = `there is no unfinished task ${idText(result)} on this server${elsewhere}`;

@@ -1,8 +1,7 @@
 import { isThisProcess, processKey } from "../../base/process-id.ts";
 import { processCommand } from "../../base/procfs.ts";
-import { forcedCollectionsOf } from "../../store/admin/forced-collections.ts";
-import { heapMapOf } from "../../store/admin/heap-map.ts";
-import { holderSteps, holdersOf } from "../../store/admin/holders.ts";
+import { inspectorOf, refsOf } from "../../store/access.ts";
+import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
@@ -14,7 +13,7 @@ import { sendEvents } from "./send-events.ts";
 import { PAGING, sendListing, sendReport } from "./send-report.ts";
 
 const storeOf = ({ context, path }: ServerCall) => context.stores.get(path.store!);
-const holderRowsOf = (call: ServerCall) => finishInTurns(holderSteps(storeOf(call).internals.segment));
+const holderRowsOf = (call: ServerCall) => finishInTurns(inspectorOf(storeOf(call)).holderSteps());
 
 function reportRoute(about: string, path: string, build: (call: ServerCall) => unknown): ServerRoute {
   return {
@@ -57,7 +56,7 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     const name = call.query.get("name");
     if (name === null) return { holders: holdersOf(await holderRowsOf(call)) };
     const store = storeOf(call);
-    return { holders: store.holders(parseTarget(store.internals.refs, name)) };
+    return { holders: store.holders(parseTarget(refsOf(store), name)) };
   }),
   {
     method: "GET",
@@ -93,7 +92,7 @@ export const HEAP_ROUTE: ServerRoute = {
 
 function heapOf(call: ServerCall): Promise<unknown> {
   const parts = wholeNumber(call.query, "parts", DEFAULT_PARTS, MAX_PARTS);
-  return finishInTurns(heapMapOf(storeOf(call).internals.segment, parts));
+  return finishInTurns(inspectorOf(storeOf(call)).heapMapSteps(parts));
 }
 
 export const HISTORY_ROUTE: ServerRoute = {
@@ -122,9 +121,9 @@ export const PROCESSES_ROUTE = reportRoute(
 
 async function processesOf(call: ServerCall): Promise<object> {
   const holders = holdersOf(await holderRowsOf(call));
-  const { server, segment } = storeOf(call).internals;
-  const waits = server.waits();
-  const collections = new Map(forcedCollectionsOf(segment).map(row => [processKey(row), row]));
+  const inspector = inspectorOf(storeOf(call));
+  const waits = inspector.waits();
+  const collections = new Map(inspector.forcedCollections().map(row => [processKey(row), row]));
   const processes = holders
     .filter(({ pid }) => pid !== 0)
     .map(holder => ({

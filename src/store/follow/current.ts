@@ -2,7 +2,7 @@ import type { Duration } from "../../base/duration.ts";
 import { FreedError, LockTimeoutError, ObjectLostError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
-import { type RefCalls } from "../../native/ref-calls.ts";
+import type { RefCalls } from "../../native/ref-calls.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";

@@ -5,23 +5,21 @@ import { Exchange, Home, Item, setU64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
-import { ObjectRef, type Origin, type RefHome } from "../../object/ref.ts";
+import { type ObjectRef, type Origin, refAt } from "../../object/ref.ts";
 import { ptr } from "../../runtime/ffi.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
-import type { Origins } from "../remote/origins.ts";
+import type { Refs } from "../refs.ts";
 import { RemoteRows } from "../remote/rows.ts";
 import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
+import type { Exports } from "../write/exports.ts";
+import type { PendingObjects } from "../write/pending-objects.ts";
 import { type ArrivingLayout, ArrivingObject } from "./arriving-object.ts";
 import { SlotChanges } from "./slot-changes.ts";
 import { SpilledFile } from "./spilled-file.ts";
-
-/** The arguments of `isPromised`, which runs for every actor call. */
-const QUERIED_REF = new Int32Array(5);
-const QUERIED_STATE = new Int32Array(1);
 
 /** Rows read or written per native call. */
 const ROWS = 1024;
@@ -38,40 +36,45 @@ export interface FetchRequest {
   readonly priority: number;
 }
 
+interface NodeParts {
+  readonly segment: Segment;
+  readonly waits: WaitQueue;
+  readonly reclaimer: SpaceReclaimer;
+  readonly gc: Governor;
+  readonly refs: Refs;
+  readonly pending: PendingObjects;
+  readonly exports: Exports;
+}
+
 /** Store operations used only by the server of a cluster node. */
 export class NodeAccess {
   readonly changes: SlotChanges;
   readonly lock: LockGate;
+  readonly refs: Refs;
+  readonly pending: PendingObjects;
+  readonly exports: Pick<Exports, "pin" | "timeLeft">;
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #reclaimer: SpaceReclaimer;
   readonly #gc: Governor;
-  readonly #home: RefHome;
-  readonly #origins: Origins;
   readonly #requested = new RemoteRows(ROWS);
   readonly #item = new Uint32Array(Item.size / 4);
 
-  constructor(
-    segment: Segment,
-    waits: WaitQueue,
-    reclaimer: SpaceReclaimer,
-    gc: Governor,
-    home: RefHome,
-    origins: Origins,
-  ) {
+  constructor({ segment, waits, reclaimer, gc, refs, pending, exports }: NodeParts) {
     this.changes = new SlotChanges(segment);
     this.lock = waits.lock;
     this.#segment = segment;
     this.#waits = waits;
     this.#reclaimer = reclaimer;
     this.#gc = gc;
-    this.#home = home;
-    this.#origins = origins;
+    this.refs = refs;
+    this.pending = pending;
+    this.exports = exports;
   }
 
   /** The number that identifies this node in its cluster; undefined before `join`. */
   get number(): string | undefined {
-    return this.#origins.node;
+    return this.refs.origins.node;
   }
 
   /** Returns the time since the machine booted, which is the same in every time namespace. */
@@ -98,12 +101,6 @@ export class NodeAccess {
     const code = this.#segment.core.plasmid_server_restart(this.#segment.at, graceMs);
     // If the lock is stuck, only the local programs are not told. To them it looks like a crash.
     return code === 1 || code === Code.LOCK_TIMEOUT;
-  }
-
-  /** Returns a ref that doesn't retain its object. `words` holds the slot and id, signed or unsigned. */
-  refOf(words: ArrayLike<number>, at = 0): ObjectRef {
-    const word = (i: number) => words[at + i]! | 0;
-    return new ObjectRef(word(0), word(1), word(2), word(3), word(4), null, this.#home);
   }
 
   /** Waits for fetch requests and dequeues them. */
@@ -166,7 +163,7 @@ export class NodeAccess {
           const [found, at] = hasEnded ? [this.#promisePlaceholder(), 0] : [rows, i];
           const [token, words] = [found.field(at, "token"), found.ref(at)];
           if (token !== 0) tokens.push(token);
-          refs.push(this.refOf(words));
+          refs.push(this.refs.borrowAt(words));
           if (hasEnded) ended.push({ words, code });
           else if (failure === 0) failure = code;
         }
@@ -174,7 +171,7 @@ export class NodeAccess {
       }
       return await use(refs);
     } finally {
-      for (const { words, code } of ended) this.fail(words, code);
+      for (const { words, code } of ended) this.pending.fail(refAt(words), code);
       for (const token of tokens) core.plasmid_forget(at, token);
     }
   }
@@ -307,12 +304,6 @@ export class NodeAccess {
     return sum;
   }
 
-  /** Fails a fetch with `code`. FREED and LOST are permanent; other codes only fail the reads that are waiting. */
-  fail(words: ArrayLike<number>, code: number): void {
-    const { core, at } = this.#segment;
-    this.#whenUnlocked(() => core.plasmid_fail(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, code));
-  }
-
   /** Fails the reads that are waiting for an object with LOST. Later ones request it again, as its node may return. */
   reportMissing(words: ArrayLike<number>): void {
     const { core, at } = this.#segment;
@@ -357,7 +348,7 @@ export class NodeAccess {
     for (const { rows, count } of this.#remoteRows()) {
       for (let i = 0; i < count; i++) {
         const words = rows.ref(i);
-        const info = objectInfoOf(this.#segment, this.refOf(words));
+        const info = objectInfoOf(this.#segment, this.refs.borrowAt(words));
         if (info?.state === "sealed" || info?.state === "spilled") yield { words, bytes: info.bytes };
       }
     }
@@ -375,15 +366,6 @@ export class NodeAccess {
     return states;
   }
 
-  /** Whether the object with this slot and id is still pending. Always false in a destroyed store. */
-  isPromised(words: ArrayLike<number>): boolean {
-    const { core, at } = this.#segment;
-    for (let i = 0; i < QUERIED_REF.length; i++) QUERIED_REF[i] = words[i]!;
-    const code = core.plasmid_states(at, QUERIED_REF, 1, QUERIED_STATE);
-    if (code !== Code.DESTROYED) this.#segment.check(code);
-    return code >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED;
-  }
-
   /**
    * Makes `changes` report an object's removal. Given `isNeeded`, also pins or unpins it for other nodes. Returns its
    * slot, or undefined if it is gone. @throws LockTimeoutError
@@ -398,7 +380,7 @@ export class NodeAccess {
 
   /** Returns the node that this store counts as an object's home. @throws LockTimeoutError */
   homeOf(words: Uint32Array): string | undefined {
-    return this.#origins.originOf(this.refOf(words))?.node;
+    return this.refs.origins.originOf(this.refs.borrowAt(words))?.node;
   }
 
   /** Makes the pins for other nodes last for `ttlMs` from now, even if this process exits. */
@@ -410,25 +392,6 @@ export class NodeAccess {
   collectAll(): void {
     this.#segment.core.plasmid_request_collection(this.#segment.at);
     this.#gc.serveRequest();
-  }
-
-  /** Retains an object without creating a ref. Returns a token for `release` or `adopt`, or a negative error code. */
-  retain({ slot, a, b, c, d }: ObjectRef): number {
-    const { core, at } = this.#segment;
-    return core.plasmid_retain(at, slot, a, b, c, d);
-  }
-
-  /** Releases an object, given the token that `retain` returned. */
-  release(token: number): void {
-    const { core, at } = this.#segment;
-    core.plasmid_forget(at, token);
-  }
-
-  /** Creates a ref that takes over a token from `retain`. `words` holds the object's slot and id. */
-  adopt(token: number, words: ArrayLike<number>, at: number): ObjectRef {
-    const ref = this.refOf(words, at);
-    ref.handle = this.#segment.handle(token);
-    return ref;
   }
 
   /** Frees the local copy of an object. */

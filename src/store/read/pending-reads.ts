@@ -5,7 +5,7 @@ import type { Governor } from "../../gc/governor.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { Readiness } from "../wait/readiness.ts";
@@ -54,6 +54,8 @@ interface PendingRead {
 
 /** Reads that wait for their targets, either asynchronously or by blocking this thread. */
 export class PendingReads {
+  /** Called before `getSync` blocks the thread to wait for these refs. A listener may throw to prevent that. */
+  readonly beforeBlocking: ((refs: readonly ObjectRef[]) => void)[] = [];
   readonly #segment: Segment;
   readonly #resolver: Resolver;
   readonly #readiness: Readiness;
@@ -101,6 +103,7 @@ export class PendingReads {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const found = this.#resolver.resolve(target, ReadMode.LOCAL);
     if (!("absent" in found)) return found.value;
+    this.#announceBlocking([target]);
     using call = new BlockingCall();
     return this.#block(targetOf(target), deadline, call);
   }
@@ -108,9 +111,15 @@ export class PendingReads {
   getSyncMany(targets: readonly Target[], options: WaitOptions | undefined): unknown[] {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.LOCAL);
+    this.#announceBlocking(absent.map(i => targets[i]!));
     using call = new BlockingCall();
     for (const i of absent) values[i] = this.#block(targetOf(targets[i]!), deadline, call);
     return values;
+  }
+
+  #announceBlocking(targets: readonly Target[]): void {
+    const refs = targets.filter(isRef);
+    if (refs.length > 0) for (const listener of this.beforeBlocking) listener(refs);
   }
 
   async wait<R extends Target>(

@@ -98,6 +98,11 @@ export class Resolver {
     return code >= 0 ? this.#codec.peeked(code) : this.#resolveSlow(code, target, ReadMode.BLOCKING).value;
   }
 
+  /** Like `peek`, but copies large arrays. */
+  copyOf(ref: ObjectRef): unknown {
+    return this.resolve(ref, ReadMode.COPY).value;
+  }
+
   /** Reads an object that the core copies out, so that its value holds no lease. Returns undefined for any other. */
   peekSmall(ref: ObjectRef): Found | undefined {
     const code = this.#codec.busy ? Code.LARGE : this.#copyOut(ref);

@@ -1,5 +1,5 @@
 import { Home, u64 } from "../../native/layout.ts";
-import { type RefId } from "../../native/ref-id.ts";
+import type { RefId } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { Origin } from "../../object/ref.ts";
 

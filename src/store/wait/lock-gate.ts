@@ -19,6 +19,9 @@ interface RetryLimit {
   signal?: AbortSignal;
 }
 
+/** Rules out a promise: the gate would not see the LockTimeoutError that rejects it. */
+type Synchronous<R> = R extends PromiseLike<unknown> ? never : R;
+
 const WARNS: LockListener = {
   failed(error) {
     if (!(error instanceof StoreClosedError || error instanceof StoreDestroyedError))
@@ -28,12 +31,13 @@ const WARNS: LockListener = {
 
 /**
  * Postpones work while a stopped process holds the store's lock. It is for work that has no caller to report a
- * LockTimeoutError to: that of servers, pools and pending waits.
+ * LockTimeoutError to: that of servers, pools and pending waits. The gate lends its store, of type `S`, to that work.
  */
-export class LockGate {
+export class LockGate<S = unknown> {
   readonly #segment: Segment;
+  readonly #store: S;
   /** In order of arrival. */
-  #postponed = new Set<() => void>();
+  #postponed = new Set<() => unknown>();
   #listener = WARNS;
   #error: LockTimeoutError | undefined;
   #since = 0;
@@ -41,8 +45,9 @@ export class LockGate {
   #progress = 0;
   #progressedAt = 0;
 
-  constructor(segment: Segment) {
+  constructor(segment: Segment, store: S) {
     this.#segment = segment;
+    this.#store = store;
   }
 
   /** Call it only on the event loop of the store's server. There, the core never waits for a stuck lock. */
@@ -109,20 +114,39 @@ export class LockGate {
 
   /**
    * Runs `work` now, or after earlier postponed work once the lock is free. If it runs into the stuck lock, it is run
-   * again from its start, so it must be repeatable up to its last use of the lock.
+   * again from its start, so it must be repeatable up to its last use of the lock. `onError` gets any other error,
+   * so `work` needs no `catch` of its own, which would hide the stuck lock from the gate.
    */
-  run(work: () => void): void {
-    if (this.#error !== undefined || !this.#attempt(work)) this.#postponed.add(work);
+  run<R>(work: (store: S) => Synchronous<R>, onError?: (error: unknown) => void): void {
+    const job = () => {
+      try {
+        work(this.#store);
+      } catch (error) {
+        if (onError === undefined || error instanceof LockTimeoutError) throw error;
+        onError(error);
+      }
+    };
+    if (this.#error !== undefined || !this.#attempt(job)) this.#postponed.add(job);
+  }
+
+  /** Runs `work` once, and returns undefined if the lock is stuck. For polls, and for results that are optional. */
+  unlessStuck<R>(work: (store: S) => Synchronous<R>): R | undefined {
+    try {
+      return this.#error === undefined ? (work(this.#store) as R) : undefined;
+    } catch (error) {
+      if (this.catches(error)) return undefined;
+      throw error;
+    }
   }
 
   /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError at the limit */
-  async retry<T>(work: () => T | Promise<T>, limit: RetryLimit = {}): Promise<T> {
+  async retry<T>(work: (store: S) => T | Promise<T>, limit: RetryLimit = {}): Promise<T> {
     const { timeoutMs = Infinity, stalledMs = Infinity, signal } = limit;
     const begin = now();
     const end = () => Math.min(begin + timeoutMs, Math.max(begin, this.#progressedAt) + stalledMs);
     for (;;) {
       try {
-        return await work();
+        return await work(this.#store);
       } catch (error) {
         if (!this.catches(error)) throw error;
         const { promise, resolve } = Promise.withResolvers<void>();
@@ -154,7 +178,7 @@ export class LockGate {
     this.#progress = progress;
   }
 
-  #attempt(work: () => void): boolean {
+  #attempt(work: () => unknown): boolean {
     try {
       work();
       return true;

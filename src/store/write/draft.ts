@@ -1,7 +1,7 @@
 import { AlreadySealedError, DraftBusyError, NotDraftError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { detachAfterIo } from "../../native/after-io.ts";
-import { type RefId } from "../../native/ref-id.ts";
+import type { RefId } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { localText, type ObjectRef } from "../../object/ref.ts";
 import { DETACHES_DURING_IO, mayIoOutliveDetach } from "../../runtime/ffi.ts";

@@ -5,7 +5,6 @@ import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
-import { packRefs, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
@@ -13,7 +12,7 @@ import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { privateCopy, Snapshot } from "../../object/snapshot.ts";
+import { privateCopy } from "../../object/snapshot.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
@@ -24,8 +23,8 @@ import type { PartWriter } from "./part-writer.ts";
 import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
 
-/** Maximum object size that `plasmid_fulfil` accepts. */
-const SMALL_BYTES = 4096;
+/** A put from this size on may first wait for old versions to be collected. */
+const MIN_COLLECTING_BYTES = 4096;
 /** A smaller `putAsync` never waits for other processes to release old versions. */
 const MIN_AWAITED_BYTES = 2 ** 20;
 
@@ -36,14 +35,17 @@ export interface MeasuredObject {
 }
 
 export interface PutWhenFitsOptions extends WaitOptions {
-  /** Allows a `BareRef` to be returned for a small object, as `putBare` does. */
+  /** Allows a `BareRef` to be returned for a small object, as in `put`. */
   readonly isBare?: boolean;
 }
 
-/** Encodes values and stores them as objects. */
+/**
+ * Encodes values and stores them as objects. The methods differ in what they do if the store is full: `put`, `putMany`
+ * and `putIf` block, `putAsync`, `putTransient` and `putWhenFits` wait on the event loop, and `tryPut` gives up.
+ */
 export class Writer {
-  readonly segment: Segment;
-  readonly codec: ObjectCodec;
+  readonly #segment: Segment;
+  readonly #codec: ObjectCodec;
   readonly #core: Segment["core"];
   readonly #at: Segment["at"];
   readonly #refs: Refs;
@@ -61,10 +63,10 @@ export class Writer {
     collector: Governor,
     lock: LockGate,
   ) {
-    this.segment = segment;
+    this.#segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
-    this.codec = codec;
+    this.#codec = codec;
     this.#refs = refs;
     this.#reclaimer = reclaimer;
     this.#gc = collector;
@@ -80,29 +82,21 @@ export class Writer {
   // Loaded on first use, because few values have parts.
   #partWriter(): PartWriter {
     const { PartWriter } = require("./part-writer.ts") as typeof import("./part-writer.ts");
-    return new PartWriter(this.segment, this.codec, this.#refs);
+    return new PartWriter(this.#segment, this.#codec, this.#refs);
   }
 
-  put(value: unknown, options?: PutOptions): ObjectRef {
-    const codec = this.codec;
-    if (codec.busy) return codec.reentrant(() => this.put(value, options));
+  /** With `isBare`, a small object without options gets a `BareRef`. */
+  put(value: unknown, options?: PutOptions, isBare = false): ObjectRef {
+    const codec = this.#codec;
+    if (codec.busy) return codec.reentrant(() => this.put(value, options, isBare));
     // Validate the name before encoding. It is written again later, because a getter in the value may use the store.
     if (options?.name !== undefined) this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value, undefined, options?.identity);
     if (typeof bytes !== "number") return this.#putLarge(bytes, options);
     if (options !== undefined) return this.#putSmallWith(bytes, options);
-    const token = this.#core.plasmid_put_small(this.#at, bytes);
-    return this.#refs.adopt(token > 0 ? token : this.#putSmallAgain(token, bytes));
-  }
-
-  /** Like `put`, but returns a `BareRef` for a small object. */
-  putBare(value: unknown): ObjectRef {
-    const codec = this.codec;
-    if (codec.busy) return codec.reentrant(() => this.putBare(value));
-    const bytes = codec.encodeSmall(value);
-    if (typeof bytes !== "number") return this.#putLarge(bytes);
-    const token = this.#core.plasmid_put_small(this.#at, bytes);
-    return this.#refs.bare(token > 0 ? token : this.#putSmallAgain(token, bytes));
+    const code = this.#core.plasmid_put_small(this.#at, bytes);
+    const token = code > 0 ? code : this.#putSmallAgain(code, bytes);
+    return isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
   }
 
   /**
@@ -111,7 +105,7 @@ export class Writer {
    * @throws NameTakenError if the condition fails.
    */
   putIf(value: unknown, options: PutOptions & { name: string }, condition?: PutCondition): BareRef {
-    const codec = this.codec;
+    const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putIf(value, options, condition));
     this.#refs.writeName(options.name);
     const bytes = codec.encodeSmall(value, undefined, options.identity);
@@ -124,95 +118,17 @@ export class Writer {
     return this.#refs.bare(item.token, item.words, SmallItem.refAt);
   }
 
-  /**
-   * Stores the value for a ref created in advance. Returns false if the object already exists or is no longer needed.
-   *
-   * @throws EncodeError, StoreFullError, and the errors of contained refs
-   */
-  fulfil(ref: ObjectRef, value: unknown): boolean {
-    const object = this.#beginFulfil(ref, value);
-    if (typeof object === "boolean") return object;
-    try {
-      this.#writeParts(object);
-      const items = itemsOf(ref, object);
-      const attempt = () => this.#core.plasmid_create(this.#at, items.words);
-      return this.#sealPromised(ref, this.#reclaim(attempt(), attempt, [object]));
-    } finally {
-      releaseParts(object);
-    }
-  }
-
-  /** Like `fulfil`, but waits asynchronously for space. */
-  fulfilAsync(ref: ObjectRef, value: unknown, options: { timeoutMs: number }): boolean | Promise<boolean> {
-    const object = this.#beginFulfil(ref, value);
-    if (typeof object === "boolean") return object;
-    return this.#afterParts(object, options, () => this.#fulfilWhenFits(ref, object, options));
-  }
-
-  #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: { timeoutMs: number }): boolean | Promise<boolean> {
-    let items = itemsOf(ref, object);
-    const code = this.#core.plasmid_create(this.#at, items.words);
-    if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
-    // Copy before waiting: the next call overwrites the exchange buffer, and the caller may reuse its buffers.
-    object.inband = object.inband.slice();
-    object.buffers = object.buffers.map(privateCopy);
-    items = itemsOf(ref, object);
-    const again = (onDisk: boolean) => {
-      items.setOnDisk(onDisk);
-      return this.#core.plasmid_create(this.#at, items.words);
-    };
-    return this.#reclaimer
-      .reclaimOrOverflow(again, payloadBytes(object), options)
-      .then(draft => this.#sealPromised(ref, draft));
-  }
-
-  // Stores a small value right away. For any other, returns the encoded object.
-  #beginFulfil(ref: ObjectRef, value: unknown): boolean | EncodedObject {
-    if (this.codec.busy) return this.codec.reentrant(() => this.#beginFulfil(ref, value));
-    const encoded = this.codec.encodeSmall(value);
-    if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
-      this.#reclaimer.reuse.requestedBytes += encoded;
-      const code = this.segment.byRef.fulfil(ref, encoded);
-      if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
-    }
-    const object = this.#objectOf(encoded, ItemFlag.REMOTE);
-    this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
-    return object;
-  }
-
-  // Builds the object to store. A numeric `encoded` is the length of a small value in the exchange buffer.
-  #objectOf(encoded: number | EncodedValue, flags: number): EncodedObject {
+  /** Builds the object to store. A numeric `encoded` is the length of a small value in the exchange buffer. */
+  objectOf(encoded: number | EncodedValue, flags: number): EncodedObject {
     if (typeof encoded !== "number") return { ...encoded, flags };
-    return { inband: this.segment.data.subarray(0, encoded), buffers: [], references: [], flags };
-  }
-
-  // Seals the draft for `ref`. `draft` is a token or an error code. Returns false if the object is no longer needed.
-  #sealPromised(ref: ObjectRef, draft: number): boolean {
-    if (!this.#isFulfilled(ref, draft)) return false;
-    const token = this.segment.sealOrDiscard(draft);
-    if (!this.#isFulfilled(ref, token)) return false;
-    this.#core.plasmid_forget(this.#at, token);
-    return true;
-  }
-
-  // Returns true for a success code, and false if the object already exists or is gone. Throws for other codes.
-  #isFulfilled(ref: ObjectRef, code: number): boolean {
-    if (code >= 0) return true;
-    if (code === Code.ALREADY_SEALED) return false;
-    const error = this.#failed(code, undefined);
-    if (code !== Code.LOST && code !== Code.FREED) throw error;
-    // LOST or FREED may be about a ref inside the value, not this object. If this object is still pending, throw.
-    const state = new Int32Array(1);
-    this.#core.plasmid_states(this.#at, packRefs([ref]), 1, state);
-    if (state[0] === Code.NOT_SEALED) throw error;
-    return false;
+    return { inband: this.#segment.data.subarray(0, encoded), buffers: [], references: [], flags };
   }
 
   putMany(values: readonly unknown[], names: readonly (string | undefined)[], options?: PutOptions): ObjectRef[] {
-    if (this.codec.busy) return this.codec.reentrant(() => this.putMany(values, names, options));
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.putMany(values, names, options));
     if (!Array.isArray(values)) {
       const what = `the values are ${showValue(values)}`;
-      throw new InvalidArgumentError(what, { store: this.segment.name }, "pass an array");
+      throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass an array");
     }
     if (values.length === 0) return [];
     if (values.length === 1) return [this.#putSingle(values[0], { ...options, name: names[0] })];
@@ -243,10 +159,10 @@ export class Writer {
   }
 
   /**
-   * Stores a task's output, which is freed with its last ref instead of becoming evictable, and returns its size too.
+   * Stores a value that is freed with its last ref instead of becoming evictable, and returns its size too.
    * Waits for space like `putAsync`, but copies large buffers first.
    */
-  putMeasured(value: unknown, options: WaitOptions): Promise<MeasuredObject> {
+  putTransient(value: unknown, options: WaitOptions): Promise<MeasuredObject> {
     return this.#putMeasured(value, options, { keepsBuffers: false, flags: ItemFlag.TRANSIENT });
   }
 
@@ -256,7 +172,7 @@ export class Writer {
     { keepsBuffers, flags }: { keepsBuffers: boolean; flags: number },
   ): Promise<MeasuredObject> {
     const deadline = now() + timeoutOf(options);
-    checkSignal(options, this.segment.name);
+    checkSignal(options, this.#segment.name);
     const put = async (object: EncodedObject) => {
       object.flags |= flags;
       try {
@@ -281,7 +197,8 @@ export class Writer {
     return this.#putByDeadline(object, options, deadline, keepsBuffers);
   }
 
-  #writeParts(object: EncodedObject, condition?: PutCondition): void {
+  /** Stores the parts of an object that has any. */
+  writeParts(object: EncodedObject, condition?: PutCondition): void {
     if (object.parts === undefined) return;
     using _ = this.#holdPrevious(condition);
     this.#partWriter().write(object, part => this.#putObjects([part])[0]);
@@ -292,8 +209,8 @@ export class Writer {
     return condition?.isUpdate && condition.owner ? this.#refs.tryHold(condition.owner) : undefined;
   }
 
-  // Stores the object's parts, and then calls `put`. Waits only if there is no space for them right now.
-  #afterParts<T>(object: EncodedObject, options: WaitOptions, put: () => T | Promise<T>): T | Promise<T> {
+  /** Stores the object's parts, and then calls `put`. Waits only if there is no space for them right now. */
+  afterParts<T>(object: EncodedObject, options: WaitOptions, put: () => T | Promise<T>): T | Promise<T> {
     if (object.parts === undefined) return put();
     let result: T | Promise<T> | undefined;
     try {
@@ -318,7 +235,7 @@ export class Writer {
     await this.#partWriter().writeAsync(
       object,
       part => this.#putAwaited(part, { signal }, deadline, true),
-      () => checkSignal(options, this.segment.name),
+      () => checkSignal(options, this.#segment.name),
     );
   }
 
@@ -327,38 +244,25 @@ export class Writer {
    * as the call returns.
    */
   putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
-    const codec = this.codec;
+    const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options));
     const encoded = codec.encodeSmall(value);
     if (typeof encoded === "number") {
       const token = this.#core.plasmid_put_small(this.#at, encoded);
       if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
     }
-    return this.putEncoded(encoded, options);
-  }
-
-  /** Stores a value if `isWanted` accepts its size and there is space right now. Otherwise returns a snapshot of it. */
-  putOrSnapshot(value: unknown, isWanted: (bytes: number) => boolean): MeasuredObject | Snapshot {
-    if (this.codec.busy) return this.codec.reentrant(() => this.putOrSnapshot(value, isWanted));
-    const object = this.#objectOf(this.codec.encodeSmall(value), 0);
-    const bytes = payloadBytes(object);
-    if (object.parts !== undefined || !isWanted(bytes)) return new Snapshot(object);
-    const items = new Items([object]);
-    const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
-    return code < 0 ? new Snapshot(object) : { ref: this.#adoptFirst(items, code), bytes };
-  }
-
-  /** Like `putWhenFits`, for a freshly encoded value. A numeric `encoded` is its length in the exchange buffer. */
-  putEncoded(encoded: number | EncodedValue, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
-    const object = this.#objectOf(encoded, 0);
+    const object = this.objectOf(encoded, 0);
     const put = () =>
       this.#putIfFits(object) ?? this.#putByDeadline(object, options, now() + timeoutOf(options), false);
-    return this.#afterParts(object, options, put);
+    return this.afterParts(object, options, put);
   }
 
-  /** Stores encoded bytes, if there is space right now, as an object that is removed as soon as nothing retains it. */
-  putTransient(inband: Uint8Array): ObjectRef | undefined {
-    return this.#putIfFits({ inband, buffers: [], references: [], flags: ItemFlag.TRANSIENT });
+  /** Stores a value without parts, unless that fails or needs to reclaim space. `flags` are bits of `ItemFlag`. */
+  tryPut(encoded: EncodedValue, flags = 0): ObjectRef | undefined {
+    if (encoded.parts !== undefined) return undefined;
+    const items = new Items([{ ...encoded, flags }]);
+    const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
+    return code < 0 ? undefined : this.#adoptFirst(items, code);
   }
 
   #putIfFits(object: EncodedObject): ObjectRef | undefined {
@@ -380,7 +284,7 @@ export class Writer {
     const attempt = () => {
       if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw this.#bufferChangedError();
       items = new Items([object]);
-      setCondition(this.segment, options[CONDITION]?.());
+      setCondition(this.#segment, options[CONDITION]?.());
       return this.#core.plasmid_put_many(this.#at, items.words, 1);
     };
     const lock = this.#lock;
@@ -406,12 +310,12 @@ export class Writer {
     const limit = { ...options, timeoutMs: deadline - now(), stalledMs: lock.timeoutMs };
     const attemptInTurn = () => {
       if (lock.error !== undefined) throw lock.error;
-      return this.segment.checkLock(lock.briefly(attempt));
+      return this.#segment.checkLock(lock.briefly(attempt));
     };
     try {
       return await lock.retry(attemptInTurn, limit);
     } catch (error) {
-      checkSignal(options, this.segment.name);
+      checkSignal(options, this.#segment.name);
       throw error;
     }
   }
@@ -425,7 +329,7 @@ export class Writer {
   }
 
   #encode(value: unknown, options?: PutOptions, blobs?: Blobs, keep?: Keep): EncodedObject {
-    return this.codec.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
+    return this.#codec.encode(value, flagsOf(options), nameOf(options), blobs, keep, options?.identity);
   }
 
   /** Like `#encode`, but reads the value's Blobs first. */
@@ -438,14 +342,15 @@ export class Writer {
     const blobs = new Blobs();
     let keep: Keep | undefined = message => message;
     const encode = (value: unknown) => {
-      if (this.codec.busy) return this.codec.reentrant(() => this.#encode(value, options, blobs));
+      if (this.#codec.busy) return this.#codec.reentrant(() => this.#encode(value, options, blobs));
       const object = this.#encode(value, options, blobs, keep);
       // Only the first encoding may stay in scratch memory. Other calls could overwrite a later one before its put.
       keep = undefined;
       return object;
     };
-    const read = (reading: Promise<void>) => within(reading, "reading its Blobs", options, deadline, this.segment.name);
-    return blobs.run(value, encode, { ...this.codec.cloneOptions, keepsBuffers }, read);
+    const read = (reading: Promise<void>) =>
+      within(reading, "reading its Blobs", options, deadline, this.#segment.name);
+    return blobs.run(value, encode, { ...this.#codec.cloneOptions, keepsBuffers }, read);
   }
 
   #putObjects(objects: readonly EncodedObject[], name?: string): ObjectRef[] {
@@ -457,15 +362,16 @@ export class Writer {
     this.#gc.serveRequest();
     try {
       for (const object of objects) {
-        this.#writeParts(object, condition);
+        this.writeParts(object, condition);
         this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
       }
       const items = new Items(objects);
       const attempt = () => {
-        setCondition(this.segment, condition);
+        setCondition(this.#segment, condition);
         return this.#core.plasmid_put_many(this.#at, items.words, objects.length);
       };
-      const code = this.#reclaim(attempt(), attempt, objects);
+      let code = attempt();
+      if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimFor(objects, attempt);
       if (code < 0) throw this.#failed(code, name ?? failedName(objects, items));
       return items;
     } finally {
@@ -485,9 +391,9 @@ export class Writer {
 
   #createSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
     const item = this.#smallItem;
-    if (bytes >= SMALL_BYTES) this.#reclaimer.reuse.collectAndWait(bytes);
+    if (bytes >= MIN_COLLECTING_BYTES) this.#reclaimer.reuse.collectAndWait(bytes);
     item.set(bytes, options.name === undefined ? 0 : this.#refs.writeName(options.name), flagsOf(options));
-    setCondition(this.segment, condition);
+    setCondition(this.#segment, condition);
     let code = this.#core.plasmid_put_many(this.#at, item.at, 1);
     if (SpaceReclaimer.isOutOfSpace(code)) code = this.#putItemAgain(bytes, condition);
     if (code < 0) throw this.#failed(code, options.name);
@@ -497,7 +403,7 @@ export class Writer {
   // Reclaims space and retries a small put that has options. A separate method, as it is rarely needed.
   #putItemAgain(bytes: number, condition: PutCondition | undefined): number {
     const attempt = () => {
-      setCondition(this.segment, condition);
+      setCondition(this.#segment, condition);
       return this.#core.plasmid_put_many(this.#at, this.#smallItem.at, 1);
     };
     return this.#reclaimer.reclaim(attempt, bytes);
@@ -505,17 +411,16 @@ export class Writer {
 
   // Builds a put's error with the core's detail message, which names the contained ref if one caused the failure.
   #failed(code: number, name: string | undefined): Error {
-    return this.segment.failure(code, name === undefined ? undefined : JSON.stringify(name), true);
+    return this.#segment.failure(code, name === undefined ? undefined : JSON.stringify(name), true);
   }
 
   // Handles a failed small put: reclaims space and retries, or throws. The value is still in the exchange buffer.
   #putSmallAgain(code: number, bytes: number): number {
     const attempt = () => this.#core.plasmid_put_small(this.#at, bytes);
-    return this.segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes) : code);
+    return this.#segment.check(SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes) : code);
   }
 
-  #reclaim(code: number, attempt: () => number, objects: readonly EncodedObject[]): number {
-    if (!SpaceReclaimer.isOutOfSpace(code)) return code;
+  #reclaimFor(objects: readonly EncodedObject[], attempt: () => number): number {
     const sizes = objects.map(payloadBytes);
     return this.#reclaimer.reclaim(
       attempt,
@@ -527,7 +432,7 @@ export class Writer {
   #bufferChangedError(): Error {
     return new InvalidArgumentError(
       "a buffer of the value was transferred or resized while putAsync waited for space",
-      { store: this.segment.name },
+      { store: this.#segment.name },
       "do not modify the value until the promise settles",
     );
   }
@@ -537,11 +442,4 @@ function failedName(objects: readonly EncodedObject[], items: Items): string | u
   const at = objects.findIndex((_, i) => items.status(i) < 0);
   const name = objects[at]?.name;
   return name && nameOfBytes(name);
-}
-
-/** Builds the native call's argument for storing `object` under the slot and id of an existing ref. */
-function itemsOf(ref: ObjectRef, object: EncodedObject): Items {
-  const items = new Items([object]);
-  writeRef(items.signed, items.refAt(0), ref);
-  return items;
 }

@@ -4,6 +4,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { whenAborted } from "../../base/race.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { pendingOf } from "../../store/access.ts";
 import { cancelledCall } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { PoolClient } from "./client.ts";
@@ -57,7 +58,7 @@ export function callWithin(
 ): ObjectRef {
   const { store } = pool;
   if (signal?.aborted) {
-    const unsent = store.internals.refs.promise();
+    const unsent = pendingOf(store).promise();
     rejectResults(store, [unsent], cancelledCall(method));
     return unsent;
   }

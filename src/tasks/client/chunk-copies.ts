@@ -1,6 +1,7 @@
 import { payloadBytes } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { Snapshot } from "../../object/snapshot.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 
@@ -29,12 +30,15 @@ export class ChunkCopies {
 
   /** @throws EncodeError */
   add(list: readonly unknown[]): ChunkCopy {
-    const isWanted = (bytes: number) => bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft;
-    const copy = this.#store.internals.writer.putOrSnapshot(list, isWanted);
-    if (copy instanceof Snapshot) return { list: copy, bytes: payloadBytes(copy) };
-    this.#bytesLeft -= copy.bytes;
-    this.#unsent.add(copy.ref);
-    return { list: copy.ref, bytes: copy.bytes };
+    const { codec, writer } = valuesOf(this.#store);
+    return codec.withEncoded(list, encoded => {
+      const bytes = payloadBytes(encoded);
+      const ref = bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft ? writer.tryPut(encoded) : undefined;
+      if (ref === undefined) return { list: new Snapshot(encoded), bytes };
+      this.#bytesLeft -= bytes;
+      this.#unsent.add(ref);
+      return { list: ref, bytes };
+    });
   }
 
   /** From now on, the chunk's job frees its arguments. */

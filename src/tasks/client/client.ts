@@ -4,6 +4,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { attachmentOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
@@ -124,7 +125,7 @@ export abstract class PoolClient implements TaskPool {
     this.checkSpace();
     const list = this.#listOf(task)(args);
     const send = this.#prepare({ task, args, list, options, each: false });
-    return send(this.isHost ? this.store.internals.writer.putBare(list) : this.store.put(list));
+    return send(this.isHost ? valuesOf(this.store).writer.put(list, undefined, true) : this.store.put(list));
   }
 
   /** @internal See `Task.submitAsync`. */
@@ -136,14 +137,14 @@ export abstract class PoolClient implements TaskPool {
 
   // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space.
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
-    const { writer } = this.store.internals;
+    const { codec, writer } = valuesOf(this.store);
     const { list } = call;
     call.stopped?.throwIfAborted();
     if (this.isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
       const snapshotted = {
         ...call,
-        list: isRef(list) ? list : writer.codec.snapshot(list),
+        list: isRef(list) ? list : codec.snapshot(list),
         options: { ...call.options },
       };
       return this.shutdown.track(this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted)));
@@ -202,7 +203,7 @@ export abstract class PoolClient implements TaskPool {
   #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
     if (this.isNode || this.workers === 0) return true;
     if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;
-    return this.store.internals.segment.spills;
+    return attachmentOf(this.store).segment.spills;
   }
 
   // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.
@@ -211,9 +212,9 @@ export abstract class PoolClient implements TaskPool {
     const isStream = !each && isGenerator(task.run);
     const rules = jobOptionsOf(task.options, options, hasSignal);
     const count = returns ?? (isStream ? 2 : 1);
-    const { refs } = this.store.internals;
+    const pending = pendingOf(this.store);
     const results: ObjectRef[] = held ?? [];
-    while (results.length < count) results.push(held === undefined ? refs.promise() : refs.promiseBare());
+    while (results.length < count) results.push(held === undefined ? pending.promise() : pending.promiseBare());
     const { module } = task;
     const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
@@ -233,7 +234,7 @@ export abstract class PoolClient implements TaskPool {
         args: storedArgs,
         results: isStream ? withoutValues(this.store, results) : results,
         options: rules,
-        needs: needs?.map(ref => refs.borrow(ref)),
+        needs: needs?.map(ref => refsOf(this.store).borrow(ref)),
         near,
         onEnd,
       });
@@ -252,7 +253,7 @@ export abstract class PoolClient implements TaskPool {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
     const storedArgs = this.putForActor(withContext(args, captureContext()));
-    const result = this.store.internals.refs.promise();
+    const result = pendingOf(this.store).promise();
     const previous = this.#delayed.size === 0 ? undefined : this.#delayed.get(keyOf(actor));
     if (previous === undefined && !(storedArgs instanceof Promise)) {
       this.sendCall(actor, method, storedArgs, result);
@@ -299,7 +300,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Stores the arguments of an actor's constructor or method, waiting for space if needed. */
   protected putForActor(args: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
-    return this.store.internals.writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS });
+    return valuesOf(this.store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS });
   }
 
   /** @internal */
@@ -440,11 +441,11 @@ function keyOf({ number, node }: ActorAddress): string {
 
 /** Frees a result that no other code has a ref to, and its entry in the object table. */
 function discard(result: BareRef): void {
-  const { store, node, closed } = result.home as Store["internals"];
-  if (closed) return;
+  const store = storeOfRef(result)!;
+  if (store.closed) return;
   // A result is still pending if its call was never submitted.
-  if (!node.isPromised(wordsOf(result))) freeArguments(store as Store, result);
-  node.release(result.token);
+  if (!pendingOf(store).isPending(result)) freeArguments(store, result);
+  refsOf(store).forget(result.token);
 }
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */
@@ -455,15 +456,4 @@ function mayFreeSpace(argument: unknown): boolean {
 
 function mayContainRefs(argument: unknown): boolean {
   return typeof argument === "object" && argument !== null && !isRef(argument);
-}
-
-/** Patches `store.getSync` to call `prepare` with the still pending results before it blocks the thread. */
-export function beforeBlocking(store: Store, prepare: (missing: readonly ObjectRef[]) => void): void {
-  const getSync = store.getSync.bind(store) as (...args: unknown[]) => unknown;
-  store.getSync = ((target: unknown, ...rest: unknown[]) => {
-    const refs = [target].flat().filter(isRef);
-    const missing = refs.filter(ref => store.internals.node.isPromised(wordsOf(ref)));
-    if (missing.length > 0) prepare(missing);
-    return getSync(target, ...rest);
-  }) as Store["getSync"];
 }

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 
 /** The interface that every registered pool provides. */
@@ -14,7 +15,7 @@ export interface OpenPool {
 const pools = keptAcrossReloads("pools", (): OpenPool[] => []);
 
 /** Closed pools, by the `home` of their refs. After a drain, their results can still be read. */
-const closedPools = new WeakMap<object, OpenPool>();
+const closedPools = new WeakMap<Store, OpenPool>();
 
 /** The most recently opened pool that is still open. @throws InvalidArgumentError if there is none */
 export function currentPool(): OpenPool {
@@ -25,10 +26,11 @@ export function currentPool(): OpenPool {
 
 /** Finds the pool that owns `ref`, else the newest pool on the named store, else the current pool. */
 export function findPool(store: string | undefined, ref?: ObjectRef): OpenPool {
-  const own = ref && pools.findLast(pool => pool.store.internals === ref.home);
+  const own = ref && pools.findLast(pool => pool.store === storeOfRef(ref));
   const open = own ?? pools.findLast(pool => pool.store.name === store);
   if (open !== undefined) return open;
-  const closed = ref?.home && closedPools.get(ref.home);
+  const home = ref && storeOfRef(ref);
+  const closed = home && closedPools.get(home);
   return closed?.store.closed === false ? closed : currentPool();
 }
 
@@ -38,6 +40,6 @@ export function enterPool(pool: OpenPool): () => void {
   return () => {
     const at = pools.lastIndexOf(pool);
     if (at >= 0) pools.splice(at, 1);
-    closedPools.set(pool.store.internals, pool);
+    closedPools.set(pool.store, pool);
   };
 }

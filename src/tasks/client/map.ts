@@ -6,6 +6,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { race, whenAborted } from "../../base/race.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ListSource } from "../protocol/arguments.ts";
@@ -64,7 +65,7 @@ export interface MapPool {
 /** See `PoolClient.map`. `task` names the task in errors. */
 export async function runMap(pool: MapPool, task: string, items: Items, settings: MapSettings): Promise<unknown[]> {
   const { chunk: chunkSize, timeoutMs, signal } = settings;
-  const { codec } = pool.store.internals;
+  const { codec } = valuesOf(pool.store);
   const stopped = new AbortController();
   const { capacity, used } = pool.store.stats();
   const chunks = new RunningChunks(pool, stopped, capacity - used);
@@ -239,12 +240,12 @@ class ResultReader {
     using result = ref;
     const store = this.#store;
     if (!store.contains(result)) await store.wait([result]);
-    const small = store.internals.resolver.peekSmall(result);
+    const small = valuesOf(store).resolver.peekSmall(result);
     if (small !== undefined) return small.value;
-    const bytes = store.internals.server.objectInfo(result)?.bytes ?? 0;
+    const bytes = inspectorOf(store).objectInfo(result)?.bytes ?? 0;
     if (bytes >= BUFFER_THRESHOLD) this.#viewBytesLeft -= bytes;
     return bytes >= BUFFER_THRESHOLD && this.#viewBytesLeft < 0
-      ? store.internals.copyOf(result)
+      ? valuesOf(store).resolver.copyOf(result)
       : await store.get(result);
   }
 }

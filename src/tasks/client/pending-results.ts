@@ -1,4 +1,5 @@
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { RefWords } from "../protocol/messages.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
@@ -18,11 +19,11 @@ export class PendingResults {
 
   /** Forgets the finished calls, and returns the results of the others. */
   prune(store: Store): readonly RefWords[] {
-    this.#results = pendingOf(store, this.#results);
+    this.#results = stillPending(store, this.#results);
     return this.#results;
   }
 }
 
-export function pendingOf(store: Store, results: readonly RefWords[]): RefWords[] {
-  return store.closed ? [] : results.filter(words => store.internals.node.isPromised(words));
+export function stillPending(store: Store, results: readonly RefWords[]): RefWords[] {
+  return store.closed ? [] : results.filter(words => pendingOf(store).isPending(refAt(words)));
 }

@@ -1,5 +1,6 @@
 import { decode, Encoder } from "../../codec/index.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Task, TaskSettings } from "./task.ts";
 
@@ -35,7 +36,7 @@ export class SentFunctions {
   put(store: Store, task: Task): ObjectRef<Uint8Array> {
     const known = this.#last.get(task);
     // A connected pool changes its store if the server has recreated it.
-    const last = known?.ref.home === store.internals ? known : undefined;
+    const last = known && storeOfRef(known.ref) === store ? known : undefined;
     if (last !== undefined && last.bytes === undefined) return last.ref;
     if (last?.bytes !== undefined && last.bytes.length > MAX_REENCODED_BYTES)
       return freeze(task, last, `they exceed ${MAX_REENCODED_BYTES / 1024} KiB`);

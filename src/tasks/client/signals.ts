@@ -4,7 +4,7 @@ import type { Store } from "../../store/store.ts";
 import type { RefWords } from "../protocol/messages.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
-import { PendingResults, pendingOf } from "./pending-results.ts";
+import { PendingResults, stillPending } from "./pending-results.ts";
 
 interface Canceller {
   readonly store: Store;
@@ -39,7 +39,7 @@ export class Signals {
   /** Cancels tasks as an aborted signal does. */
   cancel(results: readonly RefWords[]): void {
     const cancel = () => {
-      for (const words of pendingOf(this.#pool.store, results)) this.#pool.cancel(refAt(words));
+      for (const words of stillPending(this.#pool.store, results)) this.#pool.cancel(refAt(words));
     };
     cancel();
     // Cancel again after a grace period. Cancelling a task twice kills its worker if the task is still running.

@@ -2,6 +2,7 @@ import { FreedError, InvalidArgumentError, ObjectLostError } from "../../base/er
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { findPool } from "./current.ts";
 
@@ -113,13 +114,13 @@ export function refStream(end: ObjectRef<number>, first: ObjectRef<StreamCell | 
 
 /** Makes the ref to the head of a generator's value list non-owning. An owning ref would keep all values alive. */
 export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]): ObjectRef[] {
-  return [end!, store.internals.refs.borrow(first!)];
+  return [end!, refsOf(store).borrow(first!)];
 }
 
 /** Resumes or stops the generator that is paused at `gate`. No-op if its worker has exited. */
 export function openGate(store: Store, gate: ObjectRef, shouldContinue: boolean): void {
   try {
-    store.internals.writer.fulfil(store.internals.refs.promise(gate), shouldContinue);
+    pendingOf(store).fulfil(pendingOf(store).promise(gate), shouldContinue);
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }

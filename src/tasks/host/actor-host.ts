@@ -4,6 +4,7 @@ import { WaitGroup } from "../../base/wait-group.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
@@ -129,7 +130,7 @@ export class ActorHost {
 
   /** Waits for the constructor. @throws (rejects) TaskError, ActorDiedError */
   async constructed(): Promise<void> {
-    await this.#store.internals.lock.retry(() => this.#store.get(this.#made));
+    await gateOf(this.#store).retry(() => this.#store.get(this.#made));
     await this.#constructing;
   }
 
@@ -193,7 +194,7 @@ export class ActorHost {
 
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
-    const onExit = () => this.#store.internals.lock.run(() => this.#onExit(child));
+    const onExit = () => gateOf(this.#store).run(() => this.#onExit(child));
     const { program, open, code } = this.#workers;
     const child: ActorProcess = isInProcess()
       ? new InlineActor(this.#store, onMessage, onExit)
@@ -214,7 +215,7 @@ export class ActorHost {
 
   async #readTraits(made: ObjectRef, signal: AbortSignal): Promise<void> {
     try {
-      this.#traits = (await this.#store.internals.lock.retry(() => this.#store.get(made, { signal }))) as ActorTraits;
+      this.#traits = (await gateOf(this.#store).retry(() => this.#store.get(made, { signal }))) as ActorTraits;
     } catch {
       // `constructed` reports a failed start, and the calls report a failed restart.
     }
@@ -266,11 +267,10 @@ export class ActorHost {
     this.#exit.abort();
     if (this.#store.closed) return;
     this.#unsent.length = 0;
-    const isPending = ({ result }: Pick<Call, "result">) => this.#store.internals.node.isPromised(wordsOf(result));
+    const isPending = ({ result }: Pick<Call, "result">) => pendingOf(this.#store).isPending(result);
     const isConstructed = !isPending({ result: this.#made });
     // This needs the store's lock, so it comes before anything that cannot be repeated.
-    const made =
-      isConstructed && !this.#hasEnded && this.#restarts > 0 ? this.#store.internals.refs.promise() : this.#made;
+    const made = isConstructed && !this.#hasEnded && this.#restarts > 0 ? pendingOf(this.#store).promise() : this.#made;
     const { pending = [], settled = [] } = Object.groupBy(this.#calls.takeAll(), call =>
       isPending(call) ? "pending" : "settled",
     );

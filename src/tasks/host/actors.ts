@@ -2,6 +2,7 @@ import { checkInteger } from "../../base/arguments.ts";
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { gateOf, inspectorOf, maintenanceOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
@@ -163,7 +164,7 @@ export class Actors {
 
   #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
     const number = ++this.#lastNumber;
-    const made = this.#store.internals.refs.promise();
+    const made = pendingOf(this.#store).promise();
     // This can fail, so it comes before the actor's process is started.
     const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
@@ -284,7 +285,7 @@ export class Actors {
       try {
         this.#endDropped();
       } catch (error) {
-        if (!(error instanceof StoreDestroyedError || this.#store.internals.lock.catches(error))) throw error;
+        if (!(error instanceof StoreDestroyedError || gateOf(this.#store).catches(error))) throw error;
       }
     };
     this.#timer ??= startInterval(poll, UNREACHABLE_ACTOR_POLL_MS).unref();
@@ -292,7 +293,7 @@ export class Actors {
 
   #endDropped(): void {
     // Reap dead processes first, because their refs would still keep actors alive.
-    this.#store.internals.server.reap();
+    maintenanceOf(this.#store).reap();
     for (const [number, entry] of this.#entries) {
       const { token } = entry;
       if (token === undefined || isRetainedByCall(entry) || this.#isRetained(entry.retainer)) continue;
@@ -314,8 +315,8 @@ export class Actors {
 
   /** Whether this node still uses another node's object. Refs to it from evictable objects don't count as a use. */
   isInUse(ref: ObjectRef): boolean {
-    this.#store.internals.server.reap();
-    const here = this.#store.internals.server.localRef(ref);
+    maintenanceOf(this.#store).reap();
+    const here = refsOf(this.#store).localRef(ref);
     const needed: ObjectRef[] = [];
     return here !== undefined && (this.#findRetainer(here, needed) !== undefined || needed.length > 0);
   }
@@ -326,7 +327,7 @@ export class Actors {
 
   /** Whether a process, a pin or a name keeps an object alive. */
   #isRetained(ref: ObjectRef | undefined): boolean {
-    const info = ref && this.#store.internals.server.objectInfo(ref);
+    const info = ref && inspectorOf(this.#store).objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
     // Don't count the pin held on behalf of other nodes: `#askOthers` checks whether they still use the object.
     const pins = info.pins - Number(this.#isNeededElsewhere(ref!));
@@ -340,8 +341,8 @@ export class Actors {
   #findRetainer(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
     if (this.#isRetained(ref) || depth === MAX_DEPTH) return ref;
     if (this.#isNeededElsewhere(ref)) needed.push(ref);
-    if (!this.#store.internals.server.objectInfo(ref)?.contained) return undefined;
-    for (const steps = this.#store.internals.server.containerSteps(ref); ; ) {
+    if (!inspectorOf(this.#store).objectInfo(ref)?.contained) return undefined;
+    for (const steps = inspectorOf(this.#store).containerSteps(ref); ; ) {
       const { done, value } = steps.next();
       if (done) return value.map(container => this.#findRetainer(container, needed, depth + 1)).find(Boolean);
     }

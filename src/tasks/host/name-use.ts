@@ -4,6 +4,7 @@ import { warnOnce } from "../../base/arguments.ts";
 import { PlasmidError } from "../../base/errors.ts";
 import { type ProcessId, pidLabel } from "../../base/process-id.ts";
 import { wyhash } from "../../runtime/hash.ts";
+import { gateOf, maintenanceOf, structuresOf } from "../../store/access.ts";
 import { Claims, claimBytes } from "../../store/shared/claims.ts";
 import { StructureKind } from "../../store/shared/structures.ts";
 import type { Store } from "../../store/store.ts";
@@ -19,10 +20,10 @@ const PLAIN_NAME = /^[ -~]{0,200}$/;
  * does. The record is a permit of a semaphore, because the store releases the permits of a process that is killed.
  */
 export function announceName(store: Store, name: string): (() => void) | undefined {
-  const { structures, server, lock } = store.internals;
+  const structures = structuresOf(store);
   const key = `plasmid.actor:${PLAIN_NAME.test(name) ? name : wyhash(name).toString(16)}`;
   try {
-    server.reap();
+    maintenanceOf(store).reap();
     const structure = structures.open(StructureKind.semaphore, key, { bytes: claimBytes(), isPersistent: false })!;
     const claims = new Claims(structures, structure);
     const own = claims.tryAcquire(ONE_OF_MANY);
@@ -30,7 +31,7 @@ export function announceName(store: Store, name: string): (() => void) | undefin
     const earlier = claims.list().find(({ token }) => token < (own?.token ?? Infinity));
     if (earlier !== undefined) warnOnce(`${store.name} ${key}`, () => warningOf(store.name, name, earlier.process));
     return () =>
-      lock.run(() => {
+      gateOf(store).run(() => {
         if (store.closed) return;
         if (own !== undefined) claims.release(own.row);
         structures.segment.detachAndRelease(structure.buffer);

@@ -1,5 +1,6 @@
 import { now } from "../../base/clock.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
+import { attachmentOf, gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import "../client/names.ts";
 import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
@@ -146,7 +147,7 @@ export class TaskHost {
       ...limits
     } = options;
     this.#store = store;
-    this.#lock = store.internals.lock;
+    this.#lock = gateOf(store);
     this.#served = served;
     this.welcome = { workers, isNode };
     const settings: ActorProcesses = {
@@ -156,8 +157,8 @@ export class TaskHost {
         origin: this.#origin,
         parent: process.pid,
         code,
-        gc: store.internals.gc.mode,
-        polling: store.internals.waits.pollingOption,
+        gc: attachmentOf(store).gc.mode,
+        polling: attachmentOf(store).waits.pollingOption,
         forwardsLines,
         takesBack: true,
         ...this.welcome,
@@ -301,7 +302,7 @@ export class TaskHost {
   release(result: ObjectRef): void {
     // Deferred, because a failure may still be written to the result later in this turn.
     if (this.#released?.push(result) === 1)
-      queueMicrotask(() => this.#store.closed || this.#store.internals.server.release(this.#released!.splice(0)));
+      queueMicrotask(() => this.#store.closed || refsOf(this.#store).release(this.#released!.splice(0)));
   }
 
   /** Relays console output from a client's tasks or actors to that client. */
@@ -388,7 +389,7 @@ export class TaskHost {
     callActor: ({ callActor: { actor, method, args, result } }, from) =>
       this.#lock.run(() => {
         this.#attempt(method, [result], false, ([promised]) =>
-          this.callActor(actor, method, this.#store.internals.refs.bind(refAt(args)), promised!),
+          this.callActor(actor, method, refsOf(this.#store).bind(refAt(args)), promised!),
         );
         from.send({ taken: 1 });
       }),
@@ -415,13 +416,13 @@ export class TaskHost {
     const options = receivedOptions(sent);
     const isResubmitted = this.#clients.resubmits(owner, options);
     const isTaken = this.#attempt(named.task, results, isResubmitted, promised => {
-      const bind = (words: RefWords) => this.#store.internals.refs.bind(refAt(words));
+      const bind = (words: RefWords) => refsOf(this.#store).bind(refAt(words));
       const call = {
         ...named,
         args: bind(args),
         results: named.stream ? withoutValues(this.#store, promised) : promised,
         options,
-        ...(needs !== undefined && { needs: needs.map(words => this.#store.internals.refs.borrowAt(words)) }),
+        ...(needs !== undefined && { needs: needs.map(words => refsOf(this.#store).borrowAt(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
@@ -492,7 +493,7 @@ export class TaskHost {
     // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
     const file = job?.call.file ?? bundle;
     const source = file === undefined ? { module: this.#actorModule(module, owner), type } : { module, type, file };
-    return await this.createActor(source, rules, this.#store.internals.refs.bind(refAt(args)), job?.owner ?? owner);
+    return await this.createActor(source, rules, refsOf(this.#store).bind(refAt(args)), job?.owner ?? owner);
   }
 
   #actorModule(module: string, owner: number): string {
@@ -523,8 +524,9 @@ export class TaskHost {
   ): boolean {
     let promised: ObjectRef[] = [];
     try {
-      const { refs } = this.#store.internals;
-      promised = results.map(words => (isShared && refs.tryHold(refAt(words))) || refs.promise(refAt(words)));
+      const take = (ref: ObjectRef) =>
+        (isShared && refsOf(this.#store).tryHold(ref)) || pendingOf(this.#store).promise(ref);
+      promised = results.map(words => take(refAt(words)));
       work(promised);
       return true;
     } catch (error) {
@@ -539,7 +541,7 @@ export class TaskHost {
     this.#lock.run(() => {
       let answer: ObjectRef;
       try {
-        answer = this.#store.internals.refs.promise(refAt(words));
+        answer = pendingOf(this.#store).promise(refAt(words));
       } catch (error) {
         if (this.#lock.catches(error)) throw error;
         // The client has exited.
@@ -561,7 +563,7 @@ export class TaskHost {
       await this.#lock.retry(() => fulfilWhenFits(this.#store, answer, value)).catch(() => undefined);
     // If the reply is a new actor, also release the ref that keeps it alive, or it would live until our next GC.
     const token = (value as Partial<ActorId> | null)?.token;
-    if (!this.#store.closed) this.#store.internals.server.release(token === undefined ? [answer] : [answer, token]);
+    if (!this.#store.closed) refsOf(this.#store).release(token === undefined ? [answer] : [answer, token]);
   }
 
   #ended(job: Job): void {

@@ -6,12 +6,12 @@ import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
+import { attachmentOf, gateOf, inspectorOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ActorOptions } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
-import { beforeBlocking } from "../client/client.ts";
 import { enterPool } from "../client/current.ts";
 import { PendingResults } from "../client/pending-results.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
@@ -221,7 +221,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       const ask = () => this.ask(answer => ({ hasTasks: true, findActor: "", answer }));
       return !this.isConnected || (await ask()) !== true;
     } catch (error) {
-      return !this.store.internals.lock.catches(error);
+      return !gateOf(this.store).catches(error);
     }
   }
 
@@ -271,7 +271,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const isTooLate = this.#isServerStopping && request.call !== undefined;
     if (this.#connection === undefined || isTooLate) {
       this.#held.add(request);
-    } else if (request.results[0]!.home !== this.store.internals) {
+    } else if (storeOf(request) !== this.store) {
       this.#fail(request, "node", what => `the server's store was recreated, so the arguments of ${what} are gone`);
     } else {
       if (this.#isResubmittable(request)) this.#resubmissions.add(request);
@@ -321,7 +321,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   // Sends batched calls before this thread blocks, so that the server can run them meanwhile.
   #flushBeforeBlocking(): void {
-    beforeBlocking(this.store, () => this.flush());
+    attachmentOf(this.store).pendingReads.beforeBlocking.push(() => this.flush());
   }
 
   #attach(link: ServerLink): void {
@@ -358,7 +358,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   #onReconnect(link: ServerLink): void {
-    if (link.store.internals.id === this.store.internals.id) {
+    if (inspectorOf(link.store).id === inspectorOf(this.store).id) {
       link.store.close();
       this.setHost(this.store, link.welcome);
     } else {

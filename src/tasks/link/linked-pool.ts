@@ -1,5 +1,6 @@
 import { VersionError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
@@ -158,7 +159,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal Sends the message that `build` returns, and returns the reply. `inputs` are retained until then. */
   protected async ask(build: (answer: RefWords) => FromClient, inputs: readonly ObjectRef[] = []): Promise<unknown> {
-    const answer = this.store.internals.refs.promise();
+    const answer = pendingOf(this.store).promise();
     const request = { message: build(wordsOf(answer)), results: [answer], inputs };
     try {
       this.request(request);

@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
+import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure, type FailureData } from "../protocol/failure.ts";
 import type { FromClient, SubmitMessage } from "../protocol/messages.ts";
@@ -27,7 +28,7 @@ export type Request = TaskRequest | OtherRequest;
 
 /** The store in which a request was made. Its pool may have switched to a recreated one since. */
 export function storeOf({ results }: Request): Store {
-  return (results[0]!.home as Store["internals"]).store as Store;
+  return storeOfRef(results[0]!)!;
 }
 
 /** Fails a request from the client's side. `describe` builds the message around the request's name. */

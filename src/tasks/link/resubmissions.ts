@@ -1,5 +1,6 @@
 import { PlasmidError } from "../../base/errors.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
+import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { hasYielded } from "../protocol/arguments.ts";
 import { rejectRequest, type TaskRequest } from "./request.ts";
@@ -51,10 +52,10 @@ export class Resubmissions {
     const again: TaskRequest[] = [];
     for (const sent of new Set(this.#calls.values())) {
       const { call, inputs, isCancelled } = sent;
-      const { refs } = this.#store.internals;
-      const borrowed = { stream: call.stream, results: call.results.map(words => refs.borrowAt(words)) };
+      const borrowed = { stream: call.stream, results: call.results.map(words => refsOf(this.#store).borrowAt(words)) };
       const isSpent = unlessGone(() => hasYielded(this.#store, borrowed));
-      const retain = () => call.results.slice(0, isSpent ? 1 : undefined).map(words => refs.promise(refAt(words)));
+      const retain = () =>
+        call.results.slice(0, isSpent ? 1 : undefined).map(words => pendingOf(this.#store).promise(refAt(words)));
       const results = unlessGone(() => this.#isUnfinished(sent) && retain());
       if (!results) continue;
       const request = { call, inputs, results, crashes: (sent.crashes ?? 0) + Number(hasCrashed) };
@@ -72,12 +73,11 @@ export class Resubmissions {
 
   #isUnfinished({ call, inputs }: SentCall): boolean {
     const store = this.#store;
-    const result = store.internals.refs.borrowAt(call.results[0]!);
+    const result = refsOf(store).borrowAt(call.results[0]!);
     // A pending result disappears if nothing refers to it, but the task must still run. The arguments show that.
-    if (!store.internals.node.isPromised(call.results[0]!))
-      return store.contains(inputs[0]!) && !store.contains(result);
+    if (!pendingOf(store).isPending(result)) return store.contains(inputs[0]!) && !store.contains(result);
     // The result of a task that has finished on another node is pending here until it is fetched.
-    const origin = store.internals.originOf(result);
+    const origin = refsOf(store).originOf(result);
     return origin === undefined || origin.isHere === true;
   }
 }

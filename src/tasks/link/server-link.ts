@@ -8,6 +8,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { isExecutable } from "../../runtime/process.ts";
+import { attachmentOf } from "../../store/access.ts";
 import { ClusterNames } from "../../store/cluster/cluster-names.ts";
 import { LocalServer } from "../../store/cluster/local-server.ts";
 import type { OpenOptions } from "../../store/options.ts";
@@ -58,7 +59,10 @@ async function openServerLink(
   try {
     const store = Store.open(server.store, { ...server.opening, mustExist: true });
     if (welcome.isNode)
-      store.internals.clusterNames = new ClusterNames(store, new LocalServer(server.store, { socket: server.path }));
+      attachmentOf(store).clusterNames = new ClusterNames(
+        store,
+        new LocalServer(server.store, { socket: server.path }),
+      );
     link = { connection, welcome, store, onMessage: ignore };
     return link;
   } catch (error) {

@@ -1,8 +1,8 @@
 import { StoreDestroyedError } from "../../base/errors.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
+import { gateOf, inspectorOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { wordsOf } from "./ref-words.ts";
 import type { TaskCall } from "./task-call.ts";
 
 /** An argument list for a call: the list itself, a snapshot of it, or its object if it is stored already. */
@@ -22,7 +22,7 @@ export async function resolveArguments(
 
 /** Whether an object has not been created yet, or is only on another node. */
 export function isPending(store: Store, ref: ObjectRef): boolean {
-  return !store.closed && store.internals.node.isPromised(wordsOf(ref));
+  return !store.closed && pendingOf(store).isPending(ref);
 }
 
 /** Whether a call cannot run again: its argument list is gone (see `UsedArguments`), or it has yielded a value. */
@@ -35,7 +35,7 @@ export function hasYielded(store: Store, { stream, results }: Pick<TaskCall, "st
   if (!stream) return false;
   if (!isPending(store, results[1]!)) return true;
   try {
-    const origin = store.internals.originOf(results[1]!);
+    const origin = refsOf(store).originOf(results[1]!);
     return origin !== undefined && origin.isHere !== true;
   } catch {
     // The store is locked. Failing the call is safe, whereas running it again may not be.
@@ -65,9 +65,9 @@ export function isUnusable(store: Store, ref: ObjectRef): boolean {
 /** An object's size with its parts, or 0 if this node does not hold its data. */
 export function bytesHere(store: Store, ref: ObjectRef): number {
   try {
-    const { server } = store.internals;
-    const info = server.objectInfo(ref);
-    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + server.partBytesOf(info) : 0;
+    const inspector = inspectorOf(store);
+    const info = inspector.objectInfo(ref);
+    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + inspector.partBytesOf(info) : 0;
   } catch {
     return 0;
   }
@@ -86,7 +86,7 @@ export async function awaitArguments(store: Store, args: readonly unknown[], sig
 
 /** Frees a call's argument list. Left to eviction, it would keep the objects that it refers to alive. */
 export function freeArguments(store: Store, args: ObjectRef): void {
-  store.internals.lock.run(() => {
+  gateOf(store).run(() => {
     try {
       if (!store.closed) store.free(args);
     } catch (error) {

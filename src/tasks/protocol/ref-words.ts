@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { isRef, ObjectRef } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import type { RefWords } from "./messages.ts";
 
 export function wordsOf({ slot, a, b, c, d }: ObjectRef): RefWords {

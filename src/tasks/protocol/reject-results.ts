@@ -3,10 +3,10 @@ import { StoreFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
+import { gateOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { FAILURE_RETRY_MS, FAILURE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import type { Failure } from "./failure.ts";
-import { wordsOf } from "./ref-words.ts";
 
 /**
  * Stores `failure` in every result that is still pending. Never throws, because callers could not handle an error:
@@ -14,7 +14,7 @@ import { wordsOf } from "./ref-words.ts";
  */
 export function rejectResults(store: Store, results: readonly ObjectRef[], failure: Failure): void {
   // Reject the first result last, because it signals that the task is done.
-  for (const result of results.toReversed()) store.internals.lock.run(() => reject(store, result, failure));
+  for (const result of results.toReversed()) gateOf(store).run(() => reject(store, result, failure));
 }
 
 function reject(store: Store, result: ObjectRef, failure: Failure): void {
@@ -30,23 +30,22 @@ function reject(store: Store, result: ObjectRef, failure: Failure): void {
 
 function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
   try {
-    if (!store.closed) store.internals.writer.fulfil(result, failure);
+    if (!store.closed) pendingOf(store).fulfil(result, failure);
     return "done";
   } catch (error) {
-    if (store.internals.lock.catches(error)) throw error;
+    if (gateOf(store).catches(error)) throw error;
     return error instanceof StoreFullError ? "full" : "refused";
   }
 }
 
 async function retryLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
   // Snapshot the error, because the next task may reuse one of its buffers.
-  const snapshot = store.internals.codec.snapshot(failure);
-  const retry = (value: Failure | Snapshot) => store.internals.lock.retry(() => attempt(store, result, value));
+  const snapshot = valuesOf(store).codec.snapshot(failure);
+  const retry = (value: Failure | Snapshot) => gateOf(store).retry(() => attempt(store, result, value));
   let outcome = "full";
   for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {
     await sleep(FAILURE_RETRY_MS);
     outcome = await retry(snapshot);
   }
-  if (outcome !== "done" && (await retry(failure.short)) === "full")
-    store.internals.node.fail(wordsOf(result), Code.LOST);
+  if (outcome !== "done" && (await retry(failure.short)) === "full") pendingOf(store).fail(result, Code.LOST);
 }

@@ -1,5 +1,6 @@
 import { coalesced, now } from "../../base/clock.ts";
 import { inEmptyContext } from "../../engine/empty-context.ts";
+import { attachmentOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { taskContext } from "../client/context.ts";
@@ -106,7 +107,7 @@ export class InlineWorker implements Executor {
     const attempt = new Attempt(this.#numbers, job.number);
     this.#attempts.set(job, attempt);
     const start = now();
-    const mark = this.#store.internals.writer.requestedBytes;
+    const mark = valuesOf(this.#store).writer.requestedBytes;
     const onWait = (change: number) => {
       attempt.waits += change;
       this.#checkWaitsLater();
@@ -156,7 +157,7 @@ export class InlineWorker implements Executor {
     const { jobs } = this.#worker;
     const countWaiting = () => jobs.values().reduce((sum, job) => sum + Number(!!this.#attempts.get(job)?.waits), 0);
     // Complete the waits for subtasks that have just finished.
-    if (jobs.size > 0 && countWaiting() === jobs.size) this.#store.internals.waits.poll();
+    if (jobs.size > 0 && countWaiting() === jobs.size) attachmentOf(this.#store).waits.poll();
     const waiting = countWaiting();
     this.#reportBlocked(waiting === jobs.size);
     // Keep checking, because a job that is cancelled by force leaves without notice.

@@ -1,5 +1,6 @@
 import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { attachmentOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Event } from "../core/events.ts";
 import { type Input, isOnWorker, type Job, NO_INPUTS } from "../core/job.ts";
@@ -101,8 +102,8 @@ export class Inputs {
     const store = this.#store;
     const unlimited = { inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY };
     try {
-      const hasRemote = this.#isNode && needs.some(ref => !store.internals.originOf(ref)?.isHere);
-      if (!hasRemote && !store.internals.segment.spills) return unlimited;
+      const hasRemote = this.#isNode && needs.some(ref => !refsOf(store).originOf(ref)?.isHere);
+      if (!hasRemote && !attachmentOf(store).segment.spills) return unlimited;
       const { capacity, spilled } = store.stats();
       if (!hasRemote && spilled === 0) return unlimited;
       const inputs = new Map<string, Input>();

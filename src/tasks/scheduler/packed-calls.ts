@@ -3,6 +3,7 @@ import { isRefAt, REF_WORDS, writeRef } from "../../native/ref-id.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { deepEquals } from "../../runtime/values.ts";
+import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -82,10 +83,10 @@ export class PackedCalls {
     const target = this.#targetOf(call);
     if (target < 0) return undefined;
     const [result] = results as [ObjectRef];
-    const argsToken = args instanceof BareRef ? args.token : this.#store.internals.node.retain(args);
-    const resultToken = argsToken < 0 ? argsToken : this.#store.internals.node.retain(result);
+    const argsToken = args instanceof BareRef ? args.token : refsOf(this.#store).retain(args);
+    const resultToken = argsToken < 0 ? argsToken : refsOf(this.#store).retain(result);
     if (resultToken < 0) {
-      if (argsToken >= 0 && !(args instanceof BareRef)) this.#store.internals.node.release(argsToken);
+      if (argsToken >= 0 && !(args instanceof BareRef)) refsOf(this.#store).forget(argsToken);
       return undefined;
     }
     const row = this.#free.pop() ?? this.#end++;
@@ -154,9 +155,9 @@ export class PackedCalls {
     if (target === undefined) return undefined;
     rows[at] = EMPTY;
     this.#count--;
-    const { refs, node } = this.#store.internals;
+    const refs = refsOf(this.#store);
     const args = refs.bare(rows[at + ARGS + REF_WORDS]!, rows, at + ARGS);
-    const results = [node.adopt(rows[at + RESULT + REF_WORDS]!, rows, at + RESULT)];
+    const results = [refs.adopt(rows[at + RESULT + REF_WORDS]!, rows, at + RESULT)];
     const onEnd = this.#callbacks.get(row);
     if (onEnd !== undefined) this.#callbacks.delete(row);
     const { module, task, code, each, consumes, directRefs, options } = target;

@@ -2,6 +2,7 @@ import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from 
 import { timeouts } from "../../base/timeouts.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
 import type { Effect, Event, JobFailure } from "../core/events.ts";
@@ -195,7 +196,7 @@ export class Scheduler {
 
   /** Resolves when the job with this result has ended. */
   async ended(result: ObjectRef): Promise<void> {
-    await this.#store.internals.lock.retry(() => {
+    await gateOf(this.#store).retry(() => {
       const job = this.#jobOf(result);
       return job && new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
     });
@@ -375,8 +376,7 @@ export class Scheduler {
 
   #jobOf(result: ObjectRef): Job | undefined {
     // A ref that was parsed but never used may have the slot of another store or node.
-    const local =
-      this.producerOf(result) || this.#store.closed ? result : this.#store.internals.server.localRef(result);
+    const local = this.producerOf(result) || this.#store.closed ? result : refsOf(this.#store).localRef(result);
     return local && this.producerOf(local);
   }
 
@@ -523,7 +523,7 @@ export class Scheduler {
 
   #dropArguments({ args, isGuest }: TaskCall, isLeftToOwner: boolean): void {
     if (!isGuest && !isLeftToOwner) freeArguments(this.#store, args);
-    if (args instanceof BareRef && !this.#store.closed) this.#store.internals.node.release(args.token);
+    if (args instanceof BareRef && !this.#store.closed) refsOf(this.#store).forget(args.token);
   }
 
   #settle({ job, from, cause, worker }: Extract<Effect, { type: "settle" }>): void {

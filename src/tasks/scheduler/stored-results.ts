@@ -1,5 +1,6 @@
 import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { attachmentOf, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
@@ -37,7 +38,7 @@ export class StoredResults {
   }
 
   get spills(): boolean {
-    return this.#store.internals.segment.spills;
+    return attachmentOf(this.#store).segment.spills;
   }
 
   /** The bytes that results may take in all. Other objects may be garbage or evictable, so they count only in part. */
@@ -54,7 +55,7 @@ export class StoredResults {
     for (const result of results) {
       this.#delete(result.slot);
       if (this.#results.size === MAX_RESULTS) this.#delete(this.#results.keys().next().value!);
-      const ref = this.#store.internals.refs.borrow(result);
+      const ref = refsOf(this.#store).borrow(result);
       this.#results.set(ref.slot, { ref, task, bytes: Math.ceil(bytes / results.length) });
       this.#bytes += Math.ceil(bytes / results.length);
     }
@@ -84,7 +85,7 @@ export class StoredResults {
 
   /** The refs at any depth of an argument list, or undefined if it cannot be read now. They retain nothing. */
   refsIn(args: ObjectRef): readonly ObjectRef[] | undefined {
-    return this.#tryTo(() => this.#store.internals.server.referencesOf(args));
+    return this.#tryTo(() => inspectorOf(this.#store).referencesOf(args));
   }
 
   /** How many more calls with arguments like these take only a small part of the store and of its object table. */
@@ -102,7 +103,7 @@ export class StoredResults {
 
   // The order of jobs is not worth a wait or a failure, if the store's lock is stuck or the store is gone.
   #tryTo<T>(read: () => T): T | undefined {
-    const { lock } = this.#store.internals;
+    const lock = gateOf(this.#store);
     try {
       return lock.error === undefined ? read() : undefined;
     } catch (error) {

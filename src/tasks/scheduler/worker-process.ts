@@ -1,5 +1,6 @@
 import { writeRef } from "../../native/ref-id.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { attachmentOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import { isCancelled } from "../core/cancel.ts";
@@ -97,7 +98,7 @@ export class WorkerProcess implements Executor {
     const tasks = this.#tasks.slice(knownCount);
     const message = more.length > 0 ? { run, tasks, more } : { run, tasks };
     this.#child.send(stamps === undefined ? message : { ...message, stamps });
-    if (this.#sent.size === 1 && this.#store.internals.waits.usesPoller) this.#child.expectReply();
+    if (this.#sent.size === 1 && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
   }
 
   #stampsFor(jobs: readonly Job[], { code }: VersionHost): Record<string, readonly Stamp[]> | undefined {

@@ -1,6 +1,7 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { inEmptyContext } from "../../engine/empty-context.ts";
 import { refAt } from "../../object/ref.ts";
+import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { actorConflictOf, actorProcess, findActorType } from "../client/actor.ts";
 import { resolveArguments } from "../protocol/arguments.ts";
@@ -119,7 +120,7 @@ export class ActorRunner {
         hasWith: typeof object.with === "function",
         isDisposable: disposerOf(object) !== undefined,
       };
-      this.#store.internals.writer.fulfil(refAt(made), traits);
+      pendingOf(this.#store).fulfil(refAt(made), traits);
       this.#next();
     } catch (error) {
       rejectResults(this.#store, [refAt(made)], failureOf(error, { task: type, pid: process.pid }));
@@ -160,11 +161,11 @@ export class ActorRunner {
     const task = `${this.#message.type}.${method}`;
     const call = {
       task,
-      args: this.#store.internals.refs.borrowAt(args),
-      results: [this.#store.internals.refs.borrowAt(result)],
+      args: refsOf(this.#store).borrowAt(args),
+      results: [refsOf(this.#store).borrowAt(result)],
       mayRetry: false,
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
-      mayStart: () => this.#store.internals.node.isPromised(result),
+      mayStart: () => pendingOf(this.#store).isPending(refAt(result)),
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);

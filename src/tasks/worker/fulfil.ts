@@ -1,6 +1,7 @@
 import { startTimeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
 import { freeArguments } from "../protocol/arguments.ts";
@@ -69,7 +70,7 @@ export async function putWhenFits(
   try {
     return await watchWait(
       store,
-      store.internals.writer.putMeasured(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }),
+      valuesOf(store).writer.putTransient(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }),
       used,
     );
   } catch (error) {
@@ -85,7 +86,7 @@ export function fulfilWhenFits(
   value: unknown,
   used?: UsedArguments,
 ): Promise<unknown> | undefined {
-  const done = store.internals.writer.fulfilAsync(result, value, { timeoutMs: RESULT_SPACE_TIMEOUT_MS });
+  const done = pendingOf(store).fulfilAsync(result, value, { timeoutMs: RESULT_SPACE_TIMEOUT_MS });
   if (typeof done === "boolean") return undefined;
   unstored++;
   return watchWait(store, done, used).finally(() => unstored--);
@@ -96,11 +97,10 @@ export function fulfilWhenFits(
  * call's start. What was written since then may include other objects.
  */
 export function largeResultBytes(store: Store, results: readonly ObjectRef[], mark: number): number {
-  const written = store.internals.writer.requestedBytes - mark;
+  const written = valuesOf(store).writer.requestedBytes - mark;
   if (written < MIN_MEASURED_BYTES) return written < MIN_REPORTED_BYTES ? 0 : written;
   try {
-    const { server } = store.internals;
-    const infos = results.map(result => server.objectInfo(result));
+    const infos = results.map(result => inspectorOf(store).objectInfo(result));
     // The task has probably written the objects that its results contain.
     if (infos.some(info => info === undefined || info.references > 0)) return written;
     const bytes = infos.reduce((sum, info) => sum + info!.bytes, 0);

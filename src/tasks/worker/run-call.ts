@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/race.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { contextOf, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
@@ -156,7 +157,7 @@ async function runEach(
   const collect = (result: unknown): Delivery | undefined => {
     if (results.length + 1 >= items.length) return deliver([...results.map(one => one.restore()), result]);
     // Copy the result, because the call for the next item may reuse its objects and buffers.
-    results.push(store.internals.codec.preserve(result));
+    results.push(valuesOf(store).codec.preserve(result));
     return undefined;
   };
   for (let retries = 0; ; ) {
@@ -239,7 +240,7 @@ async function fulfilAll(
     const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
     if (waiting === undefined) continue;
     try {
-      rest = rest.map(value => store.internals.codec.snapshot(value));
+      rest = rest.map(value => valuesOf(store).codec.snapshot(value));
     } finally {
       await waiting;
     }

@@ -1,10 +1,12 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
+
 import { closeSync } from "node:fs";
 import { findEmptyContext, inEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { mapFile } from "../../runtime/ffi.ts";
 import { parentChannel } from "../../runtime/subprocess.ts";
+import { attachmentOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import "../client/names.ts";
 import { defaultMode, watchProxies } from "../../gc/thread.ts";
@@ -43,7 +45,7 @@ const send = (message: FromWorker) => link.send(message);
 
 /** Called when a lone call has finished, which the next may follow at once. */
 function onIdle(): void {
-  if (store.internals.waits.usesPoller) link.expectMessage();
+  if (attachmentOf(store).waits.usesPoller) link.expectMessage();
 }
 
 let settings: OpenMessage;
@@ -180,7 +182,7 @@ function openStore({ store: name, directory, code, polling }: OpenMessage): Stor
       polling,
       lockTimeoutMs: WORKER_LOCK_TIMEOUT_MS,
     });
-    store.internals.spilled.copyWhenFull();
+    attachmentOf(store).spilled.copyWhenFull();
     return store;
   } catch (error) {
     console.error((error as Error).message);

@@ -1,6 +1,7 @@
 import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { inEmptyContext } from "../../engine/empty-context.ts";
 import { refAt } from "../../object/ref.ts";
+import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
@@ -142,8 +143,7 @@ export class Runner {
     this.#origin = origin - performance.timeOrigin;
     this.#reportsErrors = reportsErrors;
     this.#isNode = isNode;
-    const { core, at } = store.internals.segment;
-    this.#maxBatchBytes = (BATCH_SHARE * core.plasmid_capacity_mib(at) * 2 ** 20) / sharers;
+    this.#maxBatchBytes = (BATCH_SHARE * attachmentOf(store).segment.capacityMiB * 2 ** 20) / sharers;
     threadWaits.onChange = () => this.#watch();
     watchSpace(isFull => {
       this.#isFull = isFull;
@@ -166,7 +166,7 @@ export class Runner {
       const claim = run[at + Run.claim]!;
       const { task, each } = this.#tasks[number]!;
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
-      const results = [this.#store.internals.refs.borrowAt(run, at + Run.result)];
+      const results = [refsOf(this.#store).borrowAt(run, at + Run.result)];
       if (others !== undefined) results.push(...(others.get(job) ?? []).map(words => refAt(words)));
       const begin = () => this.#begin(call);
       const call: QueuedCall = {
@@ -174,7 +174,7 @@ export class Runner {
         each,
         job,
         number,
-        args: this.#store.internals.refs.borrowAt(run, at + Run.args),
+        args: refsOf(this.#store).borrowAt(run, at + Run.args),
         results,
         mayRetry: (flags & RunFlag.RETRY) !== 0,
         isOnNode: this.#isNode,
@@ -298,7 +298,7 @@ export class Runner {
     const { job, number } = call;
     const { module, task, code, relocation } = this.#tasks[number]!;
     const cancellation = new Cancellation();
-    const mark = this.#store.internals.writer.requestedBytes;
+    const mark = valuesOf(this.#store).writer.requestedBytes;
     this.#running.set(job, { call, start: now(), mark, cancellation, isReported: false, error: undefined });
     this.#startedCount++;
     if (call.isLight) this.#light++;

@@ -1,11 +1,11 @@
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
 import type { Outcome } from "../core/events.ts";
 import { failureOf } from "../protocol/failure.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
@@ -62,10 +62,10 @@ export async function sendStream(
       // The first cell of an aborted attempt may belong to the next one.
       if (stored === undefined || (count === 0 && cancellation.signal.aborted)) break;
       const { ref: item, bytes } = stored;
-      const next = store.internals.refs.promise();
+      const next = pendingOf(store).promise();
       const isGate = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
       const last = isGate ? gate : undefined;
-      if (isGate) gate = store.internals.refs.promise();
+      if (isGate) gate = pendingOf(store).promise();
       group = isGate ? { count: 1, bytes } : { count: group.count + 1, bytes: group.bytes + bytes };
       count++;
       await fulfilWhenFits(store, cell, { item, next, gate: isGate ? gate : undefined } satisfies StreamCell);
@@ -85,7 +85,7 @@ export async function sendStream(
     }
   }
   if (!isDone && cancellation.signal.aborted) {
-    if (count > 0) store.internals.node.fail(wordsOf(cell), Code.LOST);
+    if (count > 0) pendingOf(store).fail(cell, Code.LOST);
     return "cancelled";
   }
   await fulfilWhenFits(store, cell, null);

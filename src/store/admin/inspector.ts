@@ -1,14 +1,17 @@
-import { type ProcessId, processKey } from "../../base/process-id.ts";
-import { ServerChange, Waits } from "../../native/code.ts";
-import { Process, processAt, WaitRow } from "../../native/layout.ts";
-import { REF_WORDS, type RefId } from "../../native/ref-id.ts";
-import type { Segment } from "../../native/segment.ts";
-import { releaseLeases } from "../../object/lease-rows.ts";
+import { processKey } from "../../base/process-id.ts";
+import { Waits } from "../../native/code.ts";
+import { processAt, u64, WaitRow } from "../../native/layout.ts";
+import { REF_WORDS } from "../../native/ref-id.ts";
+import type { Segment, SpillSettings } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
-import { ObjectRef, refAt, unpackRefs, weakCopyOf } from "../../object/ref.ts";
+import { ObjectRef, unpackRefs } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
-import type { Target } from "../target.ts";
-import { type ObjectInfo, objectInfoOf } from "./object-info.ts";
+import { type ForcedCollections, forcedCollectionsOf } from "./forced-collections.ts";
+import { type HeapMap, heapMapOf } from "./heap-map.ts";
+import { type HeldBytes, heldBytesOf } from "./held-bytes.ts";
+import { type HolderRowSummary, holderSteps } from "./holders.ts";
+import { type ObjectInfo, type ObjectRows, objectInfoOf, objectsOf, pagesOf, type Scan } from "./object-info.ts";
+import { type StoreStats, statsOf } from "./stats.ts";
 
 const CONTAINER_BATCH = 256;
 const MAX_CONTAINERS = 1000;
@@ -19,8 +22,8 @@ const MAX_INSPECTED_REFS = 1024;
 /** What a process waits for: an object or a name, space, or events. */
 export type Wait = (typeof Waits)[number];
 
-/** Store operations used only by the server. Long scans are generators, so that other work can run between steps. */
-export class ServerAccess {
+/** Describes a store and its objects without changing them. Long scans are generators, so that other work can run between steps. */
+export class Inspector {
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #codec: ObjectCodec;
@@ -31,16 +34,9 @@ export class ServerAccess {
     this.#codec = codec;
   }
 
-  /** Makes this process the store's server. Returns the current server instead, if there is one. */
-  claim(): ProcessId | undefined {
-    this.#codec.disallowUserCode();
-    const pid = this.#segment.check(this.#segment.core.plasmid_server(this.#segment.at, ServerChange.CLAIM));
-    return pid === 0 ? undefined : processAt(this.#segment.counts, 0, Process);
-  }
-
-  /** Gives up the server role. */
-  resign(): void {
-    this.#segment.core.plasmid_server(this.#segment.at, ServerChange.RESIGN);
+  /** See `Origins.id`. */
+  get id(): string {
+    return this.#refs.origins.id;
   }
 
   /** Finds the objects that contain the given one. Scans all objects, yielding after each small batch. */
@@ -57,11 +53,6 @@ export class ServerAccess {
       yield;
     } while (cursor[0] !== 0 && containers.length < MAX_CONTAINERS);
     return containers.slice(0, MAX_CONTAINERS);
-  }
-
-  /** Marks an object as recently used. Returns false if it is not in the store. */
-  touch(ref: ObjectRef): boolean {
-    return this.#segment.checkLock(this.#segment.byRef.touch(ref)) === 0;
   }
 
   objectInfo(ref: ObjectRef): ObjectInfo | undefined {
@@ -92,16 +83,6 @@ export class ServerAccess {
     return this.partsOf(info).reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Looks up an object by id. Returns a ref that doesn't retain it, or undefined if the object isn't in this store. */
-  localRef(ref: RefId): ObjectRef | undefined {
-    const { core, at, byRef, words } = this.#segment;
-    const token = this.#segment.checkLock(byRef.retain(weakCopyOf(ref, null, 0)));
-    if (token < 0) return undefined;
-    const local = refAt(words);
-    core.plasmid_forget(at, token);
-    return local;
-  }
-
   /** Returns what each process is currently waiting for, by `processKey`. Omits processes that are not waiting. */
   waits(): Map<number, Wait[]> {
     const words = new Uint32Array((MAX_WAIT_ROWS * WaitRow.size) / 4);
@@ -117,28 +98,44 @@ export class ServerAccess {
     return waits;
   }
 
-  /** Calls `lease`. During the call, a long string is read as a `LongText` (its UTF-8 bytes) and is not decoded. */
-  withLongTexts<R>(lease: () => R): R {
-    this.#codec.returnsLongText = true;
-    try {
-      return lease();
-    } finally {
-      this.#codec.returnsLongText = false;
-    }
-  }
-
-  /** Releases the refs' handles now instead of at the next garbage collection. */
-  release(refs: readonly ObjectRef[]): void {
-    releaseLeases(this.#segment, [], refs);
-  }
-
-  /** Releases everything held by dead processes. */
-  reap(): void {
+  /** Like `Store.objects`, for the objects of a scan. */
+  objects(scan: Scan): Generator<ObjectInfo, void> {
     this.#segment.core.plasmid_reap(this.#segment.at);
+    return objectsOf(this.#segment, undefined, scan);
   }
 
-  /** Spills an object to disk, or evicts it if it is unreferenced. */
-  evict(target: Target): void {
-    this.#refs.call(target, this.#segment.byRef.evict, false);
+  /** See `pagesOf`. */
+  pages(scan?: Scan): Generator<ObjectRows, void> {
+    return pagesOf(this.#segment, scan);
+  }
+
+  holderSteps(): Generator<void, HolderRowSummary[]> {
+    return holderSteps(this.#segment);
+  }
+
+  heldBytesSteps(): Generator<void, HeldBytes> {
+    return heldBytesOf(this.#segment);
+  }
+
+  /** Like `Store.stats`, but does not reap dead processes first. */
+  stats(): StoreStats {
+    return statsOf(this.#segment);
+  }
+
+  /** The spill settings of a store that spills. */
+  spillSettings(): SpillSettings {
+    const { core, at, data } = this.#segment;
+    const sizes = new Uint32Array(4);
+    const length = this.#segment.check(core.plasmid_spill_options(at, sizes));
+    const directories = new TextDecoder().decode(data.slice(0, length - 1)).split("\0");
+    return { directories, limit: u64(sizes, 0), fileBytes: u64(sizes, 8) };
+  }
+
+  heapMapSteps(parts: number): Generator<void, HeapMap> {
+    return heapMapOf(this.#segment, parts);
+  }
+
+  forcedCollections(): ForcedCollections[] {
+    return forcedCollectionsOf(this.#segment);
   }
 }

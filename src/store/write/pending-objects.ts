@@ -1,0 +1,179 @@
+import { Code, ItemFlag } from "../../native/code.ts";
+import { REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
+import type { Segment } from "../../native/segment.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
+import { type EncodedObject, Items, payloadBytes } from "../../object/item.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import { releaseParts } from "../../object/parts.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { privateCopy } from "../../object/snapshot.ts";
+import type { Refs } from "../refs.ts";
+import { RemoteRows } from "../remote/rows.ts";
+import type { LockGate } from "../wait/lock-gate.ts";
+import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { Writer } from "./writer.ts";
+
+/** Maximum object size that `plasmid_fulfil` accepts. */
+const SMALL_BYTES = 4096;
+
+/** Scratch space for `isPending`, which runs for every actor call. */
+const QUERIED_REF = new Int32Array(REF_WORDS);
+const QUERIED_STATE = new Int32Array(1);
+
+/** Objects whose ref exists before their value does: the results of tasks, and the objects of other nodes. */
+export class PendingObjects {
+  readonly #segment: Segment;
+  readonly #core: Segment["core"];
+  readonly #at: Segment["at"];
+  readonly #codec: ObjectCodec;
+  readonly #refs: Refs;
+  readonly #writer: Writer;
+  readonly #reclaimer: SpaceReclaimer;
+  readonly #lock: LockGate;
+
+  constructor(
+    segment: Segment,
+    codec: ObjectCodec,
+    refs: Refs,
+    writer: Writer,
+    reclaimer: SpaceReclaimer,
+    lock: LockGate,
+  ) {
+    this.#segment = segment;
+    this.#core = segment.core;
+    this.#at = segment.at;
+    this.#codec = codec;
+    this.#refs = refs;
+    this.#writer = writer;
+    this.#reclaimer = reclaimer;
+    this.#lock = lock;
+  }
+
+  /**
+   * Returns a ref to an object that `fulfil` will create later. The object is lost if this process exits first,
+   * and freed once nothing retains it.
+   * Pass `ref` to take over an object that another process was going to create.
+   *
+   * @throws TableFullError, FreedError, ObjectLostError
+   */
+  promise(ref?: RefId): ObjectRef {
+    if (ref === undefined) return this.#refs.adopt(this.#segment.check(this.#core.plasmid_promise_new(this.#at)));
+    const rows = new RemoteRows(1);
+    writeRef(rows.words, 0, ref);
+    this.#segment.check(this.#core.plasmid_promise(this.#at, rows.words, 1));
+    return this.#refs.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
+  }
+
+  /** Like `promise` for a new object, but the caller must release the ref's token. */
+  promiseBare(): BareRef {
+    return this.#refs.bare(this.#segment.check(this.#core.plasmid_promise_new(this.#at)));
+  }
+
+  /** Whether the object has yet to be created, or is only on another node. Always false in a destroyed store. */
+  isPending(ref: RefId): boolean {
+    const code = this.#query(ref);
+    if (code !== Code.DESTROYED) this.#segment.check(code);
+    return code >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED;
+  }
+
+  #query(ref: RefId): number {
+    writeRef(QUERIED_REF, 0, ref);
+    return this.#core.plasmid_states(this.#at, QUERIED_REF, 1, QUERIED_STATE);
+  }
+
+  /**
+   * Fails a pending object with `code`, later if the lock is stuck. FREED and LOST are permanent; other codes only fail
+   * the reads that are waiting.
+   */
+  fail(ref: RefId, code: number): void {
+    this.#lock.run(() => this.#segment.checkLock(this.#segment.byRef.fail(ref, code)));
+  }
+
+  /**
+   * Stores the value of a pending object. Returns false if the object already exists or is no longer needed.
+   *
+   * @throws EncodeError, StoreFullError, and the errors of contained refs
+   */
+  fulfil(ref: ObjectRef, value: unknown): boolean {
+    const object = this.#beginFulfil(ref, value);
+    if (typeof object === "boolean") return object;
+    try {
+      this.#writer.writeParts(object);
+      const items = itemsOf(ref, object);
+      const attempt = () => this.#core.plasmid_create(this.#at, items.words);
+      const code = attempt();
+      const bytes = payloadBytes(object);
+      return this.#sealPromised(
+        ref,
+        SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes, bytes) : code,
+      );
+    } finally {
+      releaseParts(object);
+    }
+  }
+
+  /** Like `fulfil`, but waits asynchronously for space. */
+  fulfilAsync(ref: ObjectRef, value: unknown, options: { timeoutMs: number }): boolean | Promise<boolean> {
+    const object = this.#beginFulfil(ref, value);
+    if (typeof object === "boolean") return object;
+    return this.#writer.afterParts(object, options, () => this.#fulfilWhenFits(ref, object, options));
+  }
+
+  #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: { timeoutMs: number }): boolean | Promise<boolean> {
+    let items = itemsOf(ref, object);
+    const code = this.#core.plasmid_create(this.#at, items.words);
+    if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
+    // Copy before waiting: the next call overwrites the exchange buffer, and the caller may reuse its buffers.
+    object.inband = object.inband.slice();
+    object.buffers = object.buffers.map(privateCopy);
+    items = itemsOf(ref, object);
+    const again = (onDisk: boolean) => {
+      items.setOnDisk(onDisk);
+      return this.#core.plasmid_create(this.#at, items.words);
+    };
+    return this.#reclaimer
+      .reclaimOrOverflow(again, payloadBytes(object), options)
+      .then(draft => this.#sealPromised(ref, draft));
+  }
+
+  // Stores a small value right away. For any other, returns the encoded object.
+  #beginFulfil(ref: ObjectRef, value: unknown): boolean | EncodedObject {
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.#beginFulfil(ref, value));
+    const encoded = this.#codec.encodeSmall(value);
+    if (typeof encoded === "number" && encoded <= SMALL_BYTES) {
+      this.#reclaimer.reuse.requestedBytes += encoded;
+      const code = this.#segment.byRef.fulfil(ref, encoded);
+      if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
+    }
+    const object = this.#writer.objectOf(encoded, ItemFlag.REMOTE);
+    this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
+    return object;
+  }
+
+  // Seals the draft for `ref`. `draft` is a token or an error code. Returns false if the object is no longer needed.
+  #sealPromised(ref: ObjectRef, draft: number): boolean {
+    if (!this.#isFulfilled(ref, draft)) return false;
+    const token = this.#segment.sealOrDiscard(draft);
+    if (!this.#isFulfilled(ref, token)) return false;
+    this.#core.plasmid_forget(this.#at, token);
+    return true;
+  }
+
+  // Returns true for a success code, and false if the object already exists or is gone. Throws for other codes.
+  #isFulfilled(ref: ObjectRef, code: number): boolean {
+    if (code >= 0) return true;
+    if (code === Code.ALREADY_SEALED) return false;
+    const error = this.#segment.failure(code, undefined, true);
+    if (code !== Code.LOST && code !== Code.FREED) throw error;
+    // LOST or FREED may be about a ref inside the value, not this object. If this object is still pending, throw.
+    if (this.#query(ref) >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED) throw error;
+    return false;
+  }
+}
+
+/** Builds the native call's argument for storing `object` under the slot and id of an existing ref. */
+function itemsOf(ref: ObjectRef, object: EncodedObject): Items {
+  const items = new Items([object]);
+  writeRef(items.signed, items.refAt(0), ref);
+  return items;
+}
