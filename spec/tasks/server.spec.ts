@@ -318,6 +318,8 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   await using again = await Pool.connect("main", options);
   const lost = tasks.stubborn.with({ pool: again }).submit();
   await until(async () => (await reportOf(second)).running > 0);
+  // The answer follows the server's acknowledgement of the task.
+  await again.listActors();
   second.child.kill("SIGKILL");
   const { message } = await again.get(lost).catch(error => error);
   expect(message).toMatch(/^The process that was to create the object has exited .+ Submit the task again\.$/);

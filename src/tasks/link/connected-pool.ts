@@ -6,7 +6,7 @@ import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
-import { attachmentOf, gateOf, inspectorOf } from "../../store/access.ts";
+import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
@@ -337,7 +337,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#connection = undefined;
     this.#isServerStopping = false;
     this.#connectError = undefined;
-    for (const request of this.takeUnacknowledged())
+    const unacknowledged = this.takeUnacknowledged();
+    // Acknowledgements lag. A call that the server had taken must fail with the same error as an acknowledged one.
+    if (unacknowledged.some(request => request.call !== undefined || "callActor" in request.message))
+      maintenanceOf(this.store).reap();
+    for (const request of unacknowledged)
       if (!this.#isResubmittable(request))
         rejectRequest(
           request,
