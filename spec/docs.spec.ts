@@ -1,5 +1,6 @@
 // Tests the examples of the manual. support/snippets.ts describes how to write them.
 import { describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../scripts/command.ts";
 import { root } from "../scripts/paths.ts";
@@ -17,6 +18,13 @@ for (const example of examples) test.skipIf(lacksProgram(example))(example.title
 test("no block is exempt from the tests", () => {
   expect(examples.length).toBeGreaterThan(20);
   expect(snippets.filter(isExempt).map(({ place }) => place)).toEqual([]);
+});
+
+test("the manual has fewer than 23,000 words without the reference and internals, counted as by wc -w", () => {
+  const words = manualPages()
+    .filter(page => !/^docs\/(reference|internals)\//.test(page))
+    .flatMap(page => readFileSync(join(root, page), "utf8").match(/\S+/g) ?? []);
+  expect(words.length).toBeLessThan(23_000);
 });
 
 test("every program type-checks", async () => {

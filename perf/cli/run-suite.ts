@@ -37,7 +37,7 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
   --published like --full, but only the benchmarks that the documentation shows
   --all       print every row of a whole-suite run, not only the summary
   --keep      save the rows of the selected benchmarks; a whole-suite run always does
-  --readme    update the results and the chart in the documentation from build/perf/run.json, without measuring;
+  --readme    update the results and charts in the documentation from build/perf/run.json, without measuring;
               with a pattern, measure benchmarks that the documentation lacks so far, and add their results
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
   --floors F  read the floors from this file instead of perf/floors.json

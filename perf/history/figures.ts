@@ -1,4 +1,4 @@
-/** Formats a run as Markdown, for the README and the benchmarks page. */
+/** Formats a run as Markdown, for the README and the page of results. */
 import { costsText } from "../run/call-costs.ts";
 import type { Row } from "../run/row.ts";
 import { speedUp } from "../run/speed-up.ts";
@@ -32,7 +32,7 @@ export function headlinesOf(recording: Recording): string {
   return `${table(["Operation", "Plasmid", "Compared with"], cells)}\n\n${captionOf(recording)}`;
 }
 
-/** Formats the tables of the benchmarks page, and the environment. Results that the run lacks are left out. */
+/** Formats the tables of the page of results, and the environment. Results that the run lacks are left out. */
 export function figuresOf(recording: Recording): string {
   const { rows } = recording;
   const sections = [

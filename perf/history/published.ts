@@ -15,7 +15,7 @@ export const CHART = "docs/images/benchmarks.svg";
 /** The pages with generated results, and their formatters. */
 export const PAGES: Readonly<Record<string, (recording: Recording) => string>> = {
   "README.md": headlinesOf,
-  "docs/compare/benchmarks.md": figuresOf,
+  "docs/reference/benchmarks.md": figuresOf,
 };
 
 export function publishedRun(tree = root): Recording {
