@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { chartOf } from "../perf/history/chart.ts";
+import { memoryChartOf, speedChartOf } from "../perf/history/chart.ts";
 import { BEGIN, END, withFigures } from "../perf/history/figures.ts";
-import { CHART, PAGES, publish, publishBlocker, publishedRun } from "../perf/history/published.ts";
-import { headlineRows } from "../perf/history/showcase.ts";
+import { CHARTS, PAGES, publish, publishBlocker, publishedRun } from "../perf/history/published.ts";
+import { headlineRows, memoryRows } from "../perf/history/showcase.ts";
 import { exactly } from "../perf/stats/sample.ts";
 import { root } from "../scripts/paths.ts";
 import { temporaryTree } from "./scripts/tree.ts";
@@ -16,8 +16,20 @@ test.each(Object.keys(PAGES))("the results in %s match the published run (bun pe
   expect(text).toBe(withFigures(text, PAGES[page]!(run)));
 });
 
-test("the chart matches the published run", () => {
-  expect(readFileSync(join(root, CHART), "utf8")).toBe(chartOf(run));
+test.each(Object.keys(CHARTS))("%s matches the published run", path => {
+  expect(readFileSync(join(root, path), "utf8")).toBe(CHARTS[path]!(run));
+});
+
+test("the memory chart converts the size to MiB, and counts it once in the total", () => {
+  const { reader, shared } = memoryRows(run.rows);
+  expect([reader.unit, shared.unit]).toEqual(["MiB", "MB"]);
+  const rows = [
+    { ...reader, measured: exactly(10), limit: { ...reader.limit!, measured: exactly(400) } },
+    { ...shared, measured: exactly(104.8576) },
+  ];
+  const chart = memoryChartOf({ ...run, rows });
+  for (const label of ["Map: 1,600 MiB<", "Plasmid: 140 MiB<", ">400 MiB<", ">10 MiB<", ">100 MiB,"])
+    expect(chart).toContain(label);
 });
 
 test("the published run is one complete run with all repetitions, and includes tasks and the cluster", () => {
@@ -26,23 +38,23 @@ test("the published run is one complete run with all repetitions, and includes t
   expect(run.rows.map(row => row.bench)).toEqual(expect.arrayContaining(["tasks-calls", "cluster-pull", "recovery"]));
 });
 
-test("publishing writes both pages and the chart, or nothing if the run lacks a headline", () => {
+test("publishing writes the pages and the charts, or nothing if the run lacks a headline", () => {
   const empty = `${BEGIN}\n${END}\n`;
-  const files = [...Object.keys(PAGES), CHART];
+  const files = [...Object.keys(PAGES), ...Object.keys(CHARTS)];
   using tree = temporaryTree({ ...Object.fromEntries(files.map(file => [file, empty])), "perf/published.json": "{}" });
   const textOf = (page: string) => readFileSync(join(tree.path, page), "utf8");
   const rows = run.rows.filter(row => row.bench !== "tasks-calls");
   expect(() => publish({ ...run, rows }, tree.path)).toThrow("tasks-calls");
-  expect(files.map(textOf)).toEqual([empty, empty, empty]);
+  expect(files.map(textOf)).toEqual(files.map(() => empty));
 
   publish(run, tree.path);
   expect(publishedRun(tree.path)).toEqual(run);
   for (const [page, format] of Object.entries(PAGES)) expect(textOf(page)).toContain(format(run));
-  expect(textOf(CHART)).toBe(chartOf(run));
+  for (const [path, draw] of Object.entries(CHARTS)) expect(textOf(path)).toBe(draw(run));
 });
 
 test.each([0.001, 0.5, 1, 2, 5000])("the chart's bars stay inside it if every speed-up is %d", times => {
-  const chart = chartOf({ ...run, rows: run.rows.map(row => ({ ...row, ratio: exactly(times) })) });
+  const chart = speedChartOf({ ...run, rows: run.rows.map(row => ({ ...row, ratio: exactly(times) })) });
   const bars = [...chart.matchAll(/<rect class="(faster|slower)" x="(\d+)" y="\d+" width="(\d+)"/g)];
   expect(bars).toHaveLength(headlineRows(run.rows).length);
   for (const [, side, x, width] of bars) {

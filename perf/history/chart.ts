@@ -1,8 +1,8 @@
-/** Draws the headline results as an SVG bar chart. */
+/** Draws the README's SVG bar charts. */
 import { speedUp } from "../run/speed-up.ts";
 import { captionOf, factorText, peerName } from "./figures.ts";
 import type { Recording } from "./recording.ts";
-import { headlineRows } from "./showcase.ts";
+import { headlineRows, memoryRows } from "./showcase.ts";
 
 const WIDTH = 760;
 const MARGIN = 20;
@@ -12,6 +12,11 @@ const ROW_HEIGHT = 44;
 const BAR_HEIGHT = 20;
 /** The horizontal range of the bars. It leaves room for a value on either side. */
 const BARS = { from: 390, to: 640 };
+/** The memory chart shows what one reader needs, repeated for this many. */
+const PROCESSES = 4;
+const MEMORY_ROW_HEIGHT = 24;
+/** The left edges of the memory chart's two halves, and the width of its longest bar. */
+const MEMORY_BARS = { without: 100, with: 450, width: 240 };
 
 // The chart has its own background, because the page's theme may differ from the scheme that an image sees.
 const STYLE = `text { font: 14px system-ui, -apple-system, "Segoe UI", Helvetica, Arial, sans-serif; fill: #1f2328 }
@@ -23,7 +28,7 @@ const STYLE = `text { font: 14px system-ui, -apple-system, "Segoe UI", Helvetica
 }`;
 
 /** Returns a chart with one bar per headline: its speed-up, on a logarithmic scale. @throws if the run lacks one */
-export function chartOf(recording: Recording): string {
+export function speedChartOf(recording: Recording): string {
   const results = headlineRows(recording.rows).map(([selection, row]) => ({
     label: selection.label,
     peer: peerName(selection, row),
@@ -35,7 +40,6 @@ export function chartOf(recording: Recording): string {
     Math.round(BARS.from + ((Math.log(times) - min) / (max - min)) * (BARS.to - BARS.from));
   const axis = xOf(1);
   const bottom = HEADER_HEIGHT + results.length * ROW_HEIGHT;
-  const height = bottom + FOOTER_HEIGHT;
 
   const bars = results.flatMap(({ label, peer, times }, i) => {
     const middle = HEADER_HEIGHT + (i + 0.5) * ROW_HEIGHT;
@@ -49,15 +53,55 @@ export function chartOf(recording: Recording): string {
     ];
   });
   const title = "Plasmid's speed relative to the alternatives";
+  return card(title, bottom, `Logarithmic scale. ${captionOf(recording)}`, [
+    text(MARGIN, 30, title, 'class="bold"'),
+    ...bars,
+    `<line x1="${axis}" y1="${HEADER_HEIGHT}" x2="${axis}" y2="${bottom}"/>`,
+  ]);
+}
+
+/** Returns a chart of each process's memory with a Map of its own, and with a SharedMap. @throws if the run lacks it */
+export function memoryChartOf({ rows, bun }: Recording): string {
+  const { reader, shared } = memoryRows(rows);
+  const mapMiB = Math.round(reader.limit!.measured.median);
+  const readerMiB = Math.round(reader.measured.median);
+  const sharedMiB = Math.round((shared.measured.median * 1e6) / 2 ** 20);
+  const topOf = (row: number) => HEADER_HEIGHT - 4 + row * MEMORY_ROW_HEIGHT;
+  const bar = (kind: string, x: number, row: number, mib: number, suffix = "") => {
+    const width = Math.max(1, Math.round((mib / Math.max(mapMiB, readerMiB, sharedMiB)) * MEMORY_BARS.width));
+    return [
+      `<rect class="${kind}" x="${x}" y="${topOf(row)}" width="${width}" height="18"/>`,
+      text(x + width + 8, topOf(row) + 14, `${mib} MiB${suffix}`),
+    ];
+  };
+  const heading = (x: number, label: string, mib: number) =>
+    text(x, 30, `${label}: ${mib.toLocaleString("en")} MiB`, 'class="bold"');
+
+  const processes = Array.from({ length: PROCESSES }, (_, row) => [
+    text(MARGIN, topOf(row) + 14, `Process ${row + 1}`),
+    ...bar("slower", MEMORY_BARS.without, row, mapMiB),
+    ...bar("faster", MEMORY_BARS.with, row, readerMiB),
+  ]);
+  const note = `Memory added by reading 1,000,000 records. Measured for one process with Bun ${bun}, and multiplied by ${PROCESSES}.`;
+  return card("Memory per process, without and with Plasmid", topOf(PROCESSES + 1) - 8, note, [
+    heading(MEMORY_BARS.without, "Each with its own Map", PROCESSES * mapMiB),
+    heading(MEMORY_BARS.with, "With Plasmid", PROCESSES * readerMiB + sharedMiB),
+    ...processes.flat(),
+    text(MARGIN, topOf(PROCESSES) + 14, "Shared"),
+    ...bar("faster", MEMORY_BARS.with, PROCESSES, sharedMiB, ", one SharedMap for all"),
+  ]);
+}
+
+/** Returns an image with `elements` on a background, and a note below `bottom`. */
+function card(title: string, bottom: number, note: string, elements: readonly string[]): string {
+  const height = bottom + FOOTER_HEIGHT;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
     `<title>${title}</title>`,
     `<style>\n${STYLE}\n</style>`,
     `<rect class="card" x="0.5" y="0.5" width="${WIDTH - 1}" height="${height - 1}" rx="6"/>`,
-    text(MARGIN, 30, title, 'class="bold"'),
-    ...bars,
-    `<line x1="${axis}" y1="${HEADER_HEIGHT}" x2="${axis}" y2="${bottom}"/>`,
-    text(MARGIN, bottom + 24, `Logarithmic scale. ${captionOf(recording)}`, 'class="note"'),
+    ...elements,
+    text(MARGIN, bottom + 24, note, 'class="note"'),
     "</svg>\n",
   ].join("\n");
 }

@@ -1,16 +1,21 @@
-/** The benchmark run that the documentation quotes. A test checks that the pages and the chart match it. */
+/** The benchmark run that the documentation quotes. A test checks that the pages and the charts match it. */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { chartOf } from "./chart.ts";
+import { memoryChartOf, speedChartOf } from "./chart.ts";
 import { figuresOf, headlinesOf, withFigures } from "./figures.ts";
 import { pickEnvironment, type Recording } from "./recording.ts";
 import { withCurrentNames } from "./saved-runs.ts";
 import { publishedBenches } from "./showcase.ts";
 
 const RUN = "perf/published.json";
-export const CHART = "docs/images/benchmarks.svg";
+
+/** The generated images, and the functions that draw them. */
+export const CHARTS: Readonly<Record<string, (recording: Recording) => string>> = {
+  "docs/images/benchmarks.svg": speedChartOf,
+  "docs/images/memory.svg": memoryChartOf,
+};
 
 /** The pages with generated results, and their formatters. */
 export const PAGES: Readonly<Record<string, (recording: Recording) => string>> = {
@@ -41,7 +46,7 @@ export function withNewBenches(published: Recording, later: Recording): Recordin
   };
 }
 
-/** Saves a run as the published one, and rewrites the pages and the chart. Returns the paths that it wrote. */
+/** Saves a run as the published one, and rewrites the pages and the charts. Returns the paths that it wrote. */
 export function publish({ rows, ...environment }: Recording, tree = root): string[] {
   // Retain every row of these benchmarks, so that a reader can check what the pages leave out.
   const benches = publishedBenches();
@@ -57,7 +62,8 @@ export function publish({ rows, ...environment }: Recording, tree = root): strin
   const pages = Object.entries(PAGES).map(
     ([page, format]) => [page, withFigures(readFileSync(join(tree, page), "utf8"), format(saved))] as const,
   );
-  const files = [...pages, [CHART, chartOf(saved)] as const, [RUN, json] as const];
+  const charts = Object.entries(CHARTS).map(([path, draw]) => [path, draw(saved)] as const);
+  const files = [...pages, ...charts, [RUN, json] as const];
   for (const [path, text] of files) writeFileSync(join(tree, path), text);
   return files.map(([path]) => join(tree, path));
 }

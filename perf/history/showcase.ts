@@ -18,7 +18,7 @@ export interface Selection {
 
 const IPC = "Bun's IPC";
 
-/** The tables of the benchmarks page, by heading. They include the cases in which a peer is faster. */
+/** The tables of the page of results, by heading. They include the cases in which a peer is faster. */
 export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   Objects: [
     {
@@ -176,14 +176,25 @@ export function missingResults(rows: readonly RecordedRow[]): string[] {
   ];
 }
 
+/** The results of the README's picture of memory. @throws if the run lacks one */
+export function memoryRows(rows: readonly RecordedRow[]): { reader: RecordedRow; shared: RecordedRow } {
+  const bench = "collections:products";
+  return {
+    reader: requireRow(rows, { label: "A reader's memory", bench, what: "private memory", peer: "a Map in the heap" }),
+    shared: requireRow(rows, { label: "The size of the SharedMap", bench, what: "size" }),
+  };
+}
+
 /** The results of the README and the chart. @throws if the run lacks one */
 export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
   const headlines = Object.values(SECTIONS).flatMap(section => section.filter(({ isHeadline }) => isHeadline));
-  return headlines.map(selection => {
-    const row = findRow(rows, selection);
-    if (row === undefined) throw new Error(`the run lacks a headline result: ${describe(selection)}`);
-    return [selection, row];
-  });
+  return headlines.map(selection => [selection, requireRow(rows, selection)]);
+}
+
+function requireRow(rows: readonly RecordedRow[], selection: Selection): RecordedRow {
+  const row = findRow(rows, selection);
+  if (row === undefined) throw new Error(`the run lacks a headline result: ${describe(selection)}`);
+  return row;
 }
 
 function describe({ bench, what, peer }: Selection): string {
