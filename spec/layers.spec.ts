@@ -41,6 +41,8 @@ describe("this repository", () => {
       const found = sources(join(root, tree));
       expect(layers.length).toBeGreaterThan(0);
       expect(found.length).toBeGreaterThan(0);
+      const entries = new Set(found.map(({ path }) => path.replace(/[/.].*/, "")));
+      expect(layers.flat().filter(name => !entries.has(name))).toEqual([]);
       expect(violations(found, layers, { typeCycles: treesWithoutTypeCycles.has(tree) })).toEqual([]);
     });
   }
@@ -68,6 +70,15 @@ describe("this repository", () => {
         .filter(path => !path.startsWith("store/") && pattern.test(readFileSync(join(root, "src", path), "utf8")));
     expect(filesWith(/(?<!docs\/)\b(internals|StoreInternals)\b/)).toEqual([]);
     expect(filesWith(/\b(nodeAccessOf|NodeAccess)\b/).filter(path => !path.startsWith("cluster/"))).toEqual([]);
+  });
+
+  test("src/object has no cycle of type imports", () => {
+    const sources = typeScriptSources(join(root, "src")).filter(({ path }) => path.startsWith("object/"));
+    const inside = sources.map(({ path, uses }) => ({
+      path,
+      uses: uses.filter(use => use.path.startsWith("object/")),
+    }));
+    expect(violations(inside, [["object"]], { typeCycles: true })).toEqual([]);
   });
 
   test("only the system layer of the core includes system headers", () => {

@@ -7,7 +7,7 @@ const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|grou
 
 /** Files that may use Linux features, because they run only with the native core or with several processes. */
 const ALLOWED = [
-  "src/native/{elf,library,memory-file,platform,private-directory,symbols}.ts",
+  "src/native/{library,memory-file,platform,private-directory,symbols}.ts",
   "src/runtime/{addon.node,ffi,launch}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
   "src/base/{errors,procfs}.ts", // error hints for Linux; reading other processes' command lines

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { interpreterOf } from "../../src/native/elf.ts";
+import { interpreterOf } from "../../src/native/platform.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 test("interpreterOf() returns the loader of a program, and undefined for other files", () => {

@@ -1,4 +1,4 @@
-import { checkOptions, showValue } from "../base/arguments.ts";
+import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import type { Duration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
@@ -6,7 +6,6 @@ import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { isOfClass, markClass } from "../engine/hot-reload.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
 import type { CachedViews } from "./cached-views.ts";
-import { CLONE_GUARD } from "./clone-guard.ts";
 
 /** The functions of a store that its refs call. */
 export interface RefHome {
@@ -75,6 +74,19 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 /** Scratch space for `idText`: `toHex` is five times as fast as formatting four numbers. */
 const idBytes = new Uint8Array(16);
 const idWords = new DataView(idBytes.buffer);
+
+/**
+ * Warns when a ref is passed to structured clone, which turns it into a plain object that no store accepts. Each ref has a
+ * property that points to this guard, so cloning the ref runs the getter below.
+ */
+const CLONE_GUARD: object = Object.defineProperty({}, "ref", {
+  enumerable: true,
+  get() {
+    const advice = "Send the text of ref.export({ ttlMs }), and pass it to store.parse() in the other thread.";
+    warnOnce("clone", () => `An ObjectRef was cloned or posted. The copy is a plain object, not a ref. ${advice}`);
+    return undefined;
+  },
+});
 
 function hex(word: number): string {
   return (word >>> 0).toString(16).padStart(8, "0");

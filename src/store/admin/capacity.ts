@@ -1,0 +1,44 @@
+import { checkOptions, showValue } from "../../base/arguments.ts";
+import { CapacityError, InvalidArgumentError } from "../../base/errors.ts";
+import { OptionNames } from "../../base/option-names.ts";
+import { parseSize, type Size } from "../../base/size.ts";
+import { isInProcess } from "../../native/backend.ts";
+import { Code } from "../../native/code.ts";
+import type { Segment } from "../../native/segment.ts";
+import { warnIfBeyondMemory } from "./directory.ts";
+
+/** Raises the capacity of a store. @throws as `Store.resize`. */
+export function resizeStore(segment: Segment, capacity: Size): void {
+  const { core, at, name } = segment;
+  const bytes = parseSize(capacity, "capacity");
+  const code = core.plasmid_resize(at, bytes);
+  if (code === Code.CAPACITY && isInProcess()) {
+    const what = "an in-process store cannot be resized";
+    throw new CapacityError(what, { store: name }, "Open it with the capacity that it needs.");
+  }
+  // Omit the error's default advice, which is about opening a store.
+  if (code === Code.CAPACITY) throw new CapacityError(String(core.plasmid_detail()), { store: name }, "");
+  segment.check(code);
+  warnIfBeyondMemory(name, bytes);
+}
+
+/** Options for `Store.trim`. */
+export interface TrimOptions {
+  /** The unit of the return value; no default. */
+  unit: "bytes";
+}
+
+const OPTION_NAMES = new OptionNames<TrimOptions>("trim", { unit: 1 });
+
+/** Implements `Store.trim`. Returns bytes, or whole MiB without options. */
+export function trimHeap(segment: Segment, options: TrimOptions | undefined): number {
+  const { core, at } = segment;
+  checkOptions(options, '{ unit: "bytes" }', OPTION_NAMES);
+  if (options?.unit === undefined) return segment.check(core.plasmid_trim(at));
+  if (options.unit === "bytes") return segment.check(Number(core.plasmid_trim_bytes(at)));
+  throw new InvalidArgumentError(
+    `the options of trim are ${showValue(options)}`,
+    { store: segment.name },
+    'use { unit: "bytes" }',
+  );
+}
