@@ -4,11 +4,11 @@ import type { Batch, Effect, Event, Guest, Member, Offer } from "../../src/clust
 import { handle } from "../../src/cluster/tasks/core/machine.ts";
 import { sessionIdFor } from "../../src/cluster/tasks/core/sessions.ts";
 import { State } from "../../src/cluster/tasks/core/state.ts";
-import type { Cause, Event as SchedulerEvent } from "../../src/tasks/core/events.ts";
-import { Job } from "../../src/tasks/core/job.ts";
-import { handle as schedule } from "../../src/tasks/core/machine.ts";
-import { State as Scheduler } from "../../src/tasks/core/state.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
+import type { Cause, Event as SchedulerEvent } from "../../src/tasks/state-machine/events.ts";
+import { Job } from "../../src/tasks/state-machine/job.ts";
+import { handle as schedule } from "../../src/tasks/state-machine/machine.ts";
+import { State as Scheduler } from "../../src/tasks/state-machine/state.ts";
 import { validate } from "./simulator/validate.ts";
 
 export const LIMITS = { orderMs: 1000, silentMs: 5000, lostMs: 30_000, settleMs: 3000 };

@@ -5,8 +5,8 @@ import { ActorService } from "../../src/cluster/tasks/actor-service.ts";
 import type { Guest } from "../../src/cluster/tasks/core/events.ts";
 import { Lines } from "../../src/cluster/tasks/core/lines.ts";
 import { OFFER_TTL_MS, PARKED_TASK_TIMEOUT_MS } from "../../src/cluster/timeouts.ts";
-import { Job } from "../../src/tasks/core/job.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
+import { Job } from "../../src/tasks/state-machine/job.ts";
 import { until } from "../support/until.ts";
 import { LIMITS, Net, type Node } from "./offer-net.ts";
 

@@ -3,8 +3,8 @@
 import { describe, expect, test } from "bun:test";
 import { MAX_OFFERS } from "../../src/cluster/tasks/core/offers.ts";
 import { PARKED_TASK_TIMEOUT_MS, PREFETCH_HOLD_MS, SPARE_RETRY_WAIT_MS } from "../../src/cluster/timeouts.ts";
-import type { Job } from "../../src/tasks/core/job.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
+import type { Job } from "../../src/tasks/state-machine/job.ts";
 import { Net, type Node, type Setup } from "./offer-net.ts";
 
 const gpu = (amount: number) => ({ resources: { gpu: amount } });

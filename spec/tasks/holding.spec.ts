@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
-import type { Event } from "../../src/tasks/core/events.ts";
-import { Job } from "../../src/tasks/core/job.ts";
-import { handle } from "../../src/tasks/core/machine.ts";
-import { State } from "../../src/tasks/core/state.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
+import type { Event } from "../../src/tasks/state-machine/events.ts";
+import { Job } from "../../src/tasks/state-machine/job.ts";
+import { handle } from "../../src/tasks/state-machine/machine.ts";
+import { State } from "../../src/tasks/state-machine/state.ts";
 import { validate } from "./simulator/validate.ts";
 
 function poolWith(calls: readonly { priority?: number; needs?: [] }[]) {

@@ -1,13 +1,13 @@
 /** Which jobs the scheduler's state machine lets share a worker. */
 import { expect, test } from "bun:test";
-import { MAX_ISOLATION_WORKERS } from "../../src/tasks/core/assign.ts";
-import type { Event } from "../../src/tasks/core/events.ts";
-import { Job } from "../../src/tasks/core/job.ts";
-import { handle } from "../../src/tasks/core/machine.ts";
-import { State } from "../../src/tasks/core/state.ts";
-import type { Worker } from "../../src/tasks/core/worker.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
+import { MAX_ISOLATION_WORKERS } from "../../src/tasks/state-machine/assign.ts";
+import type { Event } from "../../src/tasks/state-machine/events.ts";
+import { Job } from "../../src/tasks/state-machine/job.ts";
+import { handle } from "../../src/tasks/state-machine/machine.ts";
+import { State } from "../../src/tasks/state-machine/state.ts";
+import type { Worker } from "../../src/tasks/state-machine/worker.ts";
 import { SUBTASK_STALL_MS } from "../../src/tasks/timeouts.ts";
 import { validate } from "./simulator/validate.ts";
 

@@ -12,7 +12,7 @@ import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { TRANSITIONS } from "../../src/tasks/core/job.ts";
+import { TRANSITIONS } from "../../src/tasks/state-machine/job.ts";
 import { scaled } from "../support/long.ts";
 import { fixedSeed } from "../support/random.ts";
 import type { Plant } from "./simulator/pool.ts";

@@ -1,5 +1,5 @@
 import type { Guest } from "../../../src/cluster/tasks/core/events.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
+import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Call, Result } from "../../tasks/simulator/pool.ts";
 import type { Entry, Node } from "./node.ts";
 import type { ClusterProgram } from "./scenario.ts";

@@ -7,7 +7,7 @@ import {
   OFFER_DELAY_MS,
   SPARE_RETRY_WAIT_MS,
 } from "../../../src/cluster/timeouts.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
+import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";

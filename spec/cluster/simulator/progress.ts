@@ -1,8 +1,8 @@
 /** Checks that nothing which is due takes longer than a few messages, while the cluster has no fault to recover from. */
 
 import { ARGUMENT_ARRIVAL_MS, PREFETCH_HOLD_MS } from "../../../src/cluster/timeouts.ts";
-import { isCancelled } from "../../../src/tasks/core/cancel.ts";
-import { isOnWorker, type Job } from "../../../src/tasks/core/job.ts";
+import { isCancelled } from "../../../src/tasks/state-machine/cancel.ts";
+import { isOnWorker, type Job } from "../../../src/tasks/state-machine/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Cluster } from "./cluster.ts";

@@ -3,7 +3,7 @@
 import { backoffDelay } from "../../../src/base/backoff.ts";
 import { type Derivation, LineageGraph, type Refusal } from "../../../src/cluster/lineage/graph.ts";
 import { FETCH_BACKOFF_MS } from "../../../src/cluster/timeouts.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
+import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Node } from "./node.ts";
 import { NODE_TIMEOUT_MS } from "./scenario.ts";
 import type { Server } from "./server.ts";

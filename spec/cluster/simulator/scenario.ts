@@ -1,7 +1,7 @@
 /** Random clusters, programs and faults for the simulator. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { Amounts } from "../../../src/tasks/core/budgets.ts";
+import type { Amounts } from "../../../src/tasks/state-machine/budgets.ts";
 import type { Random } from "../../support/random.ts";
 import { BYTE_LIMIT, type Program, type Step } from "../../tasks/simulator/scenario.ts";
 

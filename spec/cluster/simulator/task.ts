@@ -2,8 +2,8 @@
 
 import type { Refusal } from "../../../src/cluster/lineage/graph.ts";
 import { PARKED_TASK_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
-import type { Cause, JobFailure } from "../../../src/tasks/core/events.ts";
 import { isResubmittable } from "../../../src/tasks/protocol/messages.ts";
+import type { Cause, JobFailure } from "../../../src/tasks/state-machine/events.ts";
 import { RETRY_DELAY_MS, TIMEOUT_GRACE_MS } from "../../../src/tasks/timeouts.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";

@@ -1,7 +1,7 @@
 import { MAX_OFFERS } from "../../../src/cluster/tasks/core/offers.ts";
 import type { State } from "../../../src/cluster/tasks/core/state.ts";
-import { TOLERANCE } from "../../../src/tasks/core/budgets.ts";
-import { isAway } from "../../../src/tasks/core/job.ts";
+import { TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
+import { isAway } from "../../../src/tasks/state-machine/job.ts";
 
 /**
  * Derives every index and counter again from the tasks and guests. Call it once all effects have been performed.

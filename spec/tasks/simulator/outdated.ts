@@ -1,6 +1,6 @@
-import type { Event } from "../../../src/tasks/core/events.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
-import type { Worker } from "../../../src/tasks/core/worker.ts";
+import type { Event } from "../../../src/tasks/state-machine/events.ts";
+import type { Job } from "../../../src/tasks/state-machine/job.ts";
+import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import type { World } from "./world.ts";
 
 /** Events that come too late or twice, given the current states. The scheduler must ignore each of them. */

@@ -1,7 +1,7 @@
 /** The rest of a cluster, as one scheduler sees it. spec/cluster/simulator has the real thing. */
 
-import type { JobFailure } from "../../../src/tasks/core/events.ts";
-import { isFinal, isUnconfirmed, type Job } from "../../../src/tasks/core/job.ts";
+import type { JobFailure } from "../../../src/tasks/state-machine/events.ts";
+import { isFinal, isUnconfirmed, type Job } from "../../../src/tasks/state-machine/job.ts";
 import { check } from "./pool.ts";
 import { expectedOf } from "./scenario.ts";
 import type { World } from "./world.ts";

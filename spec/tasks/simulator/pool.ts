@@ -1,10 +1,10 @@
 /** A host for the scheduler's state machine, with simulated workers. A subclass adds the store and the clients. */
 
-import type { Effect, Event } from "../../../src/tasks/core/events.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
-import { handle } from "../../../src/tasks/core/machine.ts";
-import { State } from "../../../src/tasks/core/state.ts";
-import type { Worker } from "../../../src/tasks/core/worker.ts";
+import type { Effect, Event } from "../../../src/tasks/state-machine/events.ts";
+import type { Job } from "../../../src/tasks/state-machine/job.ts";
+import { handle } from "../../../src/tasks/state-machine/machine.ts";
+import { State } from "../../../src/tasks/state-machine/state.ts";
+import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import type { Random } from "../../support/random.ts";
 import type { Clock, Timer } from "./clock.ts";
 import { BYTE_LIMIT, type Program, type Scenario } from "./scenario.ts";

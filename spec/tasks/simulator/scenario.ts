@@ -1,7 +1,7 @@
 /** Describes pools, programs and incidents for the simulator. */
 
-import type { Config } from "../../../src/tasks/core/state.ts";
 import type { JobOptions } from "../../../src/tasks/protocol/messages.ts";
+import type { Config } from "../../../src/tasks/state-machine/state.ts";
 
 export type Step =
   /** "compute" blocks the thread. With an infinite duration, the task ends only by force. */

@@ -1,4 +1,4 @@
-import { TOLERANCE } from "../../../src/tasks/core/budgets.ts";
+import { TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
 import {
   holdsBytes,
   isAway,
@@ -7,11 +7,11 @@ import {
   isUnconfirmed,
   isWatched,
   type Job,
-} from "../../../src/tasks/core/job.ts";
-import type { JobQueue } from "../../../src/tasks/core/job-queue.ts";
-import { MAX_EXTRA_WORKERS } from "../../../src/tasks/core/scale.ts";
-import type { State } from "../../../src/tasks/core/state.ts";
-import type { Worker } from "../../../src/tasks/core/worker.ts";
+} from "../../../src/tasks/state-machine/job.ts";
+import type { JobQueue } from "../../../src/tasks/state-machine/job-queue.ts";
+import { MAX_EXTRA_WORKERS } from "../../../src/tasks/state-machine/scale.ts";
+import type { State } from "../../../src/tasks/state-machine/state.ts";
+import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 
 /** Derives every counter and index again from the jobs. @throws Error that names the first one that differs */
 export function validate(state: State): void {

@@ -1,9 +1,9 @@
 /** A worker on virtual time. It follows the rules of src/tasks/worker/runner.ts, and its messages take time. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { Event, Inspection, Outcome } from "../../../src/tasks/core/events.ts";
-import type { Job } from "../../../src/tasks/core/job.ts";
-import type { Worker } from "../../../src/tasks/core/worker.ts";
+import type { Event, Inspection, Outcome } from "../../../src/tasks/state-machine/events.ts";
+import type { Job } from "../../../src/tasks/state-machine/job.ts";
+import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS } from "../../../src/tasks/timeouts.ts";
 import type { Timer } from "./clock.ts";
 import type { Call, Future, Pool } from "./pool.ts";

@@ -1,11 +1,11 @@
 /** Runs the scheduler's state machine against simulated workers, a store and another node, on virtual time. */
 
-import type { Effect, Event } from "../../../src/tasks/core/events.ts";
-import { isFinal, Job, type JobState } from "../../../src/tasks/core/job.ts";
-import { handle } from "../../../src/tasks/core/machine.ts";
-import type { Worker } from "../../../src/tasks/core/worker.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { inlineCallOf } from "../../../src/tasks/scheduler/requirements.ts";
+import type { Effect, Event } from "../../../src/tasks/state-machine/events.ts";
+import { isFinal, Job, type JobState } from "../../../src/tasks/state-machine/job.ts";
+import { handle } from "../../../src/tasks/state-machine/machine.ts";
+import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import { randomFrom } from "../../support/random.ts";
 import { Clock } from "./clock.ts";
 import { outdatedEvents } from "./outdated.ts";

@@ -8,10 +8,10 @@ import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
-import type { Job } from "../../tasks/core/job.ts";
 import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { Job } from "../../tasks/state-machine/job.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../objects/fetcher.ts";
 import {

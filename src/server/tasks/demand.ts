@@ -1,9 +1,9 @@
 /** What a host's tasks need, for autoscalers. It is computed on request, so calls pay only for a timestamp. */
 
 import { now } from "../../base/clock.ts";
-import { isCancelled } from "../../tasks/core/cancel.ts";
-import { isOnWorker, type Job } from "../../tasks/core/job.ts";
 import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
+import { isCancelled } from "../../tasks/state-machine/cancel.ts";
+import { isOnWorker, type Job } from "../../tasks/state-machine/job.ts";
 
 /** Clients choose the names of resources. These limits apply to those that this server does not have. */
 const MAX_FOREIGN_RESOURCES = 32;

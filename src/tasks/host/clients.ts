@@ -1,6 +1,6 @@
 import { coalesced } from "../../base/clock.ts";
-import { isOnWorker, type Job } from "../core/job.ts";
 import { type ClientExecutable, isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
+import { isOnWorker, type Job } from "../state-machine/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
 /** An application, worker or other node that sends requests to the host. */

@@ -11,8 +11,6 @@ import type { ActorId } from "../client/actor-proxy.ts";
 import type { Progress } from "../client/progress.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
-import { isCancelled } from "../core/cancel.ts";
-import { isAway, isOnWorker, type Job } from "../core/job.ts";
 import { hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
 import {
@@ -32,6 +30,8 @@ import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { type FinishedTask, traceOf } from "../protocol/trace.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
+import { isCancelled } from "../state-machine/cancel.ts";
+import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import type { ActorProcesses } from "./actor-host.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";

@@ -1,7 +1,7 @@
-import type { Event, Inspection } from "../core/events.ts";
-import type { Job } from "../core/job.ts";
 import type { ErrorText } from "../protocol/failure.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
+import type { Event, Inspection } from "../state-machine/events.ts";
+import type { Job } from "../state-machine/job.ts";
 
 /**
  * Runs jobs for the scheduler: in a process, in the host's own thread, or anywhere else. It reports through its

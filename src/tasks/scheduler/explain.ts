@@ -1,9 +1,9 @@
 /** Words the scheduler's decisions for users. */
 
-import type { Cause, JobFailure } from "../core/events.ts";
-import type { Job } from "../core/job.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledMessage } from "../protocol/failure.ts";
+import type { Cause, JobFailure } from "../state-machine/events.ts";
+import type { Job } from "../state-machine/job.ts";
 import type { Executor } from "./executor.ts";
 
 /** A warning lists at most this many task names in each group. */

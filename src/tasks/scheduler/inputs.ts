@@ -2,10 +2,10 @@ import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { attachmentOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { Event } from "../core/events.ts";
-import { type Input, isOnWorker, type Job, NO_INPUTS } from "../core/job.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
+import type { Event } from "../state-machine/events.ts";
+import { type Input, isOnWorker, type Job, NO_INPUTS } from "../state-machine/job.ts";
 
 /** The part of the store that the inputs of admitted jobs may take. Their results need the rest. */
 const INPUT_SHARE = 1 / 2;

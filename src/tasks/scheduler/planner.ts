@@ -5,10 +5,10 @@ import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
-import type { Event } from "../core/events.ts";
-import { isFinal, type Job } from "../core/job.ts";
-import type { State } from "../core/state.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
+import type { Event } from "../state-machine/events.ts";
+import { isFinal, type Job } from "../state-machine/job.ts";
+import type { State } from "../state-machine/state.ts";
 import {
   BUSY_PLAN_STALL_MS,
   FUTILE_PAUSE_BACKOFF_MS,

@@ -1,9 +1,9 @@
 /** Compares what a call needs with what a pool has. */
 
 import { InvalidArgumentError } from "../../base/errors.ts";
-import type { Job } from "../core/job.ts";
-import type { State } from "../core/state.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import type { Job } from "../state-machine/job.ts";
+import type { State } from "../state-machine/state.ts";
 
 /** Returns an error if a call needs more than the pool has in total. */
 export function shortageOf(

@@ -5,11 +5,6 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
-import type { Effect, Event, JobFailure } from "../core/events.ts";
-import { isAway, isOnWorker, isPlain, Job, NO_INPUTS } from "../core/job.ts";
-import { handle } from "../core/machine.ts";
-import { State } from "../core/state.ts";
-import type { Worker } from "../core/worker.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { type SpawnedWorker, spawnWorker } from "../process/spawn-worker.ts";
 import { workerVersionError } from "../process/worker-version.ts";
@@ -18,6 +13,11 @@ import { withoutFingerprints } from "../protocol/definitions.ts";
 import { Failure } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
+import { isAway, isOnWorker, isPlain, Job, NO_INPUTS } from "../state-machine/job.ts";
+import { handle } from "../state-machine/machine.ts";
+import { State } from "../state-machine/state.ts";
+import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
 import { Backlog } from "./backlog.ts";
 import type { ClusterQueue, Executor } from "./executor.ts";
@@ -61,7 +61,7 @@ export interface SchedulerEvents extends Pick<ProcessHost, "onRequest" | "versio
   readonly onAllowance: (owner: number, count: number) => void;
 }
 
-/** Drives the state machine in `core`: turns calls into events, and performs the effects. */
+/** Drives the state machine: turns calls into events, and performs the effects. */
 export class Scheduler {
   readonly history = new TaskHistory();
   /** Set in a cluster. */

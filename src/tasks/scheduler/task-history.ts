@@ -1,7 +1,7 @@
 import { Ring } from "../../base/ring.ts";
-import type { Job } from "../core/job.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
+import type { Job } from "../state-machine/job.ts";
 import type { TaskJournal } from "./task-journal.ts";
 
 const MAX_TASKS = 10_000;

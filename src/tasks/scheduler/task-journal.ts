@@ -1,9 +1,9 @@
 import { Ring } from "../../base/ring.ts";
-import type { Job } from "../core/job.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../protocol/failure.ts";
 import type { Printed } from "../protocol/messages.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
+import type { Job } from "../state-machine/job.ts";
 
 export const MAX_RECENT_TASKS = 1000;
 /** Failures are retained separately too, so that a stream of successful tasks doesn't push them out. */

@@ -3,10 +3,6 @@ import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { attachmentOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../code/served-code.ts";
-import { isCancelled } from "../core/cancel.ts";
-import type { Inspection } from "../core/events.ts";
-import type { Job } from "../core/job.ts";
-import type { Worker } from "../core/worker.ts";
 import type { Child } from "../process/child.ts";
 import type { SpawnedWorker } from "../process/spawn-worker.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
@@ -23,6 +19,10 @@ import { REPORT_WORDS, RunFlag } from "../protocol/messages.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { WorkerState } from "../protocol/worker-state.ts";
+import { isCancelled } from "../state-machine/cancel.ts";
+import type { Inspection } from "../state-machine/events.ts";
+import type { Job } from "../state-machine/job.ts";
+import type { Worker } from "../state-machine/worker.ts";
 import type { Executor, ExecutorHost } from "./executor.ts";
 
 export interface ProcessHost extends ExecutorHost {

@@ -5,7 +5,6 @@ import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
-import type { Outcome } from "../core/events.ts";
 import { isPending } from "../protocol/arguments.ts";
 import { setRelocation } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
@@ -21,6 +20,7 @@ import {
 import { aheadAfter } from "../protocol/pacing.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { WorkerStateView } from "../protocol/worker-state.ts";
+import type { Outcome } from "../state-machine/events.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
 import { Cancellation } from "./cancellation.ts";
 import { largeResultBytes, unstoredResults, watchSpace } from "./fulfil.ts";

@@ -4,9 +4,9 @@ import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
-import type { Outcome } from "../core/events.ts";
 import { failureOf } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
+import type { Outcome } from "../state-machine/events.ts";
 import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
 /** Fraction of the store that a generator may fill between two pauses. With more, a pipeline could run out of space. */

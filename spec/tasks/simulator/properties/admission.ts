@@ -1,5 +1,5 @@
-import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import { isOnWorker, type Job, type JobState } from "../../../../src/tasks/core/job.ts";
+import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
+import { isOnWorker, type Job, type JobState } from "../../../../src/tasks/state-machine/job.ts";
 import { check } from "../pool.ts";
 import { BYTE_LIMIT, bytesOf } from "../scenario.ts";
 import { nameOf, Property, sum } from "./property.ts";

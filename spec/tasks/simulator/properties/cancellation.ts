@@ -1,5 +1,5 @@
-import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import { isAway, isFinal, type Job, type JobState } from "../../../../src/tasks/core/job.ts";
+import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
+import { isAway, isFinal, type Job, type JobState } from "../../../../src/tasks/state-machine/job.ts";
 import {
   BUSY_WORKER_MS,
   POOL_POLL_MS,

@@ -1,6 +1,6 @@
-import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import { isUnconfirmed, type Job, type JobState } from "../../../../src/tasks/core/job.ts";
-import type { Worker } from "../../../../src/tasks/core/worker.ts";
+import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
+import { isUnconfirmed, type Job, type JobState } from "../../../../src/tasks/state-machine/job.ts";
+import type { Worker } from "../../../../src/tasks/state-machine/worker.ts";
 import { POOL_POLL_MS, SUBTASK_STALL_MS, WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
 import { check } from "../pool.ts";
 import type { Attempt } from "../worker.ts";

@@ -1,6 +1,6 @@
-import { isCancelled } from "../../../../src/tasks/core/cancel.ts";
-import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import { isAway, isFinal, type Job, type JobState } from "../../../../src/tasks/core/job.ts";
+import { isCancelled } from "../../../../src/tasks/state-machine/cancel.ts";
+import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
+import { isAway, isFinal, type Job, type JobState } from "../../../../src/tasks/state-machine/job.ts";
 import { MAX_RETRY_DELAY_MS, RETRY_DELAY_MS } from "../../../../src/tasks/timeouts.ts";
 import { check, type Settlement } from "../pool.ts";
 import { EPSILON, nameOf, Property } from "./property.ts";

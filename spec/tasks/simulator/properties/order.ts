@@ -1,5 +1,5 @@
-import type { Event } from "../../../../src/tasks/core/events.ts";
-import { isOnWorker, type Job, type JobState } from "../../../../src/tasks/core/job.ts";
+import type { Event } from "../../../../src/tasks/state-machine/events.ts";
+import { isOnWorker, type Job, type JobState } from "../../../../src/tasks/state-machine/job.ts";
 import { check } from "../pool.ts";
 import { nameOf, Property } from "./property.ts";
 import { isDemanding, isRescue } from "./utilization.ts";

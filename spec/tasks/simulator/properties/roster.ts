@@ -1,6 +1,6 @@
-import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import type { Job, JobState } from "../../../../src/tasks/core/job.ts";
-import type { Worker } from "../../../../src/tasks/core/worker.ts";
+import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
+import type { Job, JobState } from "../../../../src/tasks/state-machine/job.ts";
+import type { Worker } from "../../../../src/tasks/state-machine/worker.ts";
 import { WORKER_START_RETRY_MS } from "../../../../src/tasks/timeouts.ts";
 import { Property, sum } from "./property.ts";
 

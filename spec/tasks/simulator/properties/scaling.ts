@@ -1,5 +1,5 @@
-import type { Effect, Event } from "../../../../src/tasks/core/events.ts";
-import type { Job, JobState } from "../../../../src/tasks/core/job.ts";
+import type { Effect, Event } from "../../../../src/tasks/state-machine/events.ts";
+import type { Job, JobState } from "../../../../src/tasks/state-machine/job.ts";
 import { POOL_POLL_MS, STAND_IN_IDLE_MS, WORKER_POLL_MS } from "../../../../src/tasks/timeouts.ts";
 import { check } from "../pool.ts";
 import { EPSILON, nameOf, Property, sum } from "./property.ts";

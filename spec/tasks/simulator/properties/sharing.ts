@@ -1,6 +1,6 @@
-import type { Event } from "../../../../src/tasks/core/events.ts";
-import type { Job, JobState } from "../../../../src/tasks/core/job.ts";
-import type { Worker } from "../../../../src/tasks/core/worker.ts";
+import type { Event } from "../../../../src/tasks/state-machine/events.ts";
+import type { Job, JobState } from "../../../../src/tasks/state-machine/job.ts";
+import type { Worker } from "../../../../src/tasks/state-machine/worker.ts";
 import { check } from "../pool.ts";
 import { nameOf, Property, sum } from "./property.ts";
 import { LIMITS, type Member } from "./roster.ts";

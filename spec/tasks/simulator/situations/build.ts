@@ -1,7 +1,7 @@
 /** Builds and runs the scenarios of situations. */
 
-import type { Effect } from "../../../../src/tasks/core/events.ts";
 import type { JobOptions } from "../../../../src/tasks/protocol/messages.ts";
+import type { Effect } from "../../../../src/tasks/state-machine/events.ts";
 import type { Incident, Program, Scenario, Step } from "../scenario.ts";
 import { World } from "../world.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import type { Job } from "../../../../src/tasks/core/job.ts";
+import type { Job } from "../../../../src/tasks/state-machine/job.ts";
 import type { World } from "../world.ts";
 import { children, compute, effectsOf, incident, run, type Submission, sleep, task, times } from "./build.ts";
 

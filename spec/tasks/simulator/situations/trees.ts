@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import type { Job } from "../../../../src/tasks/core/job.ts";
 import { Plan, Step } from "../../../../src/tasks/scheduler/plan.ts";
+import type { Job } from "../../../../src/tasks/state-machine/job.ts";
 import type { Future, Settlement } from "../pool.ts";
 import { type TrackedCall, World } from "../world.ts";
 import { compute, outcomesOf, type Submission, scenarioFor, task, times } from "./build.ts";

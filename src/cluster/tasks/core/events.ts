@@ -1,10 +1,10 @@
 /** The inputs and outputs of the task queue's state machine, and the messages that two of them exchange. */
 
-import type { Amounts } from "../../../tasks/core/budgets.ts";
-import type { JobFailure, Event as SchedulerEvent } from "../../../tasks/core/events.ts";
-import type { Job } from "../../../tasks/core/job.ts";
 import type { JobOptions, Printed } from "../../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../../tasks/protocol/task-call.ts";
+import type { Amounts } from "../../../tasks/state-machine/budgets.ts";
+import type { JobFailure, Event as SchedulerEvent } from "../../../tasks/state-machine/events.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
 
 export type Requirements = Pick<JobOptions, "cpus" | "resources">;
 

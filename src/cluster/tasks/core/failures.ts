@@ -1,6 +1,6 @@
 /** Keeps a retry away from the nodes where its task has failed, because the fault may be theirs. */
 
-import type { Job } from "../../../tasks/core/job.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
 import { PARKED_TASK_TIMEOUT_MS, SPARE_RETRY_WAIT_MS } from "../../timeouts.ts";
 
 /** Where the attempts of one job have failed. */

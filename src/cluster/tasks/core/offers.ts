@@ -1,6 +1,6 @@
 /** Keeps a bounded window of offers in the streams for each lane that has tasks. */
 
-import type { Job } from "../../../tasks/core/job.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_TTL_MS } from "../../timeouts.ts";
 import { isAvailable } from "./routing.ts";
 import { ping, sessionWith } from "./sessions.ts";

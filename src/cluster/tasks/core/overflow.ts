@@ -1,6 +1,6 @@
 /** Offers the jobs that wait for a busy node, this one included, to the idle nodes that can run them. */
 
-import type { Job } from "../../../tasks/core/job.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_DELAY_MS } from "../../timeouts.ts";
 import { MAX_OFFERS, retract, updateWindow } from "./offers.ts";
 import { freeRoom } from "./room.ts";

@@ -1,6 +1,6 @@
 /** The owner's side: grants each attempt of its tasks once, and handles the reports. */
 
-import type { Job } from "../../../tasks/core/job.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
 import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import type { Grant, Message } from "./events.ts";
 import { Failures } from "./failures.ts";

@@ -1,7 +1,7 @@
 /** How many tasks this node may pull. */
 
-import { TOLERANCE } from "../../../tasks/core/budgets.ts";
-import { isPlain } from "../../../tasks/core/job.ts";
+import { TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
+import { isPlain } from "../../../tasks/state-machine/job.ts";
 import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../timeouts.ts";
 import type { Guest, Requirements } from "./events.ts";
 import { type HeldOffer, isOverflow, type State } from "./state.ts";

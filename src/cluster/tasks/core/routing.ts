@@ -1,7 +1,7 @@
 /** Decides where a task waits: in the local scheduler, in a lane, or parked until a node is available. */
 
-import type { JobFailure } from "../../../tasks/core/events.ts";
-import type { Job } from "../../../tasks/core/job.ts";
+import type { JobFailure } from "../../../tasks/state-machine/events.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
 import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
 import type { Member, Requirements } from "./events.ts";
 import { isSilent } from "./sessions.ts";

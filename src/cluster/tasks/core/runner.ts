@@ -1,7 +1,7 @@
 /** The runner's side: reads offers, claims as many tasks as it has room for, and reports on them. */
 
-import { TOLERANCE } from "../../../tasks/core/budgets.ts";
-import { isFinal, type Job } from "../../../tasks/core/job.ts";
+import { TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
+import { isFinal, type Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_DELAY_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import {
   type Grant,

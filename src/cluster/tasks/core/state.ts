@@ -1,7 +1,7 @@
-import { type Amounts, Resources } from "../../../tasks/core/budgets.ts";
-import type { Job } from "../../../tasks/core/job.ts";
-import { JobQueue } from "../../../tasks/core/job-queue.ts";
-import type { State as Scheduler } from "../../../tasks/core/state.ts";
+import { type Amounts, Resources } from "../../../tasks/state-machine/budgets.ts";
+import type { Job } from "../../../tasks/state-machine/job.ts";
+import { JobQueue } from "../../../tasks/state-machine/job-queue.ts";
+import type { State as Scheduler } from "../../../tasks/state-machine/state.ts";
 import type { Batch, Effect, Guest, GuestClient, Member, Message, Offer, Requirements } from "./events.ts";
 import type { Failures } from "./failures.ts";
 import { Lines } from "./lines.ts";
