@@ -139,6 +139,15 @@ export class LockGate<S = unknown> {
     }
   }
 
+  /** Runs `work` even if the lock is stuck, for work that rarely needs it. `onError` turns any error into the result. */
+  orElse<R>(work: (store: S) => Synchronous<R>, onError: (error: unknown) => R): R {
+    try {
+      return work(this.#store) as R;
+    } catch (error) {
+      return onError(error);
+    }
+  }
+
   /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError at the limit */
   async retry<T>(work: (store: S) => T | Promise<T>, limit: RetryLimit = {}): Promise<T> {
     const { timeoutMs = Infinity, stalledMs = Infinity, signal } = limit;

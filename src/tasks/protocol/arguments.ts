@@ -1,7 +1,7 @@
 import { StoreDestroyedError } from "../../base/errors.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
-import { gateOf, inspectorOf, pendingOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskCall } from "./task-call.ts";
 
@@ -21,77 +21,78 @@ export async function resolveArguments(
 }
 
 /** Whether an object has not been created yet, or is only on another node. */
-export function isPending(store: Store, ref: ObjectRef): boolean {
+export function isPending(store: GatedStore, ref: ObjectRef): boolean {
   return !store.closed && pendingOf(store).isPending(ref);
 }
 
 /** Whether a call cannot run again: its argument list is gone (see `UsedArguments`), or it has yielded a value. */
-export function isSpent(store: Store, call: TaskCall): boolean {
+export function isSpent(store: GatedStore, call: TaskCall): boolean {
   return (!isPending(store, call.args) && !isStored(store, call.args)) || hasYielded(store, call);
 }
 
 /** Whether a generator's reader may have a value, because the first cell is stored, or announced by another node. */
-export function hasYielded(store: Store, { stream, results }: Pick<TaskCall, "stream" | "results">): boolean {
+export function hasYielded(store: GatedStore, { stream, results }: Pick<TaskCall, "stream" | "results">): boolean {
   if (!stream) return false;
   if (!isPending(store, results[1]!)) return true;
-  try {
-    const origin = refsOf(store).originOf(results[1]!);
-    return origin !== undefined && origin.isHere !== true;
-  } catch {
-    // The store is locked. Failing the call is safe, whereas running it again may not be.
-    return true;
-  }
+  // If the store is locked, failing the call is safe, whereas running it again may not be.
+  return gateOf(store).orElse(
+    store => {
+      const origin = refsOf(store).originOf(results[1]!);
+      return origin !== undefined && origin.isHere !== true;
+    },
+    () => true,
+  );
 }
 
 /** Like `Store.contains`, but false if the store is closed or destroyed. */
-export function isStored(store: Store, ref: ObjectRef): boolean {
-  try {
-    return store.contains(ref);
-  } catch {
-    return false;
-  }
+export function isStored(store: GatedStore, ref: ObjectRef): boolean {
+  return gateOf(store).orElse(
+    store => store.contains(ref),
+    () => false,
+  );
 }
 
 /** Whether the store that holds an object is closed or destroyed. */
-export function isUnusable(store: Store, ref: ObjectRef): boolean {
-  try {
-    store.contains(ref);
-    return false;
-  } catch (error) {
-    return store.closed || error instanceof StoreDestroyedError;
-  }
+export function isUnusable(store: GatedStore, ref: ObjectRef): boolean {
+  return gateOf(store).orElse(
+    store => {
+      store.contains(ref);
+      return false;
+    },
+    error => store.closed || error instanceof StoreDestroyedError,
+  );
 }
 
 /** An object's size with its parts, or 0 if this node does not hold its data. */
-export function bytesHere(store: Store, ref: ObjectRef): number {
-  try {
-    const inspector = inspectorOf(store);
-    const info = inspector.objectInfo(ref);
-    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + inspector.partBytesOf(info) : 0;
-  } catch {
-    return 0;
-  }
+export function bytesHere(store: GatedStore, ref: ObjectRef): number {
+  return gateOf(store).orElse(
+    store => {
+      const inspector = inspectorOf(store);
+      const info = inspector.objectInfo(ref);
+      return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + inspector.partBytesOf(info) : 0;
+    },
+    () => 0,
+  );
 }
 
 /** Returns the arguments that are refs to pending results. */
-export function pendingRefs(store: Store, args: readonly unknown[]): ObjectRef[] {
+export function pendingRefs(store: GatedStore, args: readonly unknown[]): ObjectRef[] {
   return args.filter(arg => arg instanceof ObjectRef && isPending(store, arg)) as ObjectRef[];
 }
 
 /** Waits until all pending arguments are ready, without reading them. The signal aborts the wait. */
-export async function awaitArguments(store: Store, args: readonly unknown[], signal: AbortSignal): Promise<void> {
+export async function awaitArguments(store: GatedStore, args: readonly unknown[], signal: AbortSignal): Promise<void> {
   const pending = pendingRefs(store, args);
   if (pending.length > 0) await store.wait(pending, { signal });
 }
 
 /** Frees a call's argument list. Left to eviction, it would keep the objects that it refers to alive. */
-export function freeArguments(store: Store, args: ObjectRef): void {
-  gateOf(store).run(() => {
-    try {
-      if (!store.closed) store.free(args);
-    } catch (error) {
+export function freeArguments(store: GatedStore, args: ObjectRef): void {
+  gateOf(store).run(
+    store => store.closed || store.free(args),
+    error => {
       // Closing a pool must succeed even if its store was destroyed.
       if (!(error instanceof StoreDestroyedError)) throw error;
-    }
-  });
+    },
+  );
 }
