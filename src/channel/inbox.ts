@@ -10,9 +10,8 @@ import { BUNDLE_HEAD_BYTES } from "./bundle.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import type { Failure } from "./failures.ts";
-import { LeaseTimer } from "./lease-timer.ts";
 import type { LeaseLimits } from "./options.ts";
-import { largeOriginal, type Original, smallOriginal } from "./originals.ts";
+import { LeaseTimer, largeOriginal, type Original, smallOriginal } from "./running.ts";
 import { LEASE_GRACE_MS } from "./timeouts.ts";
 
 /** A receiver adds one of these to a message's state word in shared memory, to mark the message as taken or leased. */

@@ -11,8 +11,7 @@ import type { Converted } from "../transfer/convert.ts";
 import { Tokens } from "./http/tokens.ts";
 import type { Listener } from "./listeners.ts";
 import type { Log } from "./log.ts";
-import { amountsOf } from "./settings/amounts.ts";
-import type { ServeSettings } from "./settings/resolve.ts";
+import { amountsOf, type ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
 
 /** Joins the configured cluster. Other nodes connect to `listener`. @throws SettingsError, DirectoryUnavailableError */

@@ -6,7 +6,7 @@ import { inspectorOf } from "../store/access.ts";
 import { type ObjectInfo, type ObjectRows, patternsOf, type Scan } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import { prefixOfKind, StructureKind } from "../store/structure-name.ts";
-import { counterValueOf } from "../sync/counter-value.ts";
+import { counterValueOf } from "../sync/counter.ts";
 import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
 import { finishInTurns } from "./turns.ts";

@@ -21,7 +21,6 @@ import { type Listener, listenOnSocket, listenOnTcp } from "./listeners.ts";
 import { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
-import { CACHE_ROUTES } from "./routes/caches.ts";
 import { CHANNEL_ROUTES } from "./routes/channels.ts";
 import { CLUSTER_ROUTES } from "./routes/cluster.ts";
 import { DRAIN_ROUTES } from "./routes/drain.ts";
@@ -31,7 +30,14 @@ import { NODE_ROUTES } from "./routes/nodes.ts";
 import { OBJECT_ROUTES } from "./routes/objects.ts";
 import { PREVIEW_ROUTE } from "./routes/preview.ts";
 import { STOP_WORK_ROUTES } from "./routes/stop-work.ts";
-import { COUNTERS_ROUTE, HEAP_ROUTE, HISTORY_ROUTE, PROCESSES_ROUTE, STORE_ROUTES } from "./routes/stores.ts";
+import {
+  CACHE_ROUTES,
+  COUNTERS_ROUTE,
+  HEAP_ROUTE,
+  HISTORY_ROUTE,
+  PROCESSES_ROUTE,
+  STORE_ROUTES,
+} from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";

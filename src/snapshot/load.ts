@@ -1,20 +1,20 @@
 import { showValue } from "../base/arguments.ts";
-import { InvalidArgumentError } from "../base/errors.ts";
+import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
 import type { Cache } from "../cache/cache.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { SavedEntries } from "../cache/saved-entries.ts";
-import { inspectorOf } from "../store/access.ts";
-import type { Store } from "../store/store.ts";
+import { attachmentOf, inspectorOf, maintenanceOf } from "../store/access.ts";
+import { type OpenOptions } from "../store/options.ts";
+import { openMessages, type Store } from "../store/store.ts";
 import type { SavedStore } from "../transfer/load.ts";
 import type { ObjectSettings } from "../transfer/load-objects.ts";
 import { canonicalPath } from "../transfer/replace-file.ts";
-import { SaveFileError } from "../transfer/save-format.ts";
+import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
 import type { StructureCounts } from "../transfer/structures.ts";
 import { SnapshotFile, withFile } from "./file.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
-import { makeRoom } from "./room.ts";
 import { STRUCTURES } from "./structures.ts";
 
 /** The options of `load`. */
@@ -169,4 +169,37 @@ export async function loadRecords(
   if (mark !== undefined) mark.state = LoadState.DONE;
   report(objects);
   return { loaded: true, objects, skipped: saved.skipped, ...restorer.counts };
+}
+
+/** Objects that a load needs for its own marks and locks. */
+const SPARE_OBJECTS = 16;
+
+/**
+ * Enlarges a store to the limits of the saved one, unless a process has chosen others: after a reboot, the loader may be
+ * one that states no settings. Failures are ignored, because the file may be from another machine. If the space is really
+ * needed, the load reports a full store.
+ */
+function makeRoom(store: Store, header: StoreHeader, fileBytes: number, records: number): void {
+  const maintenance = maintenanceOf(store);
+  // Objects are padded in the store, but not in the file.
+  const neededBytes = 2 * fileBytes;
+  if (!maintenance.growDefault(header.capacity) && neededBytes < header.capacity) maintenance.growDefault(neededBytes);
+  // Stating the other settings makes them final, so they are left alone if the file fits.
+  const { capacity, maxObjects, spillFolders } = store.stats();
+  const { spill } = header;
+  if (spill && spillFolders === 0 && Math.min(spill.bytes, neededBytes) > capacity) {
+    const { directories, limit, fileBytes } = spill;
+    choose(store, { spill: { directories, limit: limit || undefined, fileBytes } });
+  }
+  if (maxObjects < Math.min(header.maxObjects, records + SPARE_OBJECTS))
+    choose(store, { maxObjects: header.maxObjects });
+}
+
+function choose(store: Store, options: OpenOptions): void {
+  const { directory } = attachmentOf(store).segment;
+  try {
+    openMessages(store.name, { directory, mustExist: true, convert: false, ...options }).close();
+  } catch (error) {
+    if (!(error instanceof PlasmidError)) throw error;
+  }
 }

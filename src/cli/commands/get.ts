@@ -1,4 +1,4 @@
-import { NotSealedError } from "../../base/errors.ts";
+import { BadNameError, NotSealedError } from "../../base/errors.ts";
 import { DecodeError } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../formats/arrow.ts";
 import { isCollection } from "../../formats/collections.ts";
@@ -7,9 +7,13 @@ import { entryAt } from "../../formats/entry.ts";
 import { collectionJson, collectionLines, type JsonOptions, toJson } from "../../formats/to-json.ts";
 import { writeJson } from "../../formats/write-json.ts";
 import type { EncodedValue } from "../../object/item.ts";
+import { isRefText, ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import { openMessages, type Store } from "../../store/store.ts";
+import { prefixOfKind, StructureKind, type StructureName } from "../../store/structure-name.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
+import { counterValueOf } from "../../sync/counter.ts";
 import { withParts } from "../../transfer/stored-parts.ts";
 import {
   CacheKey,
@@ -28,7 +32,6 @@ import { print, printable, printableLines, report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
 import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
-import { structureNamed, structureValue } from "../shared/structures.ts";
 
 const KINDS = {
   json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",
@@ -126,6 +129,40 @@ function cacheKeyOf(store: Store, name: string, options: Options): CacheKey | un
   const key = new CacheKey(cacheOf(store), name, options.namespace);
   if (store.contains(key.name)) return key;
   throw key.missing();
+}
+
+const READABLE = ["counter", "channel"] as const;
+
+/** Returns the structure that an argument means: by its ref, its label in `ls`, or its name. Objects take precedence. */
+function structureNamed(store: Store, text: string): StructureName | undefined {
+  if (isRefText(text)) return inspectorOf(store).objectInfo(ObjectRef.parse(text))?.structure;
+  try {
+    if (refsOf(store).lookUp(text) !== undefined) return undefined;
+    const kind = READABLE.find(kind => structuresOf(store).has(StructureKind[kind], text));
+    if (kind !== undefined) return { kind, name: text };
+  } catch (error) {
+    // The names of structures are shorter. Reading the object reports a name that is invalid for both.
+    if (!(error instanceof BadNameError)) throw error;
+  }
+  const kind = (Object.keys(StructureKind) as StructureName["kind"][]).find(kind => text.startsWith(`${kind} `));
+  if (kind === undefined) return undefined;
+  // Scan, because the stored names of some kinds end in settings that the label lacks.
+  const objects = inspectorOf(store).objects({ patterns: [prefixOfKind(StructureKind[kind])] });
+  return objects.find(({ structure }) => structure?.name === text.slice(kind.length + 1))?.structure;
+}
+
+/** Returns a counter's value, or a channel's state. @throws Failure for any other structure */
+async function structureValue(store: Store, { kind, name }: StructureName): Promise<unknown> {
+  if (kind === "channel" || kind === "failures") {
+    const { channelReport } = await import("../../channel/tools.ts");
+    const report = channelReport(store, name);
+    return { ...report, oldestMs: report.oldestMs ?? null };
+  }
+  const value = kind === "counter" ? counterValueOf(store, name) : undefined;
+  // A terminal would show a BigInt as 5n.
+  if (value !== undefined) return Number.isSafeInteger(Number(value)) ? Number(value) : value;
+  const advice = kind === "lock" || kind === "semaphore" ? ": `plasmid holders` shows who owns it" : "";
+  throw new Failure(`the ${kind} ${JSON.stringify(name)} has no value${advice}`);
 }
 
 /** Leases the object. If it is not sealed yet, for example while it is fetched from another node, waits for it. */

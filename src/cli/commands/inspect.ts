@@ -1,14 +1,18 @@
 import { readFileSync } from "node:fs";
-import { treeLines } from "../../codec/inspect/print-tree.ts";
+import { grouped, treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { formatOf } from "../../codec/wire/header.ts";
+import { elementStep, entryStep, memberStep } from "../../codec/wire/path.ts";
+import { SharedMap } from "../../collections/index.ts";
+import { describeCollection, isCollection } from "../../formats/collections.ts";
+import { isPlainObject } from "../../formats/entry.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
-import { type CollectionSummary, summarizeCollections, summaryLines } from "../shared/collection-summary.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
 import { useCommandFor } from "../shared/files.ts";
 import { jsonText, print, printable, report } from "../shared/output.ts";
+import { readableLine } from "../shared/readable.ts";
 
 interface Options {
   depth: number;
@@ -82,4 +86,48 @@ async function collectionsOf(inband: Uint8Array, depth: number, items: number): 
     report(`warning: the entries of collections cannot be shown: ${error.message}`);
   }
   return summarizeCollections(value, depth, items);
+}
+
+/** The entries of a collection, which the message's tree has only as bytes. */
+interface CollectionSummary {
+  readonly path: string;
+  readonly type: string;
+  readonly size: number;
+  /** The first entries, each as a line of text. */
+  readonly first: readonly string[];
+}
+
+/**
+ * Describes the collections in a value, down to `depth` levels and among the first `items` parts of each container.
+ *
+ * @throws DecodeError
+ */
+function summarizeCollections(root: unknown, depth: number, items: number): CollectionSummary[] {
+  const summaries: CollectionSummary[] = [];
+  const found = new Map([[root, { path: "$", level: 0 }]]);
+  for (const [value, { path, level }] of found) {
+    if (isCollection(value)) {
+      const lines =
+        value instanceof SharedMap
+          ? value.entries().map(entry => entry.map(readableLine).join(" => "))
+          : Iterator.from(value).map(readableLine);
+      summaries.push({ path, ...describeCollection(value), first: lines.take(items).toArray() });
+    } else if (level < depth) {
+      for (const [step, child] of childrenOf(value).take(items))
+        found.getOrInsert(child, { path: path + step, level: level + 1 });
+    }
+  }
+  return summaries;
+}
+
+function* childrenOf(value: unknown): Generator<[step: string, child: unknown]> {
+  if (Array.isArray(value)) yield* value.values().map((child, i) => [elementStep(i, undefined), child]);
+  else if (value instanceof Map) yield* value.entries().map(([key, child], i) => [entryStep(2 * i + 1, key), child]);
+  else if (isPlainObject(value)) for (const key of Object.keys(value)) yield [memberStep(1, key), value[key]];
+}
+
+function* summaryLines({ path, type, size, first }: CollectionSummary): Generator<string> {
+  yield `${path} ${type}, ${grouped(size)} ${size === 1 ? "entry" : "entries"}`;
+  for (const line of first) yield `  ${line}`;
+  if (size > first.length) yield `  … ${grouped(size - first.length)} more`;
 }

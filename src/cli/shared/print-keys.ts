@@ -1,7 +1,17 @@
+import { FreedError, ObjectNotFoundError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
-import { openMessages } from "../../store/store.ts";
+import { Entries } from "../../cache/entries.ts";
+import { unpackEntry } from "../../cache/entry.ts";
+import { namesAlong, parseEntryName } from "../../cache/names.ts";
+import { DecodeError } from "../../codec/index.ts";
+import { ScanFlag } from "../../native/code.ts";
+import { ObjectRow } from "../../native/layout.ts";
+import { type EncodedValue } from "../../object/item.ts";
+import { inspectorOf } from "../../store/access.ts";
+import { openMessages, type Store } from "../../store/store.ts";
+import { withParts } from "../../transfer/stored-parts.ts";
 import { cacheOf } from "./cache-key.ts";
-import { keysOf, type ListedKey } from "./list-keys.ts";
+import { decodeObject } from "./decode.ts";
 import { explainEmpty, heading, jsonText, printLines, report } from "./output.ts";
 import { AS_IS, type StoreOptions, storeNameOf } from "./store-options.ts";
 import { formatAge, keyLabel } from "./text.ts";
@@ -59,4 +69,81 @@ function keyLine({ key, namespaces, bytes, made, remainingTtl, isStale }: Listed
 
 function columns(size: string, age: string, ttl: string, key: string): string {
   return `${size.padStart(10)} ${age.padStart(8)} ${ttl.padStart(8)}  ${key}`;
+}
+
+/** A key of a cache that has a fresh or stale value. */
+interface ListedKey {
+  key: string;
+  /** Outermost first. Null if unknown, because the key is so long that it is hashed together with its namespaces. */
+  namespaces: string[] | null;
+  bytes: number;
+  made: Date;
+  /** Milliseconds until the value expires; Infinity without a ttl. Undefined if the value can't be decoded here. */
+  remainingTtl: number | undefined;
+  isStale: boolean | undefined;
+}
+
+interface Selection {
+  directory?: string;
+  prefix?: string;
+  namespace?: string[];
+}
+
+/**
+ * Yields the keys in a namespace and in those inside it, in bounded memory. A key that exists throughout is yielded
+ * once. Reads each entry, because only that shows whether it has expired or was invalidated.
+ *
+ * @param store the cache's store, opened with `openMessages`
+ */
+async function* keysOf(store: Store, selection: Selection): AsyncGenerator<ListedKey, void> {
+  const { directory, prefix = "", namespace = [] } = selection;
+  const entries = new Entries(cacheOf(store), { directory });
+  const names = namesAlong(namespace).at(-1)!;
+  const levelsOf = (namespaces: readonly string[]) =>
+    namesAlong(namespaces).map(space => entries.invalidations.slotOfNamespace(space.prefix));
+  // The name of an inner namespace starts with its length.
+  const patterns = [...names.startsOf(prefix), ...Array.from({ length: 10 }, (_, digit) => names.prefix + digit)];
+  try {
+    for (const rows of inspectorOf(store).pages({ patterns, flags: ScanFlag.BY_NAME })) {
+      for (let row = 0; row < rows.count; row++) {
+        const { name = "" } = rows.names(row);
+        const parsed = parseEntryName(name);
+        if (parsed === undefined || parsed.isError) continue;
+        if (parsed.key !== null && !(parsed.key.startsWith(prefix) && name.startsWith(names.prefix))) continue;
+        const stored = await read(store, name);
+        const key = parsed.key ?? unpackEntry(stored)?.key;
+        if (!key?.startsWith(prefix)) continue;
+        const namespaces = parsed.key !== null ? parsed.namespaces : names.of(key) === name ? namespace : null;
+        if (namespaces === null && namespace.length > 0) continue;
+        const entry = entries.validEntry(stored, name, key, levelsOf(namespaces ?? []));
+        if (entry === undefined && stored !== UNDECODABLE) continue;
+        yield {
+          key,
+          namespaces,
+          bytes: rows.wide(row, ObjectRow.bytes),
+          made: new Date(rows.wide(row, ObjectRow.madeMs)),
+          remainingTtl: entry && Math.max(0, Math.round(entry.freshUntil - entries.clock())),
+          isStale: entry && !entry.isFresh,
+        };
+      }
+    }
+  } finally {
+    entries.close();
+  }
+}
+
+const UNDECODABLE = Symbol("undecodable");
+
+/** Returns a packed entry, whose value must not be used, or undefined if it is gone. */
+async function read(store: Store, name: string): Promise<unknown> {
+  try {
+    return await store.lease(name).use(leased => {
+      const message = leased as EncodedValue;
+      return withParts(store, message, parts => decodeObject(message, parts));
+    });
+  } catch (error) {
+    if (error instanceof ObjectNotFoundError || error instanceof FreedError) return undefined;
+    if (error instanceof DecodeError) return UNDECODABLE;
+    throw error;
+  }
 }

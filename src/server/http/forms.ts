@@ -7,10 +7,8 @@ import { explainFormat, type OwnFormat, reasonOf } from "../../formats/file-form
 import type { Pieces } from "../../formats/pieces.ts";
 import { toJson } from "../../formats/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
-import { accepted, acceptedFormat } from "./accept.ts";
-import { decodeExactly } from "./charset.ts";
-import { essenceOf } from "./fields.ts";
 import { HttpError } from "./http-error.ts";
+import { accepted, acceptedFormat, decodeExactly, essenceOf } from "./media-types.ts";
 
 export const OCTETS = "application/octet-stream";
 export const JSON_TYPE = "application/json";

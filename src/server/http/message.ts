@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import { listOf } from "./fields.ts";
 import { badRequest, HttpError } from "./http-error.ts";
+import { listOf } from "./media-types.ts";
 
 /** Headers that close the connection. After a framing error, the server can't tell where the next request starts. */
 const CLOSE = { connection: "close" };

@@ -9,7 +9,6 @@ import chart from "./client/chart.ts" with { type: "text" };
 import cluster from "./client/cluster.ts" with { type: "text" };
 import counters from "./client/counters.ts" with { type: "text" };
 import elements from "./client/elements.ts" with { type: "text" };
-import eventStream from "./client/event-stream.ts" with { type: "text" };
 import events from "./client/events.ts" with { type: "text" };
 import heap from "./client/heap.ts" with { type: "text" };
 import history from "./client/history.ts" with { type: "text" };
@@ -19,7 +18,6 @@ import objects from "./client/objects.ts" with { type: "text" };
 import overview from "./client/overview.ts" with { type: "text" };
 import processes from "./client/processes.ts" with { type: "text" };
 import recentTasks from "./client/recent-tasks.ts" with { type: "text" };
-import signIn from "./client/sign-in.ts" with { type: "text" };
 import tasks from "./client/tasks.ts" with { type: "text" };
 import timeline from "./client/timeline.ts" with { type: "text" };
 import units from "./client/units.ts" with { type: "text" };
@@ -44,7 +42,6 @@ export default {
   "cluster.ts": cluster,
   "counters.ts": counters,
   "elements.ts": elements,
-  "event-stream.ts": eventStream,
   "events.ts": events,
   "heap.ts": heap,
   "history.ts": history,
@@ -54,7 +51,6 @@ export default {
   "overview.ts": overview,
   "processes.ts": processes,
   "recent-tasks.ts": recentTasks,
-  "sign-in.ts": signIn,
   "tasks.ts": tasks,
   "timeline.ts": timeline,
   "units.ts": units,

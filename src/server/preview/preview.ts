@@ -1,17 +1,19 @@
+import { type Table } from "@uwdata/flechette";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
 import { isTable } from "../../formats/arrow.ts";
+import { type Group, rowsOf } from "../../formats/cells.ts";
 import { isCollection } from "../../formats/collections.ts";
 import { isNumeric } from "../../formats/data-formats.ts";
 import { entryAt } from "../../formats/entry.ts";
+import { cellText, elementAt, primitiveText } from "../../formats/value-text.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
-import { previewArray } from "./array.ts";
-import { previewTable } from "./table.ts";
+import { MAX_TEXT_LENGTH, truncate } from "./text.ts";
 import { treeOf } from "./tree.ts";
-import type { Preview } from "./types.ts";
+import { type Histogram, type Preview } from "./types.ts";
 
 /** Maximum encoded size of a previewed value, excluding its buffers. Decoding more would block the event loop. */
 const MAX_BYTES = 2 ** 20;
@@ -53,4 +55,60 @@ function previewValue(value: unknown, maxNodes: number | undefined): Preview {
   const root = treeOf(value, maxNodes);
   const hasKeys = isCollection(value) || value instanceof Map || root.more !== undefined;
   return { kind: "tree", root, ...(hasKeys && { hasKeys }) };
+}
+
+const ROWS = 50;
+const COLUMNS = 30;
+
+function previewTable(table: Table): Preview {
+  const columns = table.names.slice(0, COLUMNS).map(name => truncate(String(name)));
+  const rows = rowsOf(table);
+  const cells = Array.from({ length: Math.min(ROWS, rows.length) }, (_, i) => {
+    const row = rows.at(i) as Group;
+    return columns.map((_, column) => cellText(row.at(column), MAX_TEXT_LENGTH));
+  });
+  return { kind: "table", rows: rows.length, width: table.names.length, columns, cells };
+}
+
+const FIRST = 200;
+const SAMPLE = 65_536;
+const BINS = 32;
+
+/** Previews an array as its first elements, in row-major order, and a histogram. */
+function previewArray(type: string, tensor: Tensor): Preview {
+  const textOf = (value: number | bigint) =>
+    primitiveText(tensor.dtype === "float32" ? shortest(Number(value)) : value);
+  const first = Array.from({ length: Math.min(FIRST, tensor.size) }, (_, i) => textOf(elementAt(tensor, i)));
+  const histogram = histogramOf(tensor);
+  return { kind: "array", type, shape: tensor.shape, first, ...(histogram !== undefined && { histogram }) };
+}
+
+/** The shortest decimal that rounds to the same 32-bit float. */
+function shortest(float: number): number {
+  for (let digits = 1; digits <= 9; digits++) {
+    const rounded = Number(float.toPrecision(digits));
+    if (Object.is(Math.fround(rounded), float)) return rounded;
+  }
+  return float;
+}
+
+/** Builds a histogram from a sample of the elements. Returns undefined if it has under two distinct finite values. */
+function histogramOf(tensor: Tensor): Histogram | undefined {
+  const { size } = tensor;
+  const step = Math.max(1, size / SAMPLE);
+  const values: number[] = [];
+  let low = Number.POSITIVE_INFINITY;
+  let high = Number.NEGATIVE_INFINITY;
+  for (let at = 0; at < size; at += step) {
+    const value = Number(elementAt(tensor, Math.floor(at)));
+    if (!Number.isFinite(value)) continue;
+    values.push(value);
+    if (value < low) low = value;
+    if (value > high) high = value;
+  }
+  const width = high - low;
+  if (!(width > 0 && width < Number.POSITIVE_INFINITY)) return undefined;
+  const counts = new Array<number>(BINS).fill(0);
+  for (const value of values) counts[Math.min(BINS - 1, Math.floor(((value - low) / width) * BINS))]!++;
+  return { low, high, counts, sample: values.length };
 }

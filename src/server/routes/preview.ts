@@ -7,7 +7,7 @@ import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
-import { counterValueOf } from "../../sync/counter-value.ts";
+import { counterValueOf } from "../../sync/counter.ts";
 import { partRefsOf, withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";

@@ -24,7 +24,7 @@ import { flag } from "../http/query.ts";
 import { TIME_SLICE_MS } from "../timeouts.ts";
 import { disconnectSignal } from "./call.ts";
 import { entryChange, mayNameEntry, updateName } from "./change-entries.ts";
-import { withWholeBody } from "./read-body.ts";
+import { withWholeBody } from "./put-body.ts";
 
 const RECORDS_PER_CLOCK_READ = 16;
 /** A table's rows may take this many times `max-body`, since a table stores repeated values once. */

@@ -1,15 +1,20 @@
+import { once } from "node:events";
+import { startInterval } from "../../base/clock.ts";
 import { isThisProcess, processKey } from "../../base/process-id.ts";
 import { processCommand } from "../../base/procfs.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
 import { inspectorOf, refsOf } from "../../store/access.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
-import type { ServerCall, ServerRoute } from "../context.ts";
+import { type ServerCall, type ServerRoute } from "../context.ts";
+import { HttpError } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
-import { HISTORY_INTERVAL_MS } from "../timeouts.ts";
+import { MAX_LISTED_CACHES } from "../list-caches.ts";
+import { EVENT_HEARTBEAT_MS, HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { finishInTurns } from "../turns.ts";
-import { sendEvents } from "./send-events.ts";
+import { requestSignal } from "./call.ts";
 import { PAGING, sendListing, sendReport } from "./send-report.ts";
 
 const storeOf = ({ context, path }: ServerCall) => context.stores.get(path.store!);
@@ -69,6 +74,34 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     handle: sendEvents,
   },
 ];
+
+export const CACHE_ROUTES: readonly ServerRoute[] = [
+  {
+    method: "GET",
+    path: "/v1/caches",
+    about: `Lists up to ${MAX_LISTED_CACHES} caches in the server's directory, served or not, with their sizes and counters.`,
+    access: "read",
+    answers: { 200: "the caches; one that cannot be read has an `error` instead of statistics" },
+    handle: call => sendListing(call, { caches: call.context.stores.names }),
+  },
+  {
+    method: "GET",
+    // Keys can be secrets, such as session IDs, so they are listed only for the stores that the operator has named.
+    path: "/v1/stores/{store}/entries",
+    about: "Lists the entries of a served cache, a page at a time. The store of the cache NAME is `cache/NAME`.",
+    access: "read",
+    query: [{ name: "search", about: "only entries whose key or namespace contains this string" }, ...PAGING],
+    answers: { 200: "the entries, and the cursor of the next page", 404: "the store is not served, or is not a cache" },
+    handle: listEntries,
+  },
+];
+
+function listEntries(call: ServerCall): Promise<void> {
+  const store = call.context.stores.get(call.path.store!).name;
+  if (cacheNameOf(store) === undefined)
+    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", `the store "${store}" is not a cache: see /v1/caches`);
+  return sendListing(call, { store, list: String(call.query), of: "entries" });
+}
 
 export const COUNTERS_ROUTE: ServerRoute = {
   method: "GET",
@@ -134,4 +167,46 @@ async function processesOf(call: ServerCall): Promise<object> {
       isServer: isThisProcess(holder),
     }));
   return { processes };
+}
+
+/** Streams a store's events until the client disconnects. A slow client gets a `gap` instead of unbounded buffering. */
+async function sendEvents(call: ServerCall): Promise<void> {
+  const { context, path, request, response } = call;
+  const store = context.stores.get(path.store!);
+  // `stats()` throws if the store was destroyed. Check that now, because no error can be sent after the headers.
+  store.stats();
+  const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];
+  const signal = requestSignal(call);
+  response.writeHead(200, {
+    "content-type": "text/event-stream",
+    "cache-control": "no-store",
+    // Stops nginx from holding events back until its buffer is full.
+    "x-accel-buffering": "no",
+  });
+  if (request.method === "HEAD") {
+    response.end();
+    return;
+  }
+  response.write(": events\n\n");
+  const heartbeat = startInterval(() => response.write(": still here\n\n"), EVENT_HEARTBEAT_MS);
+  try {
+    for await (const { id, event } of context.feeds.read(store, last, signal)) {
+      const text = `id: ${id}\nevent: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`;
+      if (!response.write(text)) await drained(call, signal);
+    }
+  } finally {
+    heartbeat.cancel();
+    response.end();
+  }
+}
+
+/** Waits for the response to drain. Disconnects a stalled client, because its event subscription slows down puts. */
+async function drained({ context, response }: ServerCall, signal: AbortSignal): Promise<void> {
+  const unwatch = context.stalls.watch(
+    () => 0,
+    () => response.destroy(),
+  );
+  // If the signal aborts, the caller's loop ends too, so the error can be ignored.
+  await once(response, "drain", { signal }).catch(() => {});
+  unwatch();
 }

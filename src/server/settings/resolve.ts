@@ -163,6 +163,16 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   return settings;
 }
 
+/** Parses the values of `--resources`. */
+export function amountsOf(resources: readonly string[]): Record<string, number> {
+  return Object.fromEntries(
+    resources.map(resource => {
+      const at = resource.lastIndexOf("=");
+      return [resource.slice(0, at), Number(resource.slice(at + 1))];
+    }),
+  );
+}
+
 function checkCluster(
   { cluster, clusterCert, clusterKey, listen, stores }: ServeSettings,
   from: (name: SettingName) => string,

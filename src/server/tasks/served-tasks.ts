@@ -32,8 +32,7 @@ import { TaskJournal } from "../../tasks/scheduler/task-journal.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import type { Log } from "../log.ts";
 import type { ServedStores } from "../served-stores.ts";
-import { amountsOf } from "../settings/amounts.ts";
-import type { ServeSettings } from "../settings/resolve.ts";
+import { amountsOf, type ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 import { ClientOutbox } from "./client-outbox.ts";
 

@@ -1,5 +1,5 @@
 /** Entry point of the page. Each view has its own URL: `#/STORE/VIEW?query`. */
-import { ApiError, get, SIGNED_OUT } from "./api.ts";
+import { ApiError, get, SIGNED_OUT, useToken } from "./api.ts";
 import { cache, caches } from "./caches.ts";
 import { channel, channels } from "./channels.ts";
 import { cluster } from "./cluster.ts";
@@ -12,7 +12,6 @@ import { objects } from "./objects.ts";
 import { overview } from "./overview.ts";
 import { processes } from "./processes.ts";
 import { task } from "./recent-tasks.ts";
-import { signIn } from "./sign-in.ts";
 import { tasks } from "./tasks.ts";
 import { addressOf, type View } from "./view.ts";
 
@@ -121,3 +120,26 @@ document.getElementById("skip")!.addEventListener("click", event => {
   container.focus();
 });
 void start();
+
+/** Shows the token form, and calls `done` once it is submitted. */
+function signIn(container: HTMLElement, reason: string, done: () => void): void {
+  const input = el("input", { type: "password", id: "token", autocomplete: "off", required: "", spellcheck: "false" });
+  const form = el(
+    "form",
+    { class: "sign-in" },
+    el("h2", {}, "This server needs a token"),
+    el("p", {}, "Enter a token from the server's --token-file. It is remembered until you close this tab."),
+    el("label", { for: "token" }, "Token"),
+    input,
+    el("button", { type: "submit" }, "Sign in"),
+    el("p", { class: "failure", role: "alert" }, reason),
+  );
+  form.addEventListener("submit", event => {
+    event.preventDefault();
+    // Accept a whole line pasted from the token file.
+    useToken(input.value.trim().replace(/^(read|write)\s+/, ""));
+    done();
+  });
+  container.replaceChildren(form);
+  input.focus();
+}
