@@ -86,7 +86,14 @@ test("a put and a peek load neither sources nor the parts that few programs need
   expect(output).toContain("src/store/store.ts");
   expect(output).not.toMatch(/^\/[^/].*\.ts$/m);
   expect(output.match(/^\/[^/]/gm)!.length).toBeLessThanOrEqual(8);
-  for (const part of ["acorn", "functions/source", "inspect/examine", "inspect/tree", "store/node/", "native/compile"])
+  for (const part of [
+    "acorn",
+    "functions/source",
+    "inspect/examine",
+    "inspect/tree",
+    "store/cluster-node/",
+    "native/compile",
+  ])
     expect(output).not.toContain(part);
 });
 

@@ -1,7 +1,7 @@
 /** Drains that are interrupted, or that run at the same time, lose nothing. */
 
 import { describe, expect, test } from "bun:test";
-import { isKeeper } from "../../src/cluster/objects/name-keepers.ts";
+import { isKeeper } from "../../src/cluster/objects/names/name-keepers.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import {

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { AbortedError, NodeUnavailableError } from "../../src/base/errors.ts";
-import { LocalServer } from "../../src/store/cluster/local-server.ts";
+import { LocalServer } from "../../src/store/cluster-client/local-server.ts";
 import { TestFolder } from "../server/serve.ts";
 
 /** A server that accepts requests and never answers, as a stopped process does. */

@@ -5,14 +5,14 @@ import { FreedError, InvalidArgumentError, NodeUnavailableError, ObjectLostError
 import { checkShared } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { attachmentOf, nodeAccessOf, refsOf } from "../store/access.ts";
-import { ClusterNames } from "../store/cluster/cluster-names.ts";
-import { LocalServer, type NodeInfo } from "../store/cluster/local-server.ts";
+import { ClusterNames } from "../store/cluster-client/cluster-names.ts";
+import { LocalServer, type NodeInfo } from "../store/cluster-client/local-server.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { Target } from "../store/target.ts";
 import type { GetOptions } from "../store/wait/wait-options.ts";
 
-export type { NodeInfo } from "../store/cluster/local-server.ts";
+export type { NodeInfo } from "../store/cluster-client/local-server.ts";
 
 /** Options for `connect`: those of `Store.open`, plus the server's socket. */
 export interface ConnectOptions extends OpenOptions {

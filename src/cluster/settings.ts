@@ -3,6 +3,9 @@ import type { Converted } from "../transfer/convert.ts";
 import type { DirectoryTls } from "./directory/dialer.ts";
 import type { EventLog } from "./directory/membership-log.ts";
 
+/** Writes an error to the server's log. */
+export type ErrorLog = (event: string, reason: unknown) => void;
+
 /** A server's cluster configuration. */
 export interface ClusterSettings {
   /** The address of the directory: `redis://user:password@host:port/database`. */

@@ -11,8 +11,8 @@ import { forgetStore } from "./admin/dropped-stores.ts";
 import type { Inspector } from "./admin/inspector.ts";
 import type { Maintenance } from "./admin/maintenance.ts";
 import { WriteWarnings } from "./admin/write-warnings.ts";
-import type { ClusterNames } from "./cluster/cluster-names.ts";
-import type { NodeAccess } from "./node/node-access.ts";
+import type { ClusterNames } from "./cluster-client/cluster-names.ts";
+import type { NodeAccess } from "./cluster-node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
 import { Resolver } from "./read/resolver.ts";
 import type { RetiringReader } from "./read/retiring-reader.ts";
@@ -124,7 +124,9 @@ export class StoreInternals implements RefHome {
   }
 
   get node(): NodeAccess {
-    this.#node ??= new (require("./node/node-access.ts") as typeof import("./node/node-access.ts")).NodeAccess(this);
+    this.#node ??= new (
+      require("./cluster-node/node-access.ts") as typeof import("./cluster-node/node-access.ts")
+    ).NodeAccess(this);
     return this.#node;
   }
 

@@ -3,7 +3,7 @@ import { ProgressLine } from "../../base/progress-line.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import type { DrainStatus, EndingActor } from "../../cluster/drain/drain.ts";
-import type { LocalServer } from "../../store/cluster/local-server.ts";
+import type { LocalServer } from "../../store/cluster-client/local-server.ts";
 import { type ClusterOptions, clusterCommand, serverOf } from "../shared/cluster-server.ts";
 import { Failure, time } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";

@@ -1,5 +1,5 @@
 import { isRefText } from "../../object/ref.ts";
-import type { NodeInfo } from "../../store/cluster/local-server.ts";
+import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import { type ClusterOptions, clusterCommand, formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { Failure, UsageError } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";

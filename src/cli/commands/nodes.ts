@@ -1,4 +1,4 @@
-import type { NodeInfo } from "../../store/cluster/local-server.ts";
+import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import { type ClusterOptions, clusterCommand, formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { print, printJson } from "../shared/output.ts";
 

@@ -6,7 +6,7 @@ import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
 import { inspectorOf } from "../../store/access.ts";
 import type { ForcedCollections } from "../../store/admin/forced-collections.ts";
 import type { Usage } from "../../store/admin/usage.ts";
-import type { NodeInfo } from "../../store/cluster/local-server.ts";
+import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import { Store } from "../../store/store.ts";
 import { formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, time, UsageError } from "../shared/command.ts";

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
-import { LocalServer, type NodeInfo } from "../../store/cluster/local-server.ts";
+import { LocalServer, type NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
 import { command, type Description, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "./command.ts";
 import { report } from "./output.ts";

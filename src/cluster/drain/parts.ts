@@ -1,10 +1,10 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
 import type { ClusterNode } from "../directory/node.ts";
-import type { MovedObjects } from "../objects/moved-objects.ts";
-import type { ObjectReader } from "../objects/object-reader.ts";
-import type { Peers } from "../objects/peers.ts";
-import type { PublishedNames } from "../objects/published-names.ts";
+import type { MovedObjects } from "../objects/moves/moved-objects.ts";
+import type { PublishedNames } from "../objects/names/published-names.ts";
+import type { Peers } from "../objects/peers/peers.ts";
+import type { ObjectReader } from "../objects/serving/object-reader.ts";
 
 /** The methods of `NodeService` that a drain uses. */
 export interface LocalNode {

@@ -1,5 +1,5 @@
 import { formatBytes } from "../../base/size-text.ts";
-import type { Whereabouts } from "../objects/object-search.ts";
+import type { Whereabouts } from "../objects/moves/object-search.ts";
 import type { Item } from "./inventory.ts";
 
 /** A node that can adopt objects. */

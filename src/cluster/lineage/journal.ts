@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } 
 import { inNextTurn } from "../../base/clock.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import { JOURNAL_SLICE_MS } from "../timeouts.ts";
 import { isRecipe, type Recipe } from "./recipe.ts";
 

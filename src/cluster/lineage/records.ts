@@ -8,7 +8,7 @@ import { isResubmittable } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import { LINEAGE_SWEEP_MS } from "../timeouts.ts";
 import { type Entry, LineageGraph, type Refusal } from "./graph.ts";
 import { usesOf } from "./ids.ts";

@@ -1,14 +1,14 @@
 import { nextTurn, now } from "../../base/clock.ts";
-import type { NodeAccess } from "../../store/node/node-access.ts";
-import type { SlotChange } from "../../store/node/slot-changes.ts";
+import type { NodeAccess } from "../../store/cluster-node/node-access.ts";
+import type { SlotChange } from "../../store/cluster-node/slot-changes.ts";
 import { MIN_INHERITED_PIN_MS } from "../timeouts.ts";
-import type { Copies } from "./copies.ts";
-import type { ExportedObjects } from "./exported-objects.ts";
-import type { FreedNotices } from "./freed-notices.ts";
-import type { HeldReferences } from "./held-references.ts";
-import type { MovedObjects } from "./moved-objects.ts";
-import type { Orphans } from "./orphans.ts";
-import type { PublishedNames } from "./published-names.ts";
+import type { MovedObjects } from "./moves/moved-objects.ts";
+import type { Orphans } from "./moves/orphans.ts";
+import type { PublishedNames } from "./names/published-names.ts";
+import type { Copies } from "./references/copies.ts";
+import type { ExportedObjects } from "./references/exported-objects.ts";
+import type { FreedNotices } from "./references/freed-notices.ts";
+import type { HeldReferences } from "./references/held-references.ts";
 
 /** The parts of a node that follow the objects in its store. */
 export interface Followers {

@@ -7,7 +7,7 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { cancelledCall, failureOf } from "../../tasks/protocol/failure.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
 import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
 import { type HeldResults, promiseResult } from "./results.ts";
 import { type CallState, type CallsOf, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";

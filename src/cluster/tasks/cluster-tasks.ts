@@ -13,7 +13,7 @@ import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import {
   ACTOR_NODE_BACKOFF_MS,
   END_ACTOR_TIMEOUT_MS,

@@ -1,7 +1,7 @@
 import type { LocalCode, ServedCode } from "../../tasks/code/served-code.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
 import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import { type BundleFile, type ModuleBundles, packageDirectoryOf } from "./module-bundles.ts";
 import { checkBundleReply, type SentCall, TaskPath } from "./task-messages.ts";
 

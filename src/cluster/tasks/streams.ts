@@ -4,7 +4,7 @@ import type { Connection } from "../directory/connection.ts";
 import { ReplyError } from "../directory/failure.ts";
 import { signaturesMatch, signOffer } from "../link/protocol.ts";
 import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import {
   ACL_RETRY_MS,
   DIRECTORY_REPLY_TIMEOUT_MS,

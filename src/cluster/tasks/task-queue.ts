@@ -9,7 +9,7 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { MembershipEvent } from "../directory/members.ts";
-import type { ErrorLog } from "../objects/fetcher.ts";
+import type { ErrorLog } from "../settings.ts";
 import { MIN_SESSION_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
 import type { Batch, Effect, Event, Message } from "./core/events.ts";
 import { handle, isQuiet } from "./core/machine.ts";

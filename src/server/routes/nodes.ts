@@ -5,10 +5,10 @@ import { RECOVER_PATH, REFERENCED_PATH } from "../../cluster/lineage/messages.ts
 import { serveChannel } from "../../cluster/link/channel-server.ts";
 import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
-import { PRESENCE_PATH } from "../../cluster/objects/locations.ts";
-import { LOCKED_PATH } from "../../cluster/objects/locked-nodes.ts";
-import { FREE_MOVED_PATH } from "../../cluster/objects/moved-objects.ts";
-import { FIND_PATH } from "../../cluster/objects/object-search.ts";
+import { FREE_MOVED_PATH } from "../../cluster/objects/moves/moved-objects.ts";
+import { FIND_PATH } from "../../cluster/objects/moves/object-search.ts";
+import { LOCKED_PATH } from "../../cluster/objects/peers/locked-nodes.ts";
+import { PRESENCE_PATH } from "../../cluster/objects/serving/locations.ts";
 import { TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
 import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";

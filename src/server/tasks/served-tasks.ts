@@ -6,7 +6,7 @@ import type { EndingActor } from "../../cluster/drain/drain.ts";
 import { lineageFileOf } from "../../cluster/lineage/file.ts";
 import { Lineage } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
-import type { ErrorLog } from "../../cluster/objects/fetcher.ts";
+import type { ErrorLog } from "../../cluster/settings.ts";
 import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
 import { checkRequest, type TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { TaskNode } from "../../cluster/tasks/task-node.ts";

@@ -3,7 +3,7 @@ import { parseDuration } from "../../base/duration.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
-import type { ClusterNames } from "../cluster/cluster-names.ts";
+import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";

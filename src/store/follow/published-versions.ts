@@ -2,7 +2,7 @@ import { backoffDelay } from "../../base/backoff.ts";
 import { startTimeout } from "../../base/clock.ts";
 import { FreedError, ObjectLostError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import type { ClusterNames, LocalReader } from "../cluster/cluster-names.ts";
+import type { ClusterNames, LocalReader } from "../cluster-client/cluster-names.ts";
 import { NAME_RETRY_BACKOFF_MS } from "../timeouts.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Versions } from "./name-versions.ts";

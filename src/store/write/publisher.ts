@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import type { ClusterNames } from "../cluster/cluster-names.ts";
+import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 

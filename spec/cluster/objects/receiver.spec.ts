@@ -1,0 +1,35 @@
+/** Races that real nodes hit too rarely: the object changes state between a refused allocation and the check after it. */
+
+import { expect, test } from "bun:test";
+import { Receiver } from "../../../src/cluster/objects/fetching/receiver.ts";
+import { Code } from "../../../src/native/code.ts";
+import { failure } from "../../../src/native/failure.ts";
+
+/** Returns the outcomes of receiving an object whose allocation fails with `code`. */
+async function receive(code: number, isMissingAfterwards: boolean): Promise<string[]> {
+  const outcomes: string[] = [];
+  const access = {
+    receive: () => Promise.reject(failure(code, {})),
+    pending: { isPending: () => isMissingAfterwards },
+  };
+  const receiver = new Receiver(access as never, null!, null!, null!, () => 1 << 20, new AbortController().signal, {
+    stored: () => outcomes.push("stored"),
+    failed: () => outcomes.push("failed"),
+    retry: () => outcomes.push("retry"),
+  });
+  const wanted = { words: new Uint32Array(5), remote: new Uint32Array(7), priority: 2, home: "home", retries: 0 };
+  await receiver.receive(wanted, { state: "sealed", inband: 10, buffers: [] } as never, [], "home");
+  return outcomes;
+}
+
+test.each(["NOT_SEALED", "ALREADY_SEALED", "FREED", "LOST"] as const)(
+  "after %s, an object is requested again only if it is still missing",
+  async name => {
+    expect(await receive(Code[name], true)).toEqual(["retry"]);
+    expect(await receive(Code[name], false)).toEqual([]);
+  },
+);
+
+test("other errors fail the fetch", async () => {
+  await expect(receive(Code.INVALID, true)).rejects.toThrow();
+});

@@ -1,0 +1,336 @@
+import { backoffDelay } from "../../../base/backoff.ts";
+import { now, sleep, startTimeout } from "../../../base/clock.ts";
+import {
+  AbortedError,
+  FreedError,
+  NodeUnavailableError,
+  NoSpaceError,
+  ObjectLostError,
+  StoreDestroyedError,
+  StoreFullError,
+  TableFullError,
+} from "../../../base/errors.ts";
+import { WaitGroup } from "../../../base/wait-group.ts";
+import { Code } from "../../../native/code.ts";
+import { refAt } from "../../../object/ref.ts";
+import type { FetchRequest, NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import { formatNode } from "../../../store/remote/origins.ts";
+import type { ErrorLog } from "../../settings.ts";
+import { FETCH_BACKOFF_MS, SILENT_NODE_RETRY_MS } from "../../timeouts.ts";
+import { type ObjectAnswer, type PackedAnswers, REF_WORDS, unpackAnswers } from "../messages.ts";
+import type { MovedObjects } from "../moves/moved-objects.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { Traffic } from "../peers/traffic.ts";
+import { joinWords, refKey } from "../ref-key.ts";
+import type { Copies } from "../references/copies.ts";
+import type { HeldReferences } from "../references/held-references.ts";
+import { Receiver, type Sealed } from "./receiver.ts";
+import { type PendingFetch, Sources } from "./sources.ts";
+
+/** Maximum objects requested per message. */
+const BATCH = 256;
+
+/** Maximum unanswered messages per peer. */
+const MAX_MESSAGES = 4;
+
+/** Limit on payload bytes received in replies but not yet stored. Above it, no more objects are requested. */
+const MAX_PAYLOAD_BYTES = 32 << 20;
+
+/** Maximum entries in `#ready`, the set of objects reported as ready while a request for them was in flight. */
+const MAX_READY_NOTICES = 10_000;
+
+/** Result codes which mean that a fetch is no longer needed: the object is gone, or is already in the store. */
+const ENDED: ReadonlySet<number> = new Set([Code.FREED, Code.LOST, Code.ALREADY_SEALED]);
+
+export interface FetcherStats {
+  readonly waiting: number;
+  readonly running: number;
+  readonly bytesRunning: number;
+  readonly fetched: number;
+  readonly fetchedBytes: number;
+  readonly failed: number;
+}
+
+/** Fetches the remote objects that local processes are waiting for. */
+export class Fetcher {
+  readonly #access: NodeAccess;
+  readonly #peers: Peers;
+  readonly #held: HeldReferences;
+  readonly #sources: Sources;
+  readonly #receiver: Receiver;
+  readonly #traffic: Traffic;
+  readonly #stop = new AbortController();
+  readonly #queues = new Map<string, PendingFetch[]>();
+  readonly #messages = new Map<string, number>();
+  /** For each object whose fetch is waiting to be retried, a function that retries it immediately. */
+  readonly #retries = new Map<string, () => void>();
+  /** Objects that a peer announced as ready while our request was in flight. They are retried without a delay. */
+  readonly #ready = new Set<string>();
+  #payloadBytes = 0;
+  readonly #running = new WaitGroup();
+  #fetched = 0;
+  #fetchedBytes = 0;
+  #failed = 0;
+
+  readonly #log: ErrorLog;
+
+  /** Called for a lost object. If it returns true, it will recover the object or fail its readers. */
+  explainLoss: (words: ArrayLike<number>) => boolean = () => false;
+
+  /** `capacity` is a function because the store can grow. */
+  constructor(
+    access: NodeAccess,
+    peers: Peers,
+    held: HeldReferences,
+    moved: MovedObjects,
+    copies: Copies,
+    traffic: Traffic,
+    capacity: () => number,
+    log: ErrorLog,
+  ) {
+    this.#traffic = traffic;
+    this.#log = log;
+    this.#access = access;
+    this.#peers = peers;
+    this.#held = held;
+    const { signal } = this.#stop;
+    this.#sources = new Sources(access, peers, held, moved, signal);
+    this.#receiver = new Receiver(access, peers, this.#sources, traffic, capacity, signal, {
+      stored: ({ words }, bytes) => {
+        this.#fetched++;
+        this.#fetchedBytes += bytes;
+        copies.add(words, bytes);
+      },
+      failed: (wanted, error) => this.#fail(wanted, error),
+      retry: wanted => this.#retryLater(wanted, FETCH_BACKOFF_MS.max),
+    });
+  }
+
+  /** See `Receiver.expectsSpace`. */
+  set expectsSpace(check: () => boolean) {
+    this.#receiver.expectsSpace = check;
+  }
+
+  get stats(): FetcherStats {
+    return {
+      waiting: this.#queues.values().reduce((sum, queue) => sum + queue.length, 0),
+      running: this.#running.count,
+      bytesRunning: this.#receiver.bytesRunning,
+      fetched: this.#fetched,
+      fetchedBytes: this.#fetchedBytes,
+      failed: this.#failed,
+    };
+  }
+
+  /** Serves the fetch requests of local processes until `stop` is called. */
+  async run(): Promise<void> {
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      let requests: FetchRequest[];
+      try {
+        requests = await this.#access.requests(signal);
+      } catch (error) {
+        if (signal.aborted || error instanceof StoreDestroyedError) return;
+        this.#log("reading fetch requests failed", error);
+        await sleep(FETCH_BACKOFF_MS.max);
+        continue;
+      }
+      let home = "";
+      for (const [i, { words, remote, priority }] of requests.entries()) {
+        // Reuse the previous request's node id if possible: consecutive objects usually come from the same node.
+        const before = requests[i - 1]?.remote;
+        if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = formatNode(remote[5]!, remote[6]!);
+        this.#enqueue({ words, remote, priority, home, retries: 0 });
+      }
+    }
+  }
+
+  /** Immediately retries objects that have become available. `refs` has five words per object. */
+  retry(refs: Uint32Array): void {
+    if (this.#ready.size > MAX_READY_NOTICES) this.#ready.clear();
+    for (let at = 0; at < refs.length; at += REF_WORDS) {
+      const key = refKey(refs, at);
+      const ask = this.#retries.get(key);
+      if (ask === undefined) this.#ready.add(key);
+      else ask();
+    }
+  }
+
+  /** Immediately retries all objects, because a node has joined or left. */
+  retryAll(): void {
+    for (const ask of [...this.#retries.values()]) ask();
+  }
+
+  /** Aborts all transfers. Resolves once their drafts are discarded. */
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    await this.#running.wait();
+  }
+
+  #enqueue(wanted: PendingFetch): void {
+    const queue = this.#queues.get(wanted.home);
+    if (queue !== undefined) {
+      // The queue exists, so a message to this node is already scheduled and will pick up this request.
+      queue.push(wanted);
+      return;
+    }
+    this.#queues.set(wanted.home, [wanted]);
+    // Batch the requests of one tick into one message.
+    queueMicrotask(() => this.#next(wanted.home));
+  }
+
+  #next(home: string): void {
+    const queue = this.#queues.get(home);
+    const messages = this.#messages.get(home) ?? 0;
+    const isBusy = messages >= MAX_MESSAGES || this.#payloadBytes >= MAX_PAYLOAD_BYTES;
+    if (queue === undefined || queue.length === 0 || isBusy || this.#stop.signal.aborted) return;
+    queue.sort((x, y) => y.priority - x.priority);
+    const batch = queue.splice(0, BATCH);
+    if (queue.length === 0) this.#queues.delete(home);
+    this.#messages.set(home, messages + 1);
+    this.#running.add(batch.length);
+    void this.#ask(home, batch).finally(() => {
+      this.#messages.set(home, this.#messages.get(home)! - 1);
+      this.#next(home);
+    });
+    this.#next(home);
+  }
+
+  // Requests objects from the node that created them. Resolves on its reply; large objects download afterwards.
+  async #ask(home: string, batch: readonly PendingFetch[]): Promise<void> {
+    let answers: PackedAnswers;
+    const since = now();
+    try {
+      answers = await this.#sources.describe(home, home, batch);
+    } catch (error) {
+      if (!(error instanceof NodeUnavailableError || error instanceof AbortedError))
+        this.#log(`invalid reply from node ${home}`, error);
+      for (const wanted of batch) {
+        wanted.silentSince ??= since;
+        void this.#settle(wanted, this.#tryOtherHolders(wanted));
+      }
+      return;
+    }
+    const left = this.#fillSmall(home, batch, answers);
+    if (left.length === 0) return;
+    const unpacked = unpackAnswers(answers);
+    for (const i of left) void this.#settle(batch[i]!, this.#handleAnswer(batch[i]!, unpacked[i]!, home));
+  }
+
+  // Stores a reply's small objects directly, bypassing the limit on concurrent transfers. Returns the indexes of the
+  // objects that still need to be handled one by one.
+  #fillSmall(home: string, batch: readonly PendingFetch[], { small, payload }: PackedAnswers): number[] {
+    const refs = joinWords(
+      batch.map(({ words }) => words),
+      REF_WORDS,
+    );
+    const left: number[] = [];
+    let bytes = 0;
+    this.#access.fill(refs, small, payload).forEach((code, i) => {
+      if (code === 0) {
+        this.#fetched++;
+        bytes += small[i]!;
+      } else if (!ENDED.has(code)) left.push(i);
+    });
+    this.#running.done(batch.length - left.length);
+    this.#fetchedBytes += bytes;
+    this.#traffic.addReceived(home, bytes);
+    return left;
+  }
+
+  async #settle(wanted: PendingFetch, work: Promise<void>): Promise<void> {
+    try {
+      await work;
+    } catch (error) {
+      this.#fail(wanted, error);
+    } finally {
+      this.#running.done();
+    }
+  }
+
+  // Reports the failure to the processes waiting for the object.
+  #fail(wanted: PendingFetch, error: unknown): void {
+    // On shutdown, leave the fetch request in the store, so that the next server handles it.
+    if (this.#stop.signal.aborted) return;
+    const { lock } = this.#access;
+    lock.run(lock.catches(error) ? () => this.#retryLater(wanted, 0) : () => this.#report(wanted, error));
+  }
+
+  #report(wanted: PendingFetch, error: unknown): void {
+    this.#failed++;
+    const code = codeOf(error);
+    // Don't fail an object that has arrived or moved meanwhile, unless the error says that it was freed.
+    if (code !== Code.FREED && this.#sources.current(wanted) !== wanted) return;
+    if (code !== Code.FREED && code !== Code.LOST) {
+      // Don't record a failed prefetch: a later reader would get this error instead of a fresh attempt.
+      if (wanted.priority < 2) return;
+      this.#log("fetching an object failed", error);
+    }
+    if (code !== Code.LOST) this.#access.pending.fail(refAt(wanted.words), code);
+    else if (!this.explainLoss(wanted.words)) this.#access.reportMissing(wanted.words);
+  }
+
+  async #handleAnswer(wanted: PendingFetch, answer: ObjectAnswer, source: string): Promise<void> {
+    wanted.silentSince = undefined;
+    if (answer.state !== "sealed") return await this.#miss(wanted, answer);
+    const { references, payload } = answer;
+    const bytes = payload?.length ?? 0;
+    this.#payloadBytes += bytes;
+    try {
+      await this.#held.during(references, () =>
+        this.#access.holding(references, children => this.#receiver.receive(wanted, answer, children, source)),
+      );
+    } finally {
+      const wasFull = this.#payloadBytes >= MAX_PAYLOAD_BYTES;
+      this.#payloadBytes -= bytes;
+      if (wasFull) for (const home of [...this.#queues.keys()]) this.#next(home);
+    }
+  }
+
+  async #miss(wanted: PendingFetch, answer: Exclude<ObjectAnswer, Sealed>): Promise<void> {
+    if (answer.state === "failed") throw new NodeUnavailableError(`the object's node cannot read it: ${answer.reason}`);
+    if (answer.state === "freed") throw new FreedError("the object was freed on its node");
+    if (answer.state === "lost") await this.#tryOtherHolders(wanted, true);
+    else this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
+  }
+
+  // Tries other holders, because the home node has lost the object or does not respond.
+  async #tryOtherHolders(wanted: PendingFetch, isLost = false): Promise<void> {
+    const { home } = wanted;
+    // Retry the object's home node once, before asking the other nodes.
+    if (!isLost && wanted.retries === 0 && this.#peers.isServing(home)) {
+      this.#retryLater(wanted, FETCH_BACKOFF_MS.initial);
+      return;
+    }
+    const found = await this.#sources.findElsewhere(wanted, isLost);
+    if (found !== undefined) return await this.#handleAnswer(wanted, found.answer, found.node);
+    if (this.#sources.current(wanted) !== wanted) this.#retryLater(wanted, 0);
+    else this.#retryLater(wanted, this.#peers.isRestarting(home) ? FETCH_BACKOFF_MS.max : SILENT_NODE_RETRY_MS);
+  }
+
+  #retryLater(wanted: PendingFetch, maxPauseMs: number): void {
+    const key = refKey(wanted.words);
+    // A retry is already scheduled.
+    if (this.#retries.has(key)) return;
+    const delayMs = backoffDelay(FETCH_BACKOFF_MS, wanted.retries++);
+    const pauseMs = this.#ready.delete(key) ? 0 : Math.min(maxPauseMs, delayMs);
+    const again = () => {
+      timer.cancel();
+      this.#retries.delete(key);
+      this.#access.lock.run(() => {
+        const current = this.#stop.signal.aborted ? undefined : this.#sources.current(wanted);
+        if (current !== undefined) this.#enqueue(current);
+      });
+    };
+    const timer = startTimeout(again, pauseMs);
+    this.#retries.set(key, again);
+  }
+}
+
+function codeOf(error: unknown): number {
+  if (error instanceof FreedError) return Code.FREED;
+  if (error instanceof ObjectLostError) return Code.LOST;
+  if (error instanceof StoreFullError) return Code.STORE_FULL;
+  if (error instanceof TableFullError) return Code.TABLE_FULL;
+  return error instanceof NoSpaceError ? Code.NO_SPACE : Code.NODE_UNAVAILABLE;
+}

@@ -1,0 +1,29 @@
+import { Encoder } from "../../../codec/index.ts";
+import type { EncodedValue } from "../../../object/item.ts";
+import { idText, type ObjectRef } from "../../../object/ref.ts";
+import type { Store } from "../../../store/store.ts";
+
+/**
+ * A name that a node has adopted in a drain keeps its object through a small container with a local name. A plain pin
+ * would not tell a restarted server that it has to end with the name.
+ */
+const PREFIX = "plasmid/published/";
+
+function keeperName(name: string, ref: ObjectRef): string {
+  return `${PREFIX}${idText(ref)}/${Bun.hash(name).toString(16)}`;
+}
+
+export function isKeeper(localName: string | undefined): boolean {
+  return localName?.startsWith(PREFIX) === true;
+}
+
+/** `store` must have been opened with `openMessages`. @throws StoreFullError, FreedError, ObjectLostError */
+export async function addKeeper(store: Store, name: string, ref: ObjectRef): Promise<void> {
+  const encoder = new Encoder({ acceptReferences: true });
+  const value: EncodedValue = { inband: encoder.encode({ name, ref }), buffers: [], references: [ref] };
+  using _ = await store.putAsync(value, { name: keeperName(name, ref), pin: "name", replace: true });
+}
+
+export function removeKeeper(store: Store, name: string, ref: ObjectRef): void {
+  if (store.contains(keeperName(name, ref))) store.free(keeperName(name, ref));
+}

@@ -1,0 +1,181 @@
+import { now } from "../../../base/clock.ts";
+import { AbortedError, NodeUnavailableError } from "../../../base/errors.ts";
+import { race } from "../../../base/race.ts";
+import { timeouts } from "../../../base/timeouts.ts";
+import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import type { Directory } from "../../directory/directory.ts";
+import type { ClusterNode } from "../../directory/node.ts";
+import { LinkClient, type LinkOptions, type RequestOptions } from "../../link/link-client.ts";
+import { HOLDER_LOOKUP_TIMEOUT_MS, MAX_SILENCE_EXTENSION_MS, PEER_REQUEST_TIMEOUT_MS } from "../../timeouts.ts";
+import { type Download, streamedDownload } from "./streamed-download.ts";
+
+/** Maximum number of unknown node ids remembered. */
+const MAX_UNKNOWN_NODES = 1000;
+
+/**
+ * The path of an object's payload. The format is in the path, because a 0.2 node would ignore a parameter, and
+ * send its copy in format 1.
+ */
+function pathOf({ id, format, slot, from }: Download): string {
+  return `/v1/cluster/objects/${id}${format === 1 ? "" : `/${format}`}?slot=${slot}&from=${from}`;
+}
+
+/** Sends requests to the other nodes of the cluster, and tracks whether they are alive. */
+export class Peers {
+  readonly #access: NodeAccess;
+  readonly #options: LinkOptions;
+  readonly #links = new Map<string, { epoch: string; client: LinkClient }>();
+  /** The nodes that have left, with the monotonic time at which they did. */
+  readonly #left = new Map<string, { at: number; wasDraining: boolean }>();
+  /** When each node that the directory has never listed was first looked up. */
+  readonly #unknown = new Map<string, number>();
+  #directory: Directory | undefined;
+
+  constructor(access: NodeAccess, options: LinkOptions) {
+    this.#access = access;
+    this.#options = options;
+  }
+
+  use(directory: Directory): void {
+    this.#directory = directory;
+  }
+
+  joined(node: ClusterNode): void {
+    this.#left.delete(node.id);
+    this.#unknown.delete(node.id);
+  }
+
+  left(node: ClusterNode): void {
+    this.#left.set(node.id, { at: now(), wasDraining: node.state === "draining" });
+    this.#links.get(node.id)?.client.close();
+    this.#links.delete(node.id);
+  }
+
+  /** Whether the directory lists the node. */
+  isAlive(node: string): boolean {
+    return this.#find(node) !== undefined;
+  }
+
+  /** Whether the node has announced a restart, and its grace period has not ended. */
+  isRestarting(node: string): boolean {
+    return this.#find(node)?.state === "restarting";
+  }
+
+  isDraining(node: string): boolean {
+    return this.#find(node)?.state === "draining";
+  }
+
+  /** Whether the node is expected to answer requests. */
+  isServing(node: string): boolean {
+    return this.isAlive(node) && !this.isRestarting(node);
+  }
+
+  /** Whether the node may have handed objects over. That is possible for any node that left before this one joined. */
+  mayHaveDrained(node: string): boolean {
+    return this.isAlive(node) ? this.isDraining(node) : (this.#left.get(node)?.wasDraining ?? true);
+  }
+
+  /** The other nodes that the directory lists. */
+  ids(): string[] {
+    const own = this.#access.number;
+    return this.#directory?.nodes().flatMap(({ id }) => (id === own ? [] : [id])) ?? [];
+  }
+
+  /** Whether the node is known to be permanently gone. Only a node list fetched at or after `since` is trusted. */
+  isGone(node: string, since: number): boolean {
+    // Require an up-to-date node list from the directory: the node may have rejoined since the last one was read.
+    if (this.isAlive(node) || !this.#directory?.isAvailable || !this.#directory.isListedSince(since)) return false;
+    const time = now();
+    // A node never seen before may have only just joined, or not have registered since a directory outage.
+    const { steadySince, timeoutMs } = this.#directory;
+    const left =
+      this.#left.get(node)?.at ?? Math.max(this.#firstMiss(node, time) + timeouts.renewalMs, steadySince + timeoutMs);
+    return time - left >= timeouts.nodeGoneMs;
+  }
+
+  /** How long a fetch retries a silent node: until it would be known to be gone if it had died. */
+  silenceLimitMs(node: string): number {
+    const timeoutMs = this.#directory?.timeoutOf(node) ?? timeouts.nodeLifeMs;
+    return Math.min(timeoutMs + timeouts.fetchSilenceMs + timeouts.nodeGoneMs, timeouts.maxFetchSilenceMs);
+  }
+
+  /** Whether a node has been silent for `limitMs`. An outage of the directory restarts this time, like the node's timeout. */
+  isOverdue(node: string, silentSince: number, limitMs = this.silenceLimitMs(node)): boolean {
+    const restartedAt = Math.min(this.#directory?.contactChangedAt ?? 0, silentSince + MAX_SILENCE_EXTENSION_MS);
+    return now() - Math.max(silentSince, restartedAt) >= limitMs;
+  }
+
+  /** Returns the time of the first failed lookup of a node. */
+  #firstMiss(node: string, time: number): number {
+    const since = this.#unknown.get(node) ?? time;
+    // Bound the map: refs can name any number of nonexistent nodes.
+    if (this.#unknown.size >= MAX_UNKNOWN_NODES) this.#unknown.clear();
+    this.#unknown.set(node, since);
+    return since;
+  }
+
+  /** Sends a message and returns the reply. @throws NodeUnavailableError */
+  async send(node: string, path: string, body: unknown, options: RequestOptions = {}): Promise<unknown> {
+    const link = this.#linkTo(node);
+    const { timeoutMs = PEER_REQUEST_TIMEOUT_MS, signal } = options;
+    const onTimeout = () => {
+      // The connection may be dead without having been closed, so replace it.
+      if (this.#links.get(node)?.client === link) this.#links.delete(node);
+      link.close();
+      throw new NodeUnavailableError(`the node ${node} does not answer in time`);
+    };
+    const onAbort = () => {
+      throw new AbortedError("the request to another node was aborted", { cause: signal?.reason });
+    };
+    return await race(link.send(path, body), { timeoutMs, onTimeout, signal, onAbort });
+  }
+
+  /** Downloads a payload. Returns the offset up to which it is verified, which is short of the end if `node` failed. */
+  async download(node: string, download: Download, signal: AbortSignal): Promise<number> {
+    const path = pathOf(download);
+    try {
+      const link = this.#linkTo(node);
+      if (link.isEncrypted) {
+        const open = (signal: AbortSignal) => link.open("GET", path, signal);
+        return await streamedDownload(this.#access, open, download, signal);
+      }
+      const { host, port, text } = await link.requestText("GET", path);
+      const { destinations, from: offset } = download;
+      return await this.#access.download({ host, port, request: text, destinations, offset }, signal);
+    } catch (error) {
+      if (error instanceof NodeUnavailableError) return download.from;
+      throw error;
+    }
+  }
+
+  /** Returns the other live nodes that have fetched a copy of an object. The node that created it is not listed. */
+  async holders(id: string): Promise<string[]> {
+    try {
+      // If the directory is slow, report no copies and let the caller use the home node.
+      const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDER_LOOKUP_TIMEOUT_MS })) ?? [];
+      return nodes.map(node => node.id).filter(node => node !== this.#access.number);
+    } catch {
+      return [];
+    }
+  }
+
+  close(): void {
+    for (const { client } of this.#links.values()) client.close();
+    this.#links.clear();
+  }
+
+  #find(id: string): ClusterNode | undefined {
+    return this.#directory?.node(id);
+  }
+
+  #linkTo(id: string): LinkClient {
+    const node = this.#find(id);
+    if (node === undefined) throw new NodeUnavailableError(`the directory does not list the node ${id}`);
+    const known = this.#links.get(id);
+    if (known?.epoch === node.epoch) return known.client;
+    known?.client.close();
+    const client = new LinkClient(node.address, { ...this.#options, peer: id });
+    this.#links.set(id, { epoch: node.epoch, client });
+    return client;
+  }
+}

@@ -1,0 +1,272 @@
+import { ObjectLostError } from "../../../base/errors.ts";
+import { Code } from "../../../native/code.ts";
+import type { ObjectRef } from "../../../object/ref.ts";
+import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
+import { REF_WORDS, type ReferencesRequest } from "../messages.ts";
+import { joinWords, refKey } from "../ref-key.ts";
+import { TrackedObjects } from "./tracked-objects.ts";
+
+/** Records that a peer references or caches a local object. */
+interface Interest {
+  readonly node: string;
+  /** Sequence number of the peer's request that reported this interest. */
+  readonly at: number;
+  /** True if the peer needs the object. False if it only caches a copy and wants to know when the object is freed. */
+  readonly keeps: boolean;
+}
+
+interface Exported {
+  readonly key: string;
+  readonly words: Uint32Array;
+  /** One entry per peer. This is an array because creating a Map per object would take longer than the fetch. */
+  interests: readonly Interest[];
+  /** Whether the store reports the object's removal. */
+  isTracked: boolean;
+  isPinned: boolean;
+  /** Whether it is a version of a collection, or something that one contains. */
+  isVersion?: true;
+}
+
+/** Tracks the local objects that peers know about. An object that peers need has one pin for all of them. */
+export class ExportedObjects {
+  readonly #access: NodeAccess;
+  readonly #objects = new Map<string, Exported>();
+  readonly #byNode = new Map<string, Set<Exported>>();
+  readonly #tracked: TrackedObjects<Exported>;
+  /** Objects that a previous server pinned. They stay pinned until the peers have had time to report their refs. */
+  readonly #inherited = new Set<Exported>();
+  /** Objects whose pins in the store may not match their interests yet. */
+  readonly #unsynced = new Set<Exported>();
+  readonly #restoring = new Set<string>();
+  /** The versions that are gone, by the peers that may still cache them. */
+  readonly #ended = new Map<string, Uint32Array[]>();
+  /** For each peer, the sequence number of its last full list of references. Older requests are obsolete. */
+  readonly #fullListAt = new Map<string, number>();
+  #pinned = 0;
+
+  constructor(access: NodeAccess) {
+    this.#access = access;
+    this.#tracked = new TrackedObjects(access);
+  }
+
+  get size(): number {
+    return this.#objects.size;
+  }
+
+  /** Number of objects that peers need. */
+  get needed(): number {
+    return this.#pinned;
+  }
+
+  /** Returns the peers on whose behalf this object is pinned. */
+  neededBy(ref: ObjectRef): string[] {
+    const object = this.#objects.get(refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+    return object?.isPinned ? object.interests.flatMap(({ node, keeps }) => (keeps ? [node] : [])) : [];
+  }
+
+  /** Number of objects that each peer references or caches. */
+  counts(): Map<string, number> {
+    return new Map(this.#byNode.entries().map(([node, { size }]) => [node, size]));
+  }
+
+  /** Records that a peer needs the objects in `refs` or, if `keeps` is false, only caches them. Skips lost objects. */
+  add(node: string, at: number, refs: Uint32Array, keeps = true): void {
+    const alone = [{ node, at, keeps }];
+    for (let i = 0; i < refs.length; i += REF_WORDS) {
+      const key = refKey(refs, i);
+      const known = this.#objects.get(key);
+      if (((known && interestOf(known, node))?.at ?? this.#fullListAt.get(node) ?? -1) > at) continue;
+      const object = known ?? this.#create(key, refs.slice(i, i + REF_WORDS));
+      object.interests = object.interests.length === 0 ? alone : [...withoutNode(object, node), ...alone];
+      this.#byNode.getOrInsertComputed(node, () => new Set()).add(object);
+      this.#unsynced.add(object);
+    }
+    this.#access.lock.run(this.#sync);
+  }
+
+  /** Applies a peer's changes. Requests can arrive out of order, so an older one must never undo a newer one. */
+  apply(node: string, { at, whole, add, cache, drop, free }: ReferencesRequest): void {
+    this.add(node, at, add);
+    this.add(node, at, cache, false);
+    if (whole && at > (this.#fullListAt.get(node) ?? -1)) {
+      this.#fullListAt.set(node, at);
+      // The listed objects now have this request's number, or a later one.
+      for (const object of this.#byNode.get(node) ?? []) this.#drop(object, node, at - 1);
+    }
+    for (let i = 0; i < drop.length; i += REF_WORDS) this.#drop(this.#objects.get(refKey(drop, i)), node, at);
+    for (let i = 0; i < free.length; i += REF_WORDS) this.#access.free(free.subarray(i, i + REF_WORDS));
+    this.#access.lock.run(this.#sync);
+  }
+
+  /** Makes `takeEnded` report these objects, if they are exported. */
+  markVersions(refs: Uint32Array): void {
+    for (let i = 0; i < refs.length; i += REF_WORDS) {
+      const object = this.#objects.get(refKey(refs, i));
+      if (object !== undefined) object.isVersion = true;
+    }
+  }
+
+  /**
+   * Returns the versions and parts that `takeFreed` has found gone without a free, grouped by the peers to notify. A
+   * cached copy of a version would keep its parts pinned here.
+   */
+  takeEnded(): Map<string, Uint32Array> {
+    const ended = joined(this.#ended);
+    this.#ended.clear();
+    return ended;
+  }
+
+  /** Takes over the pin that a previous server left on an object. */
+  inherit(words: Uint32Array): void {
+    const object = this.#create(refKey(words), words);
+    object.isTracked = true;
+    this.#tracked.add(object);
+    this.#setPinned(object, true);
+    this.#inherited.add(object);
+  }
+
+  /** Whether a peer has sent the full list of its refs to this server. */
+  hasFullList(node: string): boolean {
+    return this.#fullListAt.has(node);
+  }
+
+  /** Unpins the inherited objects that no peer has reported. */
+  releaseInherited(): void {
+    for (const object of this.#inherited) this.#unsynced.add(object);
+    this.#inherited.clear();
+    this.#access.lock.run(this.#sync);
+  }
+
+  /**
+   * Wraps the restore of a spilled object. If its file is damaged, the object disappears despite its pin. `takeFreed`
+   * must not report that as a free: readers would get the wrong error, and peers would free their intact copies.
+   */
+  async restoring(ref: ObjectRef, restore: () => Promise<unknown>): Promise<void> {
+    const key = refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]);
+    this.#restoring.add(key);
+    try {
+      await restore();
+    } catch (error) {
+      const object = this.#objects.get(key);
+      if (error instanceof ObjectLostError && object !== undefined) this.#remove(object);
+      throw error;
+    } finally {
+      this.#restoring.delete(key);
+    }
+  }
+
+  /** Drops all references of a peer that is gone. */
+  forget(node: string): void {
+    this.#fullListAt.delete(node);
+    for (const object of this.#byNode.get(node) ?? []) this.#drop(object, node, Number.POSITIVE_INFINITY);
+    this.#access.lock.run(this.#sync);
+  }
+
+  onChange({ slot }: SlotChange): void {
+    this.#tracked.slotChanged(slot);
+  }
+
+  /** Forgets the objects that are gone. Returns the freed ones, grouped by the peers to notify. */
+  takeFreed(): Map<string, Uint32Array> {
+    const freed = new Map<string, Uint32Array[]>();
+    for (const [object, state] of this.#tracked.takeChanged()) {
+      if (state === Code.LOST && this.#restoring.has(object.key)) {
+        // The object is being restored from disk, and that may have failed. Decide once it is over.
+        this.#tracked.recheck(object);
+      } else if (state === Code.FREED || state === Code.LOST) {
+        // Notify peers of a free, but not of an eviction, which leaves their copies valid. Pinned objects are never
+        // evicted, so a pinned object that is gone was freed.
+        const notices = state === Code.FREED || object.isPinned ? freed : object.isVersion && this.#ended;
+        if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.words);
+        this.#remove(object);
+      } else {
+        // The object may have been lost and promised again, which gives it a new entry without a pin.
+        this.#untrack(object);
+        this.#unsynced.add(object);
+      }
+    }
+    this.#access.lock.run(this.#sync);
+    return joined(freed);
+  }
+
+  readonly #sync = (): void => {
+    for (const object of this.#unsynced) {
+      const isNeeded = this.#inherited.has(object) || this.#isNeededByPeer(object);
+      if (!object.isTracked || isNeeded !== object.isPinned) this.#pin(object, isNeeded);
+      if (object.interests.length === 0 && !isNeeded) this.#remove(object);
+      this.#unsynced.delete(object);
+    }
+  };
+
+  // After a recomputation, two nodes can each count the other as an object's home. Their pins would retain each other.
+  #isNeededByPeer({ words, interests }: Exported): boolean {
+    if (!interests.some(({ keeps }) => keeps)) return false;
+    const home = this.#access.homeOf(words);
+    return interests.some(({ node, keeps }) => keeps && node !== home);
+  }
+
+  #pin(object: Exported, isNeeded: boolean): void {
+    const slot = this.#access.track(object.words, isNeeded);
+    if (slot === undefined) {
+      this.#tracked.recheck(object);
+      return;
+    }
+    this.#setPinned(object, isNeeded);
+    if (object.isTracked) return;
+    object.isTracked = true;
+    object.words[0] = slot;
+    this.#tracked.add(object);
+  }
+
+  #untrack(object: Exported): void {
+    this.#tracked.delete(object);
+    object.isTracked = false;
+  }
+
+  #setPinned(object: Exported, isPinned: boolean): void {
+    this.#pinned += Number(isPinned) - Number(object.isPinned);
+    object.isPinned = isPinned;
+  }
+
+  #create(key: string, words: Uint32Array): Exported {
+    const object = { key, words, interests: [], isTracked: false, isPinned: false };
+    this.#objects.set(key, object);
+    return object;
+  }
+
+  #drop(object: Exported | undefined, node: string, at: number): void {
+    const interest = object && interestOf(object, node);
+    if (object === undefined || interest === undefined || interest.at > at) return;
+    object.interests = withoutNode(object, node);
+    this.#unlist(object, node);
+    this.#unsynced.add(object);
+  }
+
+  #unlist(object: Exported, node: string): void {
+    const objects = this.#byNode.get(node)!;
+    objects.delete(object);
+    if (objects.size === 0) this.#byNode.delete(node);
+  }
+
+  #remove(object: Exported): void {
+    for (const { node } of object.interests) this.#unlist(object, node);
+    this.#setPinned(object, false);
+    this.#objects.delete(object.key);
+    this.#untrack(object);
+    this.#inherited.delete(object);
+    this.#unsynced.delete(object);
+  }
+}
+
+function joined(lists: ReadonlyMap<string, Uint32Array[]>): Map<string, Uint32Array> {
+  return new Map([...lists].map(([node, list]) => [node, joinWords(list, REF_WORDS)]));
+}
+
+function interestOf({ interests }: Exported, node: string): Interest | undefined {
+  return interests.find(interest => interest.node === node);
+}
+
+function withoutNode({ interests }: Exported, node: string): Interest[] {
+  return interests.filter(interest => interest.node !== node);
+}

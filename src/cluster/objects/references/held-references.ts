@@ -1,0 +1,275 @@
+import { backoffDelay } from "../../../base/backoff.ts";
+import { now } from "../../../base/clock.ts";
+import { Code } from "../../../native/code.ts";
+import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import type { RemoteUse, SlotChange } from "../../../store/cluster-node/slot-changes.ts";
+import { formatNode } from "../../../store/remote/origins.ts";
+import { REFERENCE_BACKOFF_MS, REFERENCE_UPDATE_TIMEOUT_MS } from "../../timeouts.ts";
+import { REF_WORDS, REMOTE_WORDS, type ReferencesRequest } from "../messages.ts";
+import type { Peers } from "../peers/peers.ts";
+import { joinWords, refKey } from "../ref-key.ts";
+
+const NONE = new Uint32Array(0);
+
+/** A remote object that is in the local store, or that its home node believes to be. */
+interface Held {
+  readonly home: Home;
+  readonly key: string;
+  /** The object's slot on its home node, followed by the four words of its id. */
+  readonly words: Uint32Array;
+  /** The object's slot in the local store and its use there, as of the last changes read. */
+  slot: number;
+  use: RemoteUse | undefined;
+  /** The number of containers of the object that are being added to the store. */
+  arriving: number;
+  /** What the home node has recorded. "unknown" after requests that it may have received in either order. */
+  reported: RemoteUse | "unknown" | undefined;
+  /** Sequence number of the last fetch that involved the object. Changes read before it may be outdated. */
+  at: number;
+}
+
+/** The objects of one other node, and the state of the updates to that node. */
+interface Home {
+  readonly node: string;
+  readonly refs: Map<string, Held>;
+  /** The refs whose use may differ from what was reported. */
+  readonly changed: Set<Held>;
+  /** Whether the next update must list all refs instead of only the changes. */
+  needsFullList: boolean;
+  /** Sequence number of the last update that may have released refs. */
+  releasedAt: number;
+  /** A request is in flight. */
+  isBusy: boolean;
+  /** The earliest time of the next attempt after a failure. */
+  retryAt: number;
+  /** Consecutive failed updates. */
+  failures: number;
+}
+
+/** Reports to other nodes which of their objects this node needs, and which it only caches. */
+export class HeldReferences {
+  readonly #access: NodeAccess;
+  readonly #peers: Peers;
+  readonly #node: string | undefined;
+  readonly #homes = new Map<string, Home>();
+  readonly #bySlot = new Map<number, Held>();
+  #requests: number;
+  /** The last node id that was formatted, because consecutive refs usually point to objects of the same node. */
+  #last = { low: 0, high: 0, node: "" };
+
+  constructor(access: NodeAccess, peers: Peers) {
+    this.#access = access;
+    this.#peers = peers;
+    this.#node = access.number;
+    // The uptime in µs exceeds the numbers that any previous server used.
+    this.#requests = Math.round(access.uptimeMs() * 1000);
+  }
+
+  /** Returns the next request sequence number, which lets peers order this node's requests. */
+  next(): number {
+    return ++this.#requests;
+  }
+
+  /** Records that request number `at` has reported `refs` (five words each) to their home node. */
+  markReported(node: string, at: number, refs: Uint32Array): void {
+    const home = this.#homeOf(node);
+    for (let i = 0; i < refs.length; i += REF_WORDS) {
+      const held = this.#heldOf(home, refs, i);
+      held.reported = at > home.releasedAt ? "kept" : "unknown";
+      held.at = Math.max(held.at, at);
+      home.changed.add(held);
+    }
+  }
+
+  /**
+   * Runs `work`, which adds the refs in `remotes` (seven words each) to the store. Their home nodes are notified first.
+   * An unreachable node is notified later; until then, the object that contains the refs keeps them alive.
+   */
+  async during<R>(remotes: Uint32Array, work: () => Promise<R>): Promise<R> {
+    if (remotes.length === 0) return await work();
+    const arriving: Held[] = [];
+    for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
+      const node = this.#nodeAt(remotes, i);
+      if (node !== this.#node) arriving.push(this.#heldOf(this.#homeOf(node), remotes, i));
+    }
+    for (const held of arriving) held.arriving++;
+    try {
+      await this.#announce(arriving.filter(({ reported }) => reported !== "kept"));
+      return await work();
+    } finally {
+      const at = this.next();
+      for (const held of arriving) {
+        held.arriving--;
+        held.at = at;
+        held.home.changed.add(held);
+      }
+    }
+  }
+
+  /** Whether an object's home has recorded that this node needs it. `remote` has seven words. */
+  isReported(remote: Uint32Array): boolean {
+    return this.#homes.get(this.#nodeAt(remote, 0))?.refs.get(refKey(remote))?.reported === "kept";
+  }
+
+  /** Makes the next update to `node` list all references, because it may have lost its state or missed a request. */
+  reset(node: string): void {
+    this.#homeOf(node).needsFullList = true;
+  }
+
+  /** Forgets which refs were reported to a node. Call it when that node is permanently gone. */
+  forget(node: string): void {
+    const home = this.#homes.get(node);
+    if (home === undefined) return;
+    home.needsFullList = true;
+    for (const held of home.refs.values()) {
+      held.reported = undefined;
+      this.#forgetIfUnused(held);
+    }
+  }
+
+  onChange({ slot, use, remote }: SlotChange): void {
+    const before = this.#bySlot.get(slot);
+    const node = use && this.#nodeAt(remote, 0);
+    const held = node === undefined || node === this.#node ? undefined : this.#heldOf(this.#homeOf(node), remote, 0);
+    // An object that has come back in another slot may have been reported there already.
+    if (before !== undefined && before !== held && before.slot === slot) {
+      before.use = undefined;
+      before.home.changed.add(before);
+      this.#forgetIfUnused(before);
+    }
+    if (held === undefined) return void this.#bySlot.delete(slot);
+    this.#bySlot.set(slot, held);
+    held.slot = slot;
+    held.use = use;
+    if (held.words[0] !== remote[0]) {
+      // The home node has created the object again, and knows nothing of refs to the earlier one.
+      held.words[0] = remote[0]!;
+      held.reported &&= "unknown";
+    }
+    if (use !== held.reported) held.home.changed.add(held);
+  }
+
+  /**
+   * Tells each node which refs to its objects were added or dropped here. Does not wait for the replies. `at` is a
+   * sequence number that was taken before the store's changes were read.
+   */
+  update(at: number): void {
+    for (const home of this.#homes.values()) {
+      if (home.isBusy || (home.changed.size === 0 && !home.needsFullList) || now() < home.retryAt) continue;
+      if (this.#peers.isAlive(home.node)) this.#updateHome(home, at);
+      // A node that joins gets a full list anyway.
+      else if (home.refs.size === 0) this.#homes.delete(home.node);
+    }
+  }
+
+  #updateHome(home: Home, at: number): void {
+    const whole = home.needsFullList;
+    const lists: Record<RemoteUse | "dropped", Held[]> = { kept: [], cached: [], freed: [], dropped: [] };
+    const gone: Held[] = [];
+    for (const held of whole ? home.refs.values() : home.changed) {
+      const use = held.arriving > 0 || held.at > at ? "kept" : held.use;
+      if (use === undefined) gone.push(held);
+      else if (whole || use !== held.reported) lists[use].push(held);
+    }
+    // A freed object has left its slot if no ref to it remained.
+    const states = this.#access.states(new Int32Array(wordsOf(gone)));
+    for (const [i, held] of gone.entries())
+      if (held.reported !== "freed") lists[states[i] === Code.FREED ? "freed" : "dropped"].push(held);
+    // Record releases before sending, so that no code relies on a reference that the peer is about to release.
+    for (const use of ["cached", "freed"] as const) for (const held of lists[use]) held.reported = use;
+    for (const { key } of gone) home.refs.delete(key);
+    for (const held of home.changed) if (held.at < at) home.changed.delete(held);
+    home.needsFullList = false;
+    const releases = whole || lists.cached.length + lists.freed.length + lists.dropped.length > 0;
+    if (releases) home.releasedAt = at;
+    if (releases || lists.kept.length > 0) void this.#sendUpdate(home, at, whole, lists);
+  }
+
+  async #sendUpdate(
+    home: Home,
+    at: number,
+    whole: boolean,
+    { kept, cached, freed, dropped }: Record<RemoteUse | "dropped", Held[]>,
+  ): Promise<void> {
+    home.isBusy = true;
+    try {
+      const changes = { add: wordsOf(kept), cache: wordsOf(cached), free: wordsOf(freed), drop: wordsOf(dropped) };
+      await this.#send(home.node, at, { whole, ...changes });
+      for (const { words } of kept) {
+        const held = this.#heldOf(home, words, 0);
+        held.reported = "kept";
+        if (held.use !== "kept") home.changed.add(held);
+      }
+      home.failures = 0;
+    } catch {
+      // The request may not have arrived. A full list makes up for all of it, if the freed objects are still in it.
+      for (const { words } of freed) this.#heldOf(home, words, 0).reported = "unknown";
+      home.needsFullList = true;
+      home.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, home.failures++);
+    } finally {
+      home.isBusy = false;
+    }
+  }
+
+  async #announce(added: readonly Held[]): Promise<void> {
+    const requests = [...Map.groupBy(added, ({ home }) => home.node)].map(async ([node, list]) => {
+      const refs = wordsOf(list);
+      const at = this.next();
+      try {
+        await this.#send(node, at, { add: refs });
+        this.markReported(node, at, refs);
+      } catch {
+        this.reset(node);
+      }
+    });
+    await Promise.all(requests);
+  }
+
+  async #send(node: string, at: number, changes: Partial<ReferencesRequest>): Promise<void> {
+    const request: ReferencesRequest = { at, whole: false, add: NONE, cache: NONE, drop: NONE, free: NONE, ...changes };
+    await this.#peers.send(node, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
+  }
+
+  // Keeps refs to a node that is gone, or never existed, from piling up. Other refs end with an update.
+  #forgetIfUnused(held: Held): void {
+    const { home } = held;
+    if (held.use !== undefined || held.reported !== undefined || held.arriving > 0) return;
+    if (this.#peers.isAlive(home.node)) return;
+    home.refs.delete(held.key);
+    home.changed.delete(held);
+  }
+
+  #heldOf(home: Home, refs: Uint32Array, at: number): Held {
+    return home.refs.getOrInsertComputed(refKey(refs, at), key => {
+      const words = refs.slice(at, at + REF_WORDS);
+      return { home, key, words, slot: 0, use: undefined, arriving: 0, reported: undefined, at: 0 };
+    });
+  }
+
+  #homeOf(node: string): Home {
+    // A previous server of this store may have reported other refs, so start with a full list.
+    return this.#homes.getOrInsertComputed(node, () => ({
+      node,
+      refs: new Map(),
+      changed: new Set(),
+      needsFullList: true,
+      releasedAt: 0,
+      isBusy: false,
+      retryAt: 0,
+      failures: 0,
+    }));
+  }
+
+  #nodeAt(remotes: Uint32Array, at: number): string {
+    const [low, high] = [remotes[at + 5]!, remotes[at + 6]!];
+    if (low !== this.#last.low || high !== this.#last.high) this.#last = { low, high, node: formatNode(low, high) };
+    return this.#last.node;
+  }
+}
+
+function wordsOf(refs: readonly Held[]): Uint32Array {
+  return joinWords(
+    refs.map(({ words }) => words),
+    REF_WORDS,
+  );
+}

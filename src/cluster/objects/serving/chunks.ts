@@ -1,0 +1,70 @@
+import { CHUNK_BYTES } from "../../../native/layout.ts";
+
+/** Splits a multi-part payload into chunks. Only chunks that span two or more parts are copied. */
+export function* chunksOf(parts: readonly Uint8Array[], from = 0, size = CHUNK_BYTES): Generator<Uint8Array, void> {
+  let part = 0;
+  let at = from;
+  while (part < parts.length && at >= parts[part]!.length) at -= parts[part++]!.length;
+  while (part < parts.length) {
+    const current = parts[part]!;
+    if (current.length - at >= size || part === parts.length - 1) {
+      const end = Math.min(current.length, at + size);
+      if (end > at) yield current.subarray(at, end);
+      at = end;
+      if (at === current.length) {
+        part++;
+        at = 0;
+      }
+      continue;
+    }
+    const chunk = new Uint8Array(size);
+    let filled = 0;
+    while (filled < size && part < parts.length) {
+      const piece = parts[part]!.subarray(at, at + size - filled);
+      chunk.set(piece, filled);
+      filled += piece.length;
+      at += piece.length;
+      if (at === parts[part]!.length) {
+        part++;
+        at = 0;
+      }
+    }
+    yield chunk.subarray(0, filled);
+  }
+}
+
+const SUM_BYTES = 8;
+
+/** Number of objects whose checksums are cached. They take 8 KiB per GiB of payload. */
+const MAX_OBJECTS = 32;
+
+/** The checksums of one object's chunks. */
+export class ObjectSums {
+  /** One checksum per chunk. 0 means not computed yet; 1 means that a native thread is computing it. */
+  readonly words: BigUint64Array;
+
+  constructor(bytes: number) {
+    this.words = new BigUint64Array(Math.ceil(bytes / CHUNK_BYTES));
+  }
+
+  /** Returns a chunk's checksum, calling `compute` if it is not cached. */
+  get(chunk: number, compute: () => Uint8Array): Uint8Array {
+    const sum = new Uint8Array(this.words.buffer, chunk * SUM_BYTES, SUM_BYTES);
+    if (this.words[chunk]! <= 1n) sum.set(compute());
+    return sum;
+  }
+}
+
+/** LRU cache of chunk checksums, so that they are computed once when several nodes fetch the same object. */
+export class ChunkSums {
+  readonly #objects = new Map<string, ObjectSums>();
+
+  /** Returns an object's cache entry, creating an empty one if needed. `bytes` is the size of its payload. */
+  of(id: string, bytes: number): ObjectSums {
+    const sums = this.#objects.get(id) ?? new ObjectSums(bytes);
+    this.#objects.delete(id);
+    this.#objects.set(id, sums);
+    if (this.#objects.size > MAX_OBJECTS) this.#objects.delete(this.#objects.keys().next().value!);
+    return sums;
+  }
+}

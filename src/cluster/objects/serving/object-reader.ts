@@ -1,0 +1,204 @@
+import { now, startTimeout } from "../../../base/clock.ts";
+import {
+  FreedError,
+  NotSealedError,
+  ObjectLostError,
+  ObjectNotFoundError,
+  StoreDestroyedError,
+  StoreFullError,
+} from "../../../base/errors.ts";
+import { race } from "../../../base/race.ts";
+import { timeouts } from "../../../base/timeouts.ts";
+import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
+import { formatOf } from "../../../codec/wire/header.ts";
+import type { EncodedValue } from "../../../object/item.ts";
+import { idText, type ObjectRef } from "../../../object/ref.ts";
+import { gateOf, inspectorOf, nodeAccessOf } from "../../../store/access.ts";
+import type { SpilledFile } from "../../../store/cluster-node/spilled-file.ts";
+import type { Store } from "../../../store/store.ts";
+import { DESCRIBE_TIMEOUT_MS, SPILL_VERIFICATION_TTL_MS } from "../../timeouts.ts";
+import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "../messages.ts";
+import type { ExportedObjects } from "../references/exported-objects.ts";
+import { Conversions, type Convert } from "./conversions.ts";
+
+/** Maximum bytes of small objects concatenated into one reply. Any further objects are described individually. */
+const PACKED_BYTES = 1 << 20;
+
+/** Maximum refs and buffers per reply. Handling millions would stall both servers until peers presumed them dead. */
+const MAX_PARTS = 32_768;
+
+/** Maximum refs in an object sent to a peer. Each ref blocks both servers for about 5 µs, delaying heartbeats. */
+const MAX_REFERENCES = 262_144;
+
+/** How often an object is described before a full store counts as a failure. */
+const MAX_ATTEMPTS = 4;
+
+/** An object's encoded value and buffers: either in memory, or in a spill file that passed its integrity check. */
+export type Payload = Uint8Array[] | SpilledFile;
+
+/** Reads local objects for peers. Spilled ones are streamed from disk, so that reading them evicts nothing. */
+export class ObjectReader {
+  readonly #store: Store;
+  readonly #exported: ExportedObjects;
+  readonly #conversions: Conversions;
+  readonly #gathered = new Uint8Array(PACKED_BYTES);
+  /** Whether a spill file is intact, cached by object id and file position. */
+  readonly #verified = new Map<string, Promise<boolean>>();
+
+  /** `store` must have been opened with `openMessages`. */
+  constructor(store: Store, exported: ExportedObjects, convertInThread?: Convert) {
+    this.#conversions = new Conversions(store, convertInThread);
+    this.#exported = exported;
+    this.#store = store;
+  }
+
+  /**
+   * Describes the objects in `refs` (five words each), inlining small ones. Objects beyond a reply's limits are
+   * reported as "unsealed", which makes the peer retry. `format` is the latest message format that the peer can read.
+   */
+  async describe(refs: Uint32Array, format = ENVELOPE_FORMAT): Promise<PackedAnswers> {
+    const access = nodeAccessOf(this.#store);
+    const small = new Int32Array(refs.length / REF_WORDS);
+    let bytes = 0;
+    for (let i = 0; i < small.length; i++) {
+      small[i] = access.copy(refs, i * REF_WORDS, this.#gathered, bytes);
+      if (formatOf(this.#gathered, bytes, bytes + small[i]!) > format) small[i] = -1;
+      bytes += Math.max(0, small[i]!);
+    }
+    const payload = this.#gathered.slice(0, bytes);
+    const objects: ObjectAnswer[] = [];
+    const deadline = now() + DESCRIBE_TIMEOUT_MS;
+    let parts = 0;
+    for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
+      const answer: ObjectAnswer =
+        parts < MAX_PARTS
+          ? await this.#describe(access.refs.borrowAt(refs, i * REF_WORDS), format, deadline)
+          : { state: "unsealed" };
+      if (answer.state === "sealed") parts += answer.buffers.length + answer.references.length / REMOTE_WORDS;
+      objects.push(answer);
+    }
+    return { small, payload, objects };
+  }
+
+  /**
+   * Calls `work` with an object's payload in exactly this message format. It is valid until `work` settles.
+   *
+   * @throws FreedError, ObjectLostError; ObjectNotFoundError if this node's copy has an earlier format
+   */
+  async read(ref: ObjectRef, work: (payload: Payload) => Promise<void>, format = 1): Promise<void> {
+    const isOnDisk = inspectorOf(this.#store).objectInfo(ref)?.state === "spilled";
+    const file = isOnDisk ? await this.#openOrRestore(ref, format) : undefined;
+    const workIfSame = async (stored: number, payload: Payload) => {
+      if (stored < format) throw new ObjectNotFoundError(`this node has the object in format ${stored}`);
+      await work(payload);
+    };
+    if (file !== undefined) return await workIfSame(file.format, file).finally(() => file.close());
+    await this.#withConverted(ref, format, ({ inband, buffers }) => workIfSame(formatOf(inband), [inband, ...buffers]));
+  }
+
+  // Unlike `use`, `finish` also releases the refs. They would keep the parts of old versions until a garbage collection.
+  async #withConverted<R>(ref: ObjectRef, format: number, work: (value: EncodedValue) => R | Promise<R>): Promise<R> {
+    const lease = this.#store.lease(ref);
+    try {
+      return await work(await this.#conversions.of(ref, lease.value as EncodedValue, format));
+    } finally {
+      lease.finish();
+    }
+  }
+
+  async #describe(ref: ObjectRef, format: number, deadline: number, attempts = MAX_ATTEMPTS): Promise<ObjectAnswer> {
+    try {
+      const info = inspectorOf(this.#store).objectInfo(ref);
+      if (info !== undefined && info.references > MAX_REFERENCES)
+        return { state: "failed", reason: `it has over ${MAX_REFERENCES} refs: split it into several containers` };
+      const isSpilled = info?.state === "spilled";
+      const ready = isSpilled ? undefined : this.#describeAsStored(ref, format);
+      if (ready !== undefined) return ready;
+      // If the disk read or the conversion is too slow, report "unsealed" so that the peer retries.
+      if (now() >= deadline) return { state: "unsealed" };
+      const slow = isSpilled ? this.#describeSpilled(ref, format) : this.#describeConverted(ref, format);
+      return (await race(slow, { timeoutMs: deadline - now() })) ?? { state: "unsealed" };
+    } catch (error) {
+      if (error instanceof FreedError) return { state: "freed" };
+      if (error instanceof NotSealedError) return { state: "unsealed" };
+      if (error instanceof ObjectLostError || error instanceof StoreDestroyedError) return { state: "lost" };
+      // The object was spilled, or its file compacted, since its state was read. Its new file needs no room here.
+      if (error instanceof StoreFullError && attempts > 1)
+        return await this.#describe(ref, format, deadline, attempts - 1);
+      const lock = gateOf(this.#store);
+      if (lock.catches(error) && lock.stuckMs < timeouts.lockedStoreMs) return { state: "unsealed" };
+      return { state: "failed", reason: (error as Error).message };
+    }
+  }
+
+  // Returns undefined if the object's message is of a later format.
+  #describeAsStored(ref: ObjectRef, format: number): ObjectAnswer | undefined {
+    const lease = this.#store.lease(ref);
+    try {
+      const value = lease.value as EncodedValue;
+      return formatOf(value.inband) > format ? undefined : this.#describeValue(value);
+    } finally {
+      lease.finish();
+    }
+  }
+
+  #describeConverted(ref: ObjectRef, format: number): Promise<ObjectAnswer> {
+    return this.#withConverted(ref, format, value => this.#describeValue(value));
+  }
+
+  #describeValue({ inband, buffers, references }: EncodedValue): ObjectAnswer {
+    const parts = [inband, ...buffers];
+    const lengths = parts.map(({ length }) => length);
+    return this.#answer(lengths, formatOf(inband), references, isInline(lengths) ? Buffer.concat(parts) : undefined);
+  }
+
+  async #describeSpilled(ref: ObjectRef, format: number): Promise<ObjectAnswer> {
+    const file = await this.#openOrRestore(ref, format);
+    if (file === undefined) return this.#describeAsStored(ref, format) ?? (await this.#describeConverted(ref, format));
+    try {
+      const { lengths, references } = file;
+      const payload = isInline(lengths) ? Buffer.concat(await Array.fromAsync(file.chunks(0))) : undefined;
+      return this.#answer(lengths, file.format, references, payload);
+    } finally {
+      await file.close();
+    }
+  }
+
+  // Returns an object's spill file if it is intact and needs no conversion. Otherwise restores the object to memory and
+  // returns undefined. If the file is damaged, the restore marks the object as lost and throws.
+  async #openOrRestore(ref: ObjectRef, format: number): Promise<SpilledFile | undefined> {
+    const file = await nodeAccessOf(this.#store).openSpilled(ref);
+    if (file !== undefined && file.format <= format && (await this.#isIntact(ref, file))) return file;
+    await file?.close();
+    // Restore asynchronously: leasing a spilled object would block the event loop during the read.
+    await this.#exported.restoring(ref, () => this.#store.get(ref));
+    return undefined;
+  }
+
+  #isIntact(ref: ObjectRef, file: SpilledFile): Promise<boolean> {
+    if (isInline(file.lengths)) return file.isIntact();
+    const key = `${idText(ref)} ${file.place}`;
+    const forgetLater = () => startTimeout(() => this.#verified.delete(key), SPILL_VERIFICATION_TTL_MS).unref();
+    return this.#verified.getOrInsertComputed(key, () => file.isIntact().finally(forgetLater));
+  }
+
+  #answer(
+    [inband, ...buffers]: number[],
+    format: number,
+    references: readonly ObjectRef[],
+    payload?: Uint8Array,
+  ): ObjectAnswer {
+    return {
+      state: "sealed",
+      inband: inband!,
+      buffers,
+      format,
+      references: nodeAccessOf(this.#store).remoteWords(references),
+      ...(payload !== undefined && { payload }),
+    };
+  }
+}
+
+function isInline(lengths: readonly number[]): boolean {
+  return lengths.reduce((sum, length) => sum + length) <= INLINE_BYTES;
+}
