@@ -135,9 +135,7 @@ export class PlasmidServer {
           log,
         );
         server.#context.node = node;
-        server.#context.drain = new Drain(node.parts, server.#context.tasks, (event, fields) =>
-          log.write(event, fields),
-        );
+        server.#context.drain = new Drain(node, server.#context.tasks, (event, fields) => log.write(event, fields));
         const report = (what: string, reason: unknown) => log.write(what, { reason: String(reason) });
         server.#context.tasks.join(settings.stores[0]!, node, report);
         server.#context.tasks.keepLineage(settings.stores[0]!, node, settings, log);

@@ -33,18 +33,21 @@ async function startNode() {
     sent.push([path, Object.fromEntries(lists.map(([key, value]) => [key, value === true || value.length / 5]))]);
   };
   const peers = { isAlive: () => true, send } as never;
+  const directory = {
+    addCopies() {},
+    dropCopies: (ids: string[]) => sent.push(["copies", ...ids]),
+    unpublish: async (name: string) => sent.push(["unpublish", name]) > 0,
+    holders: async () => [],
+  } as never;
   const held = new HeldReferences(access, peers);
   const parts = {
     held,
     exported: new ExportedObjects(access),
     notices: new FreedNotices(peers),
-    copies: new Copies(access, { addCopies() {}, dropCopies: ids => void sent.push(["copies", ...ids]) }),
+    copies: new Copies(access, () => directory),
     moved: new MovedObjects(store, peers, held),
     orphans: { onChange() {}, update() {} } as never,
-    published: new PublishedNames(store, {
-      unpublish: async name => sent.push(["unpublish", name]) > 0,
-      hasCopy: async () => false,
-    }),
+    published: new PublishedNames(store, () => directory),
   };
   const updates = new ReferenceUpdates(access, parts, 60_000);
   await updates.start();

@@ -25,15 +25,16 @@ interface Hold {
 
 /** Answers a draining node: takes over its objects and names, and follows those that move elsewhere. */
 export class Adoption {
-  readonly #parts: NodeParts;
+  readonly #node: NodeParts;
   readonly #holds = new Map<string, Hold>();
 
-  constructor(parts: NodeParts) {
-    this.#parts = parts;
+  constructor(node: NodeParts) {
+    this.#node = node;
   }
 
   async survey(peer: string, body: unknown): Promise<Survey> {
-    const { store, node } = this.#parts;
+    const node = this.#node;
+    const { messages: store } = this.#node;
     const needs = await this.#needs(peer, new Set(checkSurveyRequest(body)));
     // Read this first, so that an object that starts to arrive during the scan does not reduce the room.
     const { capacity, used, spillFolders } = store.stats();
@@ -43,7 +44,7 @@ export class Adoption {
     const evictable = step.value[0]!.draft.bytes;
     // These may be the very objects that the peer is about to assign, if it or another node has already started to.
     const arriving = step.value.filter(isThisProcess).reduce((sum, { draft }) => sum + draft.bytes, 0);
-    const { epoch } = node.recordOf(node.number)!;
+    const { epoch } = node.peers.recordOf(node.number)!;
     const room = Math.max(0, capacity - used + evictable + arriving);
     return { needs, room, spills: spillFolders > 0, isDraining: this.#isDraining, epoch };
   }
@@ -79,11 +80,12 @@ export class Adoption {
 
   /** Publishes a draining node's names, except those that have been bound to other objects meanwhile. */
   async adoptNames(body: unknown): Promise<void> {
-    const { node, published } = this.#parts;
+    const node = this.#node;
+    const { names: published } = this.#node;
     const adopt = async ({ name, text }: { name: string; text: string }) => {
-      const current = await node.lookUp(name);
+      const current = await node.names.lookUp(name);
       if (current !== undefined && !ObjectRef.parse(current).equals(ObjectRef.parse(text))) return;
-      await node.publish(name, text, current !== undefined);
+      await node.names.publish(name, text, current !== undefined);
       await published.keep(name);
     };
     await Promise.all(checkNames(body).map(adopt));
@@ -93,7 +95,7 @@ export class Adoption {
   async moved(peer: string, body: unknown): Promise<void> {
     const moves = checkMoves(body);
     // The peer's next survey finds the refs that have stayed.
-    await this.#parts.moved.follow(moves, { canStay: true });
+    await this.#node.moved.follow(moves, { canStay: true });
     const held = this.#holds.get(peer)?.refs;
     for (let at = 0; at < moves.length; at += REMOTE_WORDS) {
       held?.get(refKey(moves, at))?.[Symbol.dispose]();
@@ -106,12 +108,12 @@ export class Adoption {
   }
 
   get #isDraining(): boolean {
-    return this.#parts.peers.isDraining(this.#parts.node.number);
+    return this.#node.peers.isDraining(this.#node.number);
   }
 
   // Reads the store rather than what was reported to the peer, which lags behind and is empty after a restart.
   async #needs(peer: string, living: ReadonlySet<string>): Promise<Uint32Array> {
-    const { store, peers } = this.#parts;
+    const { messages: store, peers } = this.#node;
     const others = new Set(peers.ids().filter(node => node !== peer && living.has(node)));
     const needs: Uint32Array[] = [];
     for (const batch of nodeAccessOf(store).retainedRemotes()) {
@@ -128,7 +130,7 @@ export class Adoption {
     this.#holds.set(peer, { refs, expiry: startTimeout(() => this.#release(peer), ADOPTION_HOLD_MS) });
     return Array.from({ length: remotes.length / REMOTE_WORDS }, (_, i) => {
       const remote = remotes.subarray(i * REMOTE_WORDS);
-      return refs.getOrInsertComputed(refKey(remote), () => this.#parts.moved.retain(remote));
+      return refs.getOrInsertComputed(refKey(remote), () => this.#node.moved.retain(remote));
     });
   }
 
@@ -139,7 +141,7 @@ export class Adoption {
 
   // Makes this node the object's home, if it has arrived. Repeating this for the same object is harmless.
   #take(peer: string, ref: ObjectRef, pinMs: number): boolean {
-    const { store, moved } = this.#parts;
+    const { messages: store, moved } = this.#node;
     const words = wordsOfRef(ref);
     if (pendingOf(store).isPending(ref)) return false;
     if (!nodeAccessOf(store).rehome(words) && !(refsOf(store).originOf(ref)!.isHere && store.contains(ref)))
@@ -155,7 +157,7 @@ export class Adoption {
 
   /** Requests the objects, and waits for one of them. @throws (rejects) the reason why one cannot be fetched */
   async #untilArrived(refs: ObjectRef[], deadline: number): Promise<void> {
-    const { store } = this.#parts;
+    const { messages: store } = this.#node;
     const { ready } = await store.wait(refs, { count: 1, timeoutMs: Math.max(1, deadline - now()) });
     // An object that was freed or lost also counts as ready. For those, another request throws.
     for (const ref of ready) if (!store.contains(ref)) nodeAccessOf(store).prefetch(ref);

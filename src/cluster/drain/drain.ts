@@ -50,7 +50,7 @@ const NO_PROGRESS: Progress = {
 export class Drain {
   /** Answers the drains of other nodes. */
   readonly adoption: Adoption;
-  readonly #parts: NodeParts;
+  readonly #node: NodeParts;
   readonly #tasks: DrainedTasks;
   readonly #log: (event: string, fields: Record<string, unknown>) => void;
   #state: DrainStatus["state"] = "active";
@@ -59,9 +59,9 @@ export class Drain {
   #cancel = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
-  constructor(parts: NodeParts, tasks: DrainedTasks, log: (event: string, fields: Record<string, unknown>) => void) {
-    this.adoption = new Adoption(parts);
-    this.#parts = parts;
+  constructor(node: NodeParts, tasks: DrainedTasks, log: (event: string, fields: Record<string, unknown>) => void) {
+    this.adoption = new Adoption(node);
+    this.#node = node;
     this.#tasks = tasks;
     this.#log = log;
   }
@@ -80,12 +80,12 @@ export class Drain {
   start(): void {
     if (this.#state === "draining") return;
     if (this.#state !== "drained") {
-      this.#parts.node.announce({ state: "draining" });
+      this.#node.directory.update({ state: "draining" });
       this.#tasks.drain();
     }
     this.#enter("draining");
     this.#cancel = new AbortController();
-    const handOver = new HandOver(this.#parts, this.#cancel.signal);
+    const handOver = new HandOver(this.#node, this.#cancel.signal);
     this.#progress = handOver.progress;
     this.#running = Promise.all([this.#running, this.#run(handOver, this.#cancel.signal)]).then(() => {});
   }
@@ -132,7 +132,7 @@ export class Drain {
   }
 
   #resume(state: "active" | "failed", reason?: string): void {
-    this.#parts.node.announce({ state: "active" });
+    this.#node.directory.update({ state: "active" });
     this.#tasks.resume();
     this.#enter(state, reason);
   }

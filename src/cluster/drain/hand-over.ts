@@ -51,7 +51,7 @@ export class HandOver implements Disposable {
     localObjects: 0,
     localStructures: 0,
   };
-  readonly #parts: NodeParts;
+  readonly #node: NodeParts;
   readonly #signal: AbortSignal;
   readonly #search: ObjectSearch;
   readonly #placed = new Map<string, Placed>();
@@ -63,10 +63,10 @@ export class HandOver implements Disposable {
   /** The nodes that replied to the last survey. */
   #surveys = new Map<string, Survey>();
 
-  constructor(parts: NodeParts, signal: AbortSignal) {
-    this.#parts = parts;
+  constructor(node: NodeParts, signal: AbortSignal) {
+    this.#node = node;
     this.#signal = signal;
-    this.#search = new ObjectSearch(parts.peers);
+    this.#search = new ObjectSearch(node.peers);
   }
 
   /**
@@ -75,10 +75,11 @@ export class HandOver implements Disposable {
    * @throws (rejects) DrainFailure; the signal's reason
    */
   async round(): Promise<string | undefined> {
-    const { node } = this.#parts;
+    const node = this.#node;
+
     const { silent, older } = await this.#survey();
     const inventory = await Inventory.take(
-      this.#parts,
+      this.#node,
       [...this.#surveys.values()].map(({ needs }) => needs),
     );
     this.#signal.throwIfAborted();
@@ -86,7 +87,7 @@ export class HandOver implements Disposable {
     this.progress.localObjects = inventory.named.filter(
       key => !inventory.items.has(key) && !this.#placed.has(key),
     ).length;
-    const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => node.nameOf(peer));
+    const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => node.peers.nameOf(peer));
     if (stuck.length > 0)
       throw new DrainFailure(
         `${stuck.join(", ")} must be upgraded first: release 0.2 cannot follow the objects that it needs`,
@@ -95,7 +96,7 @@ export class HandOver implements Disposable {
       isDraining ? [] : [{ node, epoch, spills, room }],
     );
     const items = this.#due(inventory, silent);
-    const waiting = silent.length > 0 ? `node ${silent.map(peer => node.nameOf(peer)).join(", ")}` : undefined;
+    const waiting = silent.length > 0 ? `node ${silent.map(peer => node.peers.nameOf(peer)).join(", ")}` : undefined;
     const moves = [...inventory.forwarded, ...(await this.#trace(inventory.absent))];
     await this.#announce(moves);
     try {
@@ -111,13 +112,13 @@ export class HandOver implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const token of this.#tokens.values()) refsOf(this.#parts.store).forget(token);
+    for (const token of this.#tokens.values()) refsOf(this.#node.messages).forget(token);
     this.#tokens.clear();
   }
 
   // Returns the nodes that did not reply, and those that run an older release.
   async #survey(): Promise<{ silent: string[]; older: string[] }> {
-    const peers = this.#parts.peers.ids();
+    const peers = this.#node.peers.ids();
     const surveys = new Map<string, Survey>();
     const [silent, older]: [string[], string[]] = [[], []];
     const ask = async (peer: string) => {
@@ -143,7 +144,7 @@ export class HandOver implements Disposable {
       this.#unsettled.set(key, item);
     }
     for (const [key, item] of this.#unsettled) {
-      if (this.#parts.store.contains(item.ref)) items.getOrInsert(key, item);
+      if (this.#node.messages.contains(item.ref)) items.getOrInsert(key, item);
       else this.#unsettled.delete(key);
     }
     return [...items.values()].filter(
@@ -161,7 +162,7 @@ export class HandOver implements Disposable {
   async #move(candidates: readonly Item[], targets: readonly Target[]): Promise<Item[]> {
     const found = await this.#search.findAll(candidates.map(({ ref }) => wordsOfRef(ref)));
     this.#signal.throwIfAborted();
-    for (const [i, { isFreed }] of found.entries()) if (isFreed) this.#parts.store.free(candidates[i]!.ref);
+    for (const [i, { isFreed }] of found.entries()) if (isFreed) this.#node.messages.free(candidates[i]!.ref);
     const isLive = candidates.map(item => this.#retain(item));
     const items = candidates.filter((_, i) => isLive[i]);
     const fresh = items.filter(({ key }) => !this.#placed.has(key));
@@ -184,8 +185,8 @@ export class HandOver implements Disposable {
 
   // Returns false if the object has ended.
   #retain({ key, ref }: Item): boolean {
-    const access = nodeAccessOf(this.#parts.store);
-    if (!this.#parts.store.contains(ref)) return false;
+    const access = nodeAccessOf(this.#node.messages);
+    if (!this.#node.messages.contains(ref)) return false;
     const token = this.#tokens.get(key) ?? access.refs.retain(ref);
     if (token >= 0) this.#tokens.set(key, token);
     return token >= 0;
@@ -193,7 +194,8 @@ export class HandOver implements Disposable {
 
   // Returns false if the node refuses an object.
   async #moveBatch(batch: readonly Item[], target: Target): Promise<boolean> {
-    const { store, node } = this.#parts;
+    const node = this.#node;
+    const { messages: store } = this.#node;
     for (let left = batch; left.length > 0; ) {
       const refs = nodeAccessOf(store).remoteWords(left.map(({ ref }) => ref));
       const request = { refs, pinMs: left.map(({ pinMs }) => pinMs) };
@@ -206,7 +208,7 @@ export class HandOver implements Disposable {
       left = left.filter(({ ref }, i) => slots[i] === 0 && store.contains(ref));
       if (refusal === undefined) continue;
       for (const { key } of left)
-        this.#refusals.getOrInsert(key, new Map()).set(target.node, `${node.nameOf(target.node)}: ${refusal}`);
+        this.#refusals.getOrInsert(key, new Map()).set(target.node, `${node.peers.nameOf(target.node)}: ${refusal}`);
       return false;
     }
     return true;
@@ -230,7 +232,7 @@ export class HandOver implements Disposable {
     const { key, ref } = given;
     const earlier = this.#placed.get(key)?.item ?? this.#unsettled.get(key);
     const item = { ...given, names: [...new Set([...(earlier?.names ?? []), ...given.names])] };
-    this.#parts.moved.addGiven(wordsOfRef(ref), target.node);
+    this.#node.moved.addGiven(wordsOfRef(ref), target.node);
     if (!this.#placed.has(key)) this.#count(item);
     this.#placed.set(key, { item, target });
     this.#unsettled.set(key, item);
@@ -246,14 +248,15 @@ export class HandOver implements Disposable {
 
   async #moveNames(names: readonly { name: string; text: string }[], [target]: readonly Target[]): Promise<void> {
     if (names.length > 0 && target === undefined) throw new DrainFailure("no other node can take the published names");
-    const { node, published } = this.#parts;
+    const node = this.#node;
+    const { names: published } = this.#node;
     for (let from = 0; from < names.length; from += NAME_BATCH) {
       const batch = names.slice(from, from + NAME_BATCH);
       const before = batch.map(({ name }) => published.texts.get(name));
       await this.#send(target!.node, DrainPath.ADOPT_NAMES, batch);
       // A local program may have published the name again meanwhile.
       const unchanged = batch.filter(({ name }, i) => published.texts.get(name) === before[i]);
-      await Promise.all(unchanged.map(({ name }) => node.unpublish(name)));
+      await Promise.all(unchanged.map(({ name }) => node.names.unpublish(name)));
     }
   }
 
@@ -268,16 +271,16 @@ export class HandOver implements Disposable {
 
   // The next survey would find these objects too, but then each level of nesting would take a round.
   async #contentsOf(containers: readonly Item[]): Promise<Item[]> {
-    const inventory = new Inventory(this.#parts);
+    const inventory = new Inventory(this.#node);
     for (const batch of batchesOf(containers)) {
-      const { objects } = await this.#parts.reader.describe(
+      const { objects } = await this.#node.reader.describe(
         joinWords(
           batch.map(({ ref }) => wordsOfRef(ref)),
           REF_WORDS,
         ),
       );
       for (const answer of objects) {
-        const refs = answer.state === "sealed" ? refsHomedAt(this.#parts.node.number, answer.references) : [];
+        const refs = answer.state === "sealed" ? refsHomedAt(this.#node.number, answer.references) : [];
         for (let at = 0; at < refs.length; at += REF_WORDS)
           inventory.addNeeded(Uint32Array.from(refs.slice(at, at + REF_WORDS)));
       }
@@ -287,7 +290,7 @@ export class HandOver implements Disposable {
 
   async #send(node: string, path: string, message: unknown): Promise<unknown> {
     this.#signal.throwIfAborted();
-    return await race(this.#parts.peers.send(node, path, message), { signal: this.#signal });
+    return await race(this.#node.peers.send(node, path, message), { signal: this.#signal });
   }
 }
 

@@ -41,16 +41,16 @@ export class Inventory {
   readonly named: string[] = [];
   /** The number of channels and counters. Unlike locks and limits, they hold data. */
   structureCount = 0;
-  readonly #parts: NodeParts;
+  readonly #node: NodeParts;
 
-  constructor(parts: NodeParts) {
-    this.#parts = parts;
+  constructor(node: NodeParts) {
+    this.#node = node;
   }
 
   /** Lists the objects in `needs` (five words each), the pinned objects, and those with published names. */
-  static async take(parts: NodeParts, needs: readonly Uint32Array[]): Promise<Inventory> {
-    const { store, node, published } = parts;
-    const inventory = new Inventory(parts);
+  static async take(node: NodeParts, needs: readonly Uint32Array[]): Promise<Inventory> {
+    const { messages: store, names: published } = node;
+    const inventory = new Inventory(node);
     const slice = new TimeSlice(DRAIN_SLICE_MS);
     for (const refs of needs) {
       for (let at = 0; at < refs.length; at += REF_WORDS) {
@@ -69,7 +69,7 @@ export class Inventory {
       if (structure?.kind === "channel" || structure?.kind === "counter") inventory.structureCount++;
       if (pins === 0 || structure !== undefined) continue;
       const ref = ObjectRef.parse(text);
-      const dependents = node.neededBy(ref);
+      const dependents = node.exported.neededBy(ref);
       for (const peer of dependents) inventory.dependents.add(peer);
       if (dependents.length > 0) inventory.addNeeded(wordsOfRef(ref));
       else if (pins > Number(pinned.byName)) inventory.#addLocal(ref);
@@ -80,7 +80,7 @@ export class Inventory {
 
   /** Adds an object that another node needs. `words` holds its id, and a slot that may be wrong. */
   addNeeded(words: Uint32Array): void {
-    const { store, peers } = this.#parts;
+    const { messages: store, peers } = this.#node;
     const access = nodeAccessOf(store);
     const ref = access.refs.borrowAt(words);
     const origin = refsOf(store).originOf(ref)!;
@@ -94,7 +94,7 @@ export class Inventory {
 
   // Returns undefined unless this node is the object's home and has it.
   #addLocal(given: ObjectRef): Item | undefined {
-    const { store } = this.#parts;
+    const { messages: store } = this.#node;
     const words = wordsOfRef(given);
     const key = refKey(words);
     const { isHere, slot } = refsOf(store).originOf(given)!;

@@ -63,13 +63,13 @@ export class Lineage {
       this.#recomputer = new Recomputer(node, store, host, this.#records, this.#search, log);
       host.observer = this.#records;
     }
-    node.explainLosses(words => {
+    node.fetcher.explainLoss = words => {
       const ref = refsOf(store).borrowAt(words);
       gateOf(store)
         .retry(() => this.#recover(ref))
         .catch(error => log("recovering a lost object failed", { reason: String(error) }));
       return true;
-    });
+    };
   }
 
   get stats(): LineageStats {
@@ -143,7 +143,12 @@ export class Lineage {
     if (outcome === undefined) access.reportMissing(words);
     else if ("at" in outcome) access.redirect(words, outcome.at);
     else if ("silentOwner" in outcome)
-      this.#reject(ref, home, "", `node ${this.#node.nameOf(outcome.silentOwner)}, which submitted its task, is gone`);
+      this.#reject(
+        ref,
+        home,
+        "",
+        `node ${this.#node.peers.nameOf(outcome.silentOwner)}, which submitted its task, is gone`,
+      );
     else if (outcome.refusal.cause === "freed") access.pending.fail(refAt(words), Code.FREED);
     else this.#reject(ref, home, outcome.task, reasonOf(outcome.refusal));
   }
@@ -151,8 +156,8 @@ export class Lineage {
   // Stores an error in place of a lost result. `task` is empty if it is unknown.
   #reject(ref: ObjectRef, home: string, task: string, reason: string): void {
     const what = task === "" ? "it" : `the result of task "${task}"`;
-    const state = this.#node.stateOf(home) === "gone" ? "is gone" : "no longer has it";
-    const loss = `${what} was only on node ${this.#node.nameOf(home)}, which ${state}`;
+    const state = this.#node.peers.stateOf(home) === "gone" ? "is gone" : "no longer has it";
+    const loss = `${what} was only on node ${this.#node.peers.nameOf(home)}, which ${state}`;
     const message = withoutFingerprints(`an object cannot be recomputed, because ${reason}: ${loss}`);
     this.#refusedCount++;
     this.#log("a lost result cannot be recomputed", { reason: message });

@@ -91,7 +91,7 @@ async function ask(
   fallback: () => unknown,
 ): Promise<unknown> {
   try {
-    return await node.request(peer, path, message);
+    return await node.peers.send(peer, path, message);
   } catch (error) {
     if (error instanceof LinkError && error.code === "ERR_PLASMID_ROUTE") return fallback();
     throw error;

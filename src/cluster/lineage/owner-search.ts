@@ -43,7 +43,7 @@ export class OwnerSearch {
 
   /** Resolves to undefined as well once `isWanted` returns false. */
   find(loss: Loss, isWanted: () => boolean = () => true): Promise<Outcome> {
-    const candidates = new Set(this.#node.peerIds);
+    const candidates = new Set(this.#node.peers.ids());
     if (candidates.size === 0) return Promise.resolve(undefined);
     return new Promise(resolve => {
       this.#searches.add({ loss, candidates, owner: undefined, heardAt: now(), isWanted, resolve });
@@ -86,9 +86,9 @@ export class OwnerSearch {
 
   // Returns null if the search should give up on a node that has not replied.
   #answerForSilence(node: string, search: Search): null | undefined {
-    const state = this.#node.stateOf(node);
+    const state = this.#node.peers.stateOf(node);
     if (state === "restarting") search.heardAt = now();
-    const isTooLong = now() - search.heardAt > this.#node.nodeTimeoutMs + timeouts.fetchSilenceMs;
+    const isTooLong = now() - search.heardAt > this.#node.directory.timeoutMs + timeouts.fetchSilenceMs;
     return state === "gone" || isTooLong ? null : undefined;
   }
 

@@ -118,7 +118,7 @@ export class Recomputer {
   }
 
   #isGone(node: string): boolean {
-    return node !== this.#node.number && this.#node.stateOf(node) === "gone";
+    return node !== this.#node.number && this.#node.peers.stateOf(node) === "gone";
   }
 
   #hold(id: string): void {
@@ -186,7 +186,7 @@ export class Recomputer {
 
   // Searches for an input that this node has no lineage for: at its `home`, as a copy, or at the node that has.
   async #findInput(task: string, ref: ObjectRef, home: string): Promise<Refusal | undefined> {
-    const holders = await this.#node.locate(String(ref)).catch(() => [home]);
+    const holders = await this.#node.locations.locate(String(ref)).catch(() => [home]);
     const holder = holders.find(node => !this.#isGone(node));
     if (holder === home) return undefined;
     const outcome =
@@ -195,7 +195,7 @@ export class Recomputer {
         : { at: { node: holder, slot: 0 } };
     if (outcome === undefined || "silentOwner" in outcome)
       return this.#isGone(home)
-        ? { cause: "lostInput", task, detail: this.#node.nameOf(home) }
+        ? { cause: "lostInput", task, detail: this.#node.peers.nameOf(home) }
         : { cause: "freedInput", task };
     if ("refusal" in outcome) return refusalFor(task, outcome.refusal);
     if (outcome.at.node !== this.#node.number) nodeAccessOf(this.#store).redirect(wordsOf(ref), outcome.at);

@@ -159,7 +159,8 @@ export class Records implements CallObserver {
 
   // Other nodes refer to a result directly at the node that stores it, so only that node knows about them.
   async #askOthers(home: string | undefined, entries: readonly Entry<Recipe>[]): Promise<void> {
-    const { number, peerIds } = this.#node;
+    const { number, peers } = this.#node;
+    const peerIds = peers.ids();
     const nodes = home === number ? [] : home !== undefined && peerIds.includes(home) ? [home] : peerIds;
 
     let unused = entries;

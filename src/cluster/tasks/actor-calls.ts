@@ -79,13 +79,13 @@ export class ActorCalls {
     for (const call of this.#calls.values()) {
       const { number, node, isSent } = call;
       if (!isSent) continue;
-      const state = this.#node.stateOf(node);
+      const state = this.#node.peers.stateOf(node);
       if (state === "gone" || state === "restarting") this.#lose(number, "has left");
       else numbers.getOrInsert(node, []).push(number);
       this.#sendCancel(call);
     }
     const poll = async ([node, parts]: [string, number[]]) => {
-      const states = checkStates(await this.#node.request(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
+      const states = checkStates(await this.#node.peers.send(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
       for (const [i, state] of states.entries()) {
         if (state === "unknown") this.#lose(parts[i]!, "was restarted or cut off");
         else if (state !== "running") this.#finish(node, state);
@@ -101,7 +101,7 @@ export class ActorCalls {
     while (unsent.length > 0) {
       const parts = unsent.splice(0);
       try {
-        await this.#node.request(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
+        await this.#node.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
         for (const call of parts.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
           call.isSent = true;
           this.#sendCancel(call);
@@ -117,7 +117,7 @@ export class ActorCalls {
     if (!call.isSent || !call.isCancelDue) return;
     call.isCancelDue = false;
     const message = { epoch: this.#epoch, parts: Array(call.cancels).fill(call.number) };
-    this.#node.request(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
+    this.#node.peers.send(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
   }
 
   #finish(node: string, { number, slots }: DoneCall): void {
@@ -130,7 +130,7 @@ export class ActorCalls {
   #lose(number: number, what: string): void {
     const call = this.#calls.get(number);
     if (call === undefined) return;
-    const message = `the actor of call "${call.method}" is gone: node ${this.#node.nameOf(call.node)} ${what}`;
+    const message = `the actor of call "${call.method}" is gone: node ${this.#node.peers.nameOf(call.node)} ${what}`;
     rejectResults(this.#store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
     this.#end(call);
   }

@@ -58,7 +58,7 @@ export class ActorService {
   call(node: string, { epoch, parts }: CallsOf<SentActorCall>): void {
     if (this.#callers.get(node)?.epoch !== epoch) {
       this.#remove(node);
-      const newUntil = now() + this.#node.nodeTimeoutMs;
+      const newUntil = now() + this.#node.directory.timeoutMs;
       this.#callers.set(node, { node, epoch, calls: new Map(), outbox: [], lastCall: Promise.resolve(), newUntil });
     }
     const caller = this.#callers.get(node)!;
@@ -90,7 +90,7 @@ export class ActorService {
   /** Forgets the calls of nodes that have left. */
   update(): void {
     for (const [node, caller] of this.#callers) {
-      if (this.#node.stateOf(node) !== "gone") caller.newUntil = 0;
+      if (this.#node.peers.stateOf(node) !== "gone") caller.newUntil = 0;
       else if (now() >= caller.newUntil) this.#remove(node);
     }
   }
@@ -141,7 +141,7 @@ export class ActorService {
   async #report(caller: Caller): Promise<void> {
     const parts = caller.outbox.splice(0);
     try {
-      await this.#node.request(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
+      await this.#node.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
       this.#onReported(caller, parts);
     } catch {
       // The peer also polls the states of its calls, and learns of the results that way.

@@ -100,7 +100,7 @@ export class ClusterTasks implements Placement {
   }
 
   nameOf(node: string): string {
-    return this.#node.recordOf(node)?.name ?? node;
+    return this.#node.peers.recordOf(node)?.name ?? node;
   }
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
@@ -142,7 +142,7 @@ export class ClusterTasks implements Placement {
   }
 
   hasExecutable(version: string): boolean {
-    return this.#node.peerIds.some(id => codeOfNode(this.#node.recordOf(id)!).executable === version);
+    return this.#node.peers.ids().some(id => codeOfNode(this.#node.peers.recordOf(id)!).executable === version);
   }
 
   isPlacing(owner: number): boolean {
@@ -164,13 +164,13 @@ export class ClusterTasks implements Placement {
     for (let attempt = 0; ; attempt++) {
       let node: string | undefined;
       try {
-        node = await this.#node.actorNames.nodeOfActor(name);
+        node = await this.#node.directory.nodeOfActor(name);
         return node === undefined ? undefined : await this.#findActorOn(node, name);
       } catch (error) {
         // The node has only just joined, or it is dead and its name about to be released. An outage may interrupt that wait.
         const isAway =
           error instanceof NodeUnavailableError || (attempt > 0 && error instanceof DirectoryUnavailableError);
-        if (!isAway || this.#isClosed || this.#node.parts.peers.isOverdue(node ?? this.node, since)) throw error;
+        if (!isAway || this.#isClosed || this.#node.peers.isOverdue(node ?? this.node, since)) throw error;
       }
       await sleep(backoffDelay(ACTOR_NODE_BACKOFF_MS, attempt));
     }
@@ -178,17 +178,17 @@ export class ClusterTasks implements Placement {
 
   async #findActorOn(node: string, name: string): Promise<FoundActor | undefined> {
     if (node === this.#node.number) return this.#host.findOwnActor(name);
-    const [found] = checkFoundActors(await this.#node.request(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
+    const [found] = checkFoundActors(await this.#node.peers.send(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
     if (found === undefined) return undefined;
     return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#store.name };
   }
 
   claimName(name: string): Promise<boolean> {
-    return this.#node.actorNames.claimActor(name);
+    return this.#node.directory.claimActor(name);
   }
 
   releaseName(name: string): Promise<void> {
-    return this.#node.actorNames.releaseActor(name);
+    return this.#node.directory.releaseActor(name);
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
@@ -200,17 +200,17 @@ export class ClusterTasks implements Placement {
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
-    await this.#node.request(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
+    await this.#node.peers.send(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
   }
 
   neededBy(ref: ObjectRef): string[] {
-    return this.#node.neededBy(ref);
+    return this.#node.exported.neededBy(ref);
   }
 
   async isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean> {
     const nodes = new Set(refs.flatMap(ref => this.neededBy(ref)));
     const texts = refs.map(localText);
-    const answers = await Promise.all([...nodes].map(node => this.#node.request(node, TaskPath.KEEP, texts)));
+    const answers = await Promise.all([...nodes].map(node => this.#node.peers.send(node, TaskPath.KEEP, texts)));
     return answers.some(isKept => isKept !== false);
   }
 
@@ -220,8 +220,8 @@ export class ClusterTasks implements Placement {
 
   // Resumes or stops a generator paused on another node. Retries, because a lost message would leave it paused.
   async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
-    while (!this.#isClosed && this.#node.peerIds.includes(node)) {
-      const isOpen = await this.#node.request(node, TaskPath.GATE, { gate, goesOn }).then(
+    while (!this.#isClosed && this.#node.peers.ids().includes(node)) {
+      const isOpen = await this.#node.peers.send(node, TaskPath.GATE, { gate, goesOn }).then(
         () => true,
         () => false,
       );

@@ -56,7 +56,8 @@ export class GuestCode {
   /** The modules that this node has refused and still lacks, or undefined if there are none. */
   missing(): { module: string; reason: string }[] | undefined {
     for (const [module, wanted] of this.#missing)
-      if (this.#node.stateOf(wanted.owner) === "gone" || this.#find(wanted) !== undefined) this.#missing.delete(module);
+      if (this.#node.peers.stateOf(wanted.owner) === "gone" || this.#find(wanted) !== undefined)
+        this.#missing.delete(module);
     if (this.#missing.size === 0) return undefined;
     return [...this.#missing.values()].map(({ module, reason }) => ({ module, reason }));
   }
@@ -79,7 +80,7 @@ export class GuestCode {
   #fetchBundle(owner: string, sent: SentCall): BundleFile {
     const [module, version] = [sent.module, versionOf(sent)];
     const fetch = async () => {
-      const reply = await this.#node.request(owner, TaskPath.BUNDLE, { module, version });
+      const reply = await this.#node.peers.send(owner, TaskPath.BUNDLE, { module, version });
       const { isBuilt, text } = checkBundleReply(reply);
       if (!isBuilt) throw this.#refuse(owner, sent, text);
       this.#missing.delete(module);
@@ -93,7 +94,7 @@ export class GuestCode {
 
   #refuse(owner: string, sent: SentCall, why: string): Refusal {
     const { module, version, fullVersion, code, isExact } = sent;
-    const peer = `node ${this.#node.nameOf(owner)}`;
+    const peer = `node ${this.#node.peers.nameOf(owner)}`;
     const hasOther = !code && !this.#code.rules.candidatesFor(module).next().done;
     const reason = code ? "needs --allow-code" : hasOther ? `differs from ${peer}` : "missing";
     // No node is expected to have the old version that a recomputation may need.

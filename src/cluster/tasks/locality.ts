@@ -32,7 +32,7 @@ export function bestNodeFor(call: TaskCall, store: Store, node: NodeService): st
   elsewhere.delete(own);
   const queries = [...elsewhere].map(async ([other, indexes]) => {
     const texts = indexes.map(i => String(needs[i]));
-    const found = checkNumbers(await node.request(other, TaskPath.BYTES, texts));
+    const found = checkNumbers(await node.peers.send(other, TaskPath.BYTES, texts));
     for (const [at, i] of indexes.entries()) sizes[i] = found[at] ?? 0;
     const bytes = found.reduce(sum, 0);
     if (bytes > best.bytes) best = { node: other, bytes };

@@ -88,14 +88,14 @@ export class HeldResults {
     const waitMs = () => (this.#held.size > 0 ? RESULT_HOLD_MS : RESULT_FETCH_WINDOW_MS);
     while (now() < Math.min(end, this.#heldAt + waitMs())) await sleep(RESULT_HOLD_POLL_MS / 4);
     this.#timer?.cancel();
-    this.#node.pinForNextServer([...this.#held.keys()]);
+    this.#node.exported.pinForNextServer([...this.#held.keys()]);
   }
 
   #release(): void {
     for (const [result, held] of this.#held) {
-      const isPaused = this.#node.stateOf(held.caller) === "restarting" || this.#node.locked.has(held.caller);
+      const isPaused = this.#node.peers.stateOf(held.caller) === "restarting" || this.#node.locked.has(held.caller);
       if (!isPaused) held.leftMs -= RESULT_HOLD_POLL_MS;
-      if (held.leftMs > 0 && !this.#node.isNeeded(result)) continue;
+      if (held.leftMs > 0 && this.#node.exported.neededBy(result).length === 0) continue;
       this.#held.delete(result);
       this.#host.release(result);
     }

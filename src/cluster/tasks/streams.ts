@@ -123,7 +123,7 @@ export class Streams {
   }
 
   #keyOf(stream: string): string {
-    return `${this.#node.redis.prefix}tasks:${this.#options.queue}:${stream}`;
+    return `${this.#node.directory.prefix}tasks:${this.#options.queue}:${stream}`;
   }
 
   #offerOf(stream: string, [, fields]: Entry): Offer | undefined {
@@ -159,7 +159,7 @@ export class Streams {
       const missing = commands.filter((_, i) => errors[i]?.reply === "NOPERM");
       if (isAnswered) this.missingCommands = missing.map(([name]) => `+${name!.toLowerCase()}`).sort();
       else this.#disconnect();
-      this.isUp = errors.every(error => error === undefined) && this.#node.isDirectoryAvailable;
+      this.isUp = errors.every(error => error === undefined) && this.#node.directory.isAvailable;
       this.#options.onChange();
       if (this.isUp) break;
       if (isAnswered && missing.length === 0 && errors[1] !== undefined && !isLogged) {
@@ -186,7 +186,7 @@ export class Streams {
 
   #connect(purpose: string): Promise<Connection> {
     if (this.#isClosed) return Promise.reject(new DirectoryUnavailableError("the task queue is closed"));
-    return this.#connections.getOrInsertComputed(purpose, () => this.#node.redis.openConnection());
+    return this.#connections.getOrInsertComputed(purpose, () => this.#node.directory.openConnection());
   }
 
   #disconnect(): void {

@@ -71,8 +71,8 @@ export class TaskNode {
     this.#node = node;
     this.#store = store;
     this.#log = log;
-    this.#record = node.recordOf(node.number)!.tasks as TaskRecord;
-    this.#stopListening = node.onMembership(({ type }) => type !== "changed" && this.#checkIn(0));
+    this.#record = node.peers.recordOf(node.number)!.tasks as TaskRecord;
+    this.#stopListening = node.peers.onMembership(({ type }) => type !== "changed" && this.#checkIn(0));
     this.#checkIn(0);
   }
 
@@ -92,7 +92,7 @@ export class TaskNode {
     const record = { ...this.#record, ...changes, problem: this.problem ?? changes.problem };
     if (Bun.deepEquals(record, this.#record)) return;
     this.#record = record;
-    this.#node.announce({ tasks: record });
+    this.#node.directory.update({ tasks: record });
   }
 
   memberOf({ id, name, epoch, state, tasks }: ClusterNode): Member {
@@ -122,7 +122,7 @@ export class TaskNode {
     const problem = this.#secretProblem() ?? (this.#isReachable ? undefined : await this.#addressProblem());
     this.#timer = undefined;
     if (this.#isStopped) return;
-    if (problem !== undefined || (!this.#isReachable && this.#node.peerIds.length > 0))
+    if (problem !== undefined || (!this.#isReachable && this.#node.peers.ids().length > 0))
       this.#checkIn(SELF_CHECK_RETRY_MS);
     if (problem === this.problem) return;
     if (problem === undefined) this.#log("node is usable again", "other nodes can now work with it");
@@ -133,7 +133,7 @@ export class TaskNode {
   }
 
   #peers(): (ClusterNode & { tasks: TaskRecord })[] {
-    const peers = this.#node.peerIds.map(id => this.#node.recordOf(id)!);
+    const peers = this.#node.peers.ids().map(id => this.#node.peers.recordOf(id)!);
     return peers.filter((peer): peer is ClusterNode & { tasks: TaskRecord } => isTaskRecord(peer.tasks));
   }
 
@@ -153,7 +153,7 @@ export class TaskNode {
     const asked = [...peers.slice(first), ...peers.slice(0, first)].slice(0, MAX_PROBES);
     const replies: unknown[] = [];
     for (const { id } of asked) {
-      const reply = await this.#node.request(id, TaskPath.PROBE, true).catch(() => undefined);
+      const reply = await this.#node.peers.send(id, TaskPath.PROBE, true).catch(() => undefined);
       this.#isReachable = reply === true;
       if (this.#isReachable || this.#isStopped) return undefined;
       replies.push(reply);
@@ -166,17 +166,17 @@ export class TaskNode {
 
   // Like `#dial`, but returns null unless the failure concerns the peer's current server. It may just have restarted.
   async #callBack(peer: string): Promise<true | string | null> {
-    const dialed = this.#node.recordOf(peer);
+    const dialed = this.#node.peers.recordOf(peer);
     if (dialed === undefined) return null;
     const outcome = await this.#dial(peer);
     if (outcome === true) return true;
-    await this.#node.listSince(now());
-    return this.#node.isDirectoryAvailable && this.#node.recordOf(peer)?.epoch === dialed.epoch ? outcome : null;
+    await this.#node.peers.listSince(now());
+    return this.#node.directory.isAvailable && this.#node.peers.recordOf(peer)?.epoch === dialed.epoch ? outcome : null;
   }
 
   // Returns true if the node answers, and otherwise why it does not.
   #dial(node: string): Promise<true | string> {
-    return this.#node.request(node, TaskPath.PROBE, false).then(
+    return this.#node.peers.send(node, TaskPath.PROBE, false).then(
       () => true,
       (error: Error) => error.message,
     );

@@ -66,11 +66,11 @@ export class TaskQueue implements ClusterQueue {
     this.#parts = parts;
     const config = {
       node: node.number,
-      epoch: node.recordOf(node.number)!.epoch,
+      epoch: node.peers.recordOf(node.number)!.epoch,
       orderMs: timeouts.taskOrderMs,
       silentMs: timeouts.fetchSilenceMs,
-      lostMs: Math.max(MIN_SESSION_LOSS_MS, 2 * node.nodeTimeoutMs, 2 * timeouts.fetchSilenceMs),
-      settleMs: node.nodeTimeoutMs,
+      lostMs: Math.max(MIN_SESSION_LOSS_MS, 2 * node.directory.timeoutMs, 2 * timeouts.fetchSilenceMs),
+      settleMs: node.directory.timeoutMs,
       scaleUpMs: parts.scaleUpMs,
     };
     this.#state = new State(config, host.scheduler.state);
@@ -83,8 +83,8 @@ export class TaskQueue implements ClusterQueue {
     });
     taskNode.onProblem = () => this.update();
     host.scheduler.queue = this;
-    this.#stopListening = node.onMembership(event => this.#onMembership(event));
-    for (const id of node.peerIds) this.#onMembership({ type: "joined", node: node.recordOf(id)! });
+    this.#stopListening = node.peers.onMembership(event => this.#onMembership(event));
+    for (const id of node.peers.ids()) this.#onMembership({ type: "joined", node: node.peers.recordOf(id)! });
     this.#dispatchSoon();
   }
 
@@ -143,7 +143,7 @@ export class TaskQueue implements ClusterQueue {
     this.emit({ type: "received", node, batch });
     const reply = { session: sessionIdFor(this.#state, node), isStored: this.#isStored };
     // The other node holds its results only briefly after this reply.
-    if (this.#remoteResults.length > 0) await this.#parts.node.reportNeeded(this.#remoteResults.splice(0));
+    if (this.#remoteResults.length > 0) await this.#parts.node.held.reportNeeded(this.#remoteResults.splice(0));
     return reply;
   }
 
@@ -152,7 +152,7 @@ export class TaskQueue implements ClusterQueue {
     const { node, taskNode, log } = this.#parts;
     const state = this.#state;
     if (this.#isClosed) return;
-    if (!node.isDirectoryAvailable) this.#streams.fail();
+    if (!node.directory.isAvailable) this.#streams.fail();
     const { isUp, missingCommands } = this.#streams;
     const acl = `the directory's ACL lacks commands for the task queue: add ${missingCommands.join(" ")} with ACL SETUSER`;
     const problem = taskNode.problem ?? (missingCommands.length > 0 ? acl : undefined);
@@ -239,7 +239,7 @@ export class TaskQueue implements ClusterQueue {
         void this.#streams.read(effect.stream).then(offers => this.emit({ ...effect, type: "offers", offers }));
         break;
       case "list":
-        void node.listSince(effect.time).then(() => {
+        void node.peers.listSince(effect.time).then(() => {
           // The wait also ends when the directory fails, and the state machine must learn that first.
           this.update();
           this.emit({ ...effect, type: "listed" });
@@ -287,7 +287,7 @@ export class TaskQueue implements ClusterQueue {
   async #bytesOn(node: string, refs: readonly ObjectRef[]): Promise<number> {
     // The text of a ref needs the store's lock. An error must not reach `#perform`, whose later effects would be lost.
     const texts = refs.map(String);
-    return checkNumbers(await this.#parts.node.request(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
+    return checkNumbers(await this.#parts.node.peers.send(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
   }
 
   async #send(node: string, batch: Batch): Promise<void> {
@@ -295,7 +295,7 @@ export class TaskQueue implements ClusterQueue {
     try {
       const lock = gateOf(this.#parts.store);
       const messages = await lock.retry(() => batch.messages.map(message => this.#encode(message)));
-      reply = checkBatchReply(await this.#parts.node.request(node, TaskPath.BATCH, { ...batch, messages }));
+      reply = checkBatchReply(await this.#parts.node.peers.send(node, TaskPath.BATCH, { ...batch, messages }));
     } catch {
       // The state machine sends the batch again, and acts on a lasting silence.
     }

@@ -47,7 +47,7 @@ async function lookUp(call: ServerCall): Promise<void> {
   const timeoutMs = Math.min(tryParseDuration(timeout) ?? Number(timeout), MAX_NAME_WAIT_MS);
   if (!(timeoutMs >= 0)) throw badRequest("timeoutMs must be a number of milliseconds, or a duration such as 5s");
   const signal = query.has("wait") ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
-  const ref = await node.lookUp(name, signal, query.get("unless") ?? undefined);
+  const ref = await node.names.lookUp(name, signal, query.get("unless") ?? undefined);
   if (ref === undefined) {
     if (call.context.stopping.aborted) throw stoppingError();
     if (signal?.aborted) throw new HttpError(404, "ERR_PLASMID_TIMED_OUT", "no node has published the name in time");
@@ -61,7 +61,7 @@ const UNMET = "If-Match or If-None-Match is not met; a published name has no ETa
 /** Evaluates If-Match and If-None-Match against a published name. @throws HttpError */
 async function checkPreconditions(call: ServerCall): Promise<void> {
   if (!isConditional(call.request)) return;
-  const exists = (await nodeOf(call).lookUp(nameOf(call))) !== undefined;
+  const exists = (await nodeOf(call).names.lookUp(nameOf(call))) !== undefined;
   if (exists || call.request.method === "PUT") evaluatePreconditions(call.request, exists ? UNTAGGED : undefined);
 }
 
@@ -98,7 +98,7 @@ function routesFor(path: string): ServerRoute[] {
         const { ref, replace } = await readPublication(call.request, call.context);
         await checkPreconditions(call);
         // For a create-only request, never replace. If two such requests race, the cluster directory rejects one.
-        await node.publish(nameOf(call), ref, replace && !isCreateOnly(call.request));
+        await node.names.publish(nameOf(call), ref, replace && !isCreateOnly(call.request));
         call.response.writeHead(204).end();
       },
     },
@@ -112,7 +112,7 @@ function routesFor(path: string): ServerRoute[] {
       async handle(call) {
         const name = nameOf(call);
         await checkPreconditions(call);
-        if (!(await nodeOf(call).unpublish(name)))
+        if (!(await nodeOf(call).names.unpublish(name)))
           throw new ObjectNotFoundError("this node has not published the name", { object: JSON.stringify(name) });
         call.response.writeHead(204).end();
       },
@@ -133,9 +133,9 @@ export const CLUSTER_ROUTES: readonly ServerRoute[] = [
       sendJson(call.response, 200, {
         store: call.context.stores.names[0],
         node: node.number,
-        isDirectoryAvailable: node.isDirectoryAvailable,
+        isDirectoryAvailable: node.directory.isAvailable,
         nodes: node.nodes().map(infoOf),
-        fetches: node.fetches,
+        fetches: node.fetcher.stats,
       });
     },
   },
@@ -148,7 +148,7 @@ export const CLUSTER_ROUTES: readonly ServerRoute[] = [
     answers: { 200: "the nodes", 404: "the server is not in a cluster", 503: "the directory cannot be reached" },
     async handle(call) {
       const node = nodeOf(call);
-      const ids = await node.locate(call.query.get("ref") ?? "");
+      const ids = await node.locations.locate(call.query.get("ref") ?? "");
       const nodes = new Map(node.nodes().map(found => [found.id, found]));
       const found = ids.map(id => nodes.get(id)).filter(known => known !== undefined);
       sendJson(call.response, 200, found.map(infoOf));

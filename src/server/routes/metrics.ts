@@ -77,11 +77,15 @@ function addForcedCollections(registry: Registry, stores: ReadonlyMap<string, Fo
 
 function addCluster(registry: Registry, node: NodeService): void {
   const add = (name: string, help: string, value: number) => register(registry, `plasmid_cluster_${name}`, help, value);
-  const { waiting, running, fetched, failed } = node.fetches;
-  const { sentBytes, receivedBytes } = node.traffic;
+  const { waiting, running, fetched, failed } = node.fetcher.stats;
+  const { sentBytes, receivedBytes } = node.traffic.total;
   add("nodes", "Live nodes, including this one", node.nodes().length);
-  add("directory_available", "1 if the cluster directory is reachable, otherwise 0", Number(node.isDirectoryAvailable));
-  add("needed_objects", "Local objects referenced by other nodes", node.neededObjects);
+  add(
+    "directory_available",
+    "1 if the cluster directory is reachable, otherwise 0",
+    Number(node.directory.isAvailable),
+  );
+  add("needed_objects", "Local objects referenced by other nodes", node.exported.needed);
   add("waiting_fetches", "Fetches from other nodes that are queued", waiting);
   add("running_fetches", "Fetches from other nodes that are in progress", running);
   add("fetched_objects_total", "Objects fetched from other nodes", fetched);

@@ -5,13 +5,14 @@ import { RECOVER_PATH, REFERENCED_PATH } from "../../cluster/lineage/messages.ts
 import { serveChannel } from "../../cluster/link/channel-server.ts";
 import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
+import { checkReferencesRequest, checkRefsMessage } from "../../cluster/objects/messages.ts";
 import { FREE_MOVED_PATH } from "../../cluster/objects/moves/moved-objects.ts";
 import { FIND_PATH } from "../../cluster/objects/moves/object-search.ts";
 import { LOCKED_PATH } from "../../cluster/objects/peers/locked-nodes.ts";
 import { PRESENCE_PATH } from "../../cluster/objects/serving/locations.ts";
 import { TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { CHUNK_BYTES } from "../../native/layout.ts";
-import { MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
+import { decodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
@@ -40,7 +41,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   },
   "/v1/cluster/references": {
     about: "Updates the references that another node holds.",
-    answer: (node, peer, message) => node.objects.updateReferences(peer, message),
+    answer: (node, peer, message) => node.exported.apply(peer, checkReferencesRequest(message)),
   },
   "/v1/cluster/freed": {
     about: "Reports objects that their home node has freed.",
@@ -52,15 +53,15 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   },
   "/v1/cluster/ready": {
     about: "Reports that objects which this node is waiting for have been sealed.",
-    answer: (node, _, message) => node.objects.fetchReady(message),
+    answer: (node, _, message) => node.fetcher.retry(checkRefsMessage(message).refs),
   },
   [FIND_PATH]: {
     about: "Returns which objects this node has, for a node that cannot get them from their home.",
-    answer: (node, _, message) => node.parts.moved.find(message),
+    answer: (node, _, message) => node.moved.find(message),
   },
   [FREE_MOVED_PATH]: {
     about: "Frees objects that have moved to or from this node.",
-    answer: (node, _, message) => node.parts.moved.free(message),
+    answer: (node, _, message) => node.moved.free(message),
   },
   [DrainPath.SURVEY]: {
     about: "Returns the objects that this node needs from a draining node, and its free space.",
@@ -84,7 +85,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   },
   [PRESENCE_PATH]: {
     about: "Returns whether this node has an object.",
-    answer: (node, _, message) => node.objects.presence(message),
+    answer: (node, _, message) => node.locations.presence(message),
   },
   [RECOVER_PATH]: {
     about: "Recomputes lost results of this node's tasks, and returns where they are.",
@@ -123,7 +124,10 @@ const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
       const { request, response, context } = call;
       const node = nodeOf(call);
       node.link.expect(request);
-      const { peer, message } = node.open(request, await readBody(request, MAX_MESSAGE_BYTES, context.stalls));
+      const encoded = await readBody(request, MAX_MESSAGE_BYTES, context.stalls);
+      const peer = node.link.verify(request, encoded);
+      node.departures.recordMessage(peer);
+      const message = decodeMessage(encoded);
       const { headers, body } = node.link.answer(request, await answer(node, peer, message, context));
       response.writeHead(200, headers).end(body);
     },
@@ -142,7 +146,7 @@ async function channel(call: ServerCall): Promise<void> {
     answer(path, message) {
       const entry = MESSAGES[path];
       if (entry === undefined) throw new LinkError("ERR_PLASMID_ROUTE", "unknown message type");
-      node.recordMessage(peer);
+      node.departures.recordMessage(peer);
       return entry.answer(node, peer, message, context);
     },
   });
@@ -171,7 +175,7 @@ async function sendPayload(call: ServerCall): Promise<void> {
   )
     throw badRequest("the request needs a valid object id, format, slot and offset");
   closeWhenIdle(request.socket, timeouts.idleLinkMs);
-  await node.objects.send(peer, response, { id: path.id!, format, slot, from });
+  await node.sender.send(peer, response, { id: path.id!, format, slot, from });
 }
 
 const PAYLOAD = {

@@ -5,16 +5,12 @@ import { nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
 import type { Store } from "../../../store/store.ts";
+import { type Directory } from "../../directory/directory.ts";
 import { PUBLISHED_OBJECT_POLL_MS } from "../../timeouts.ts";
 import { TrackedObjects } from "../references/tracked-objects.ts";
 import { addKeeper, removeKeeper } from "./name-keepers.ts";
 
-/** The directory operations that PublishedNames uses. */
-export interface NameList {
-  unpublish(name: string): Promise<boolean>;
-  /** Whether another node has a copy of the object. */
-  hasCopy(id: string): Promise<boolean>;
-}
+type NameDirectory = Pick<Directory, "publish" | "unpublish" | "lookUp" | "waitFor" | "holders">;
 
 interface Named {
   readonly name: string;
@@ -27,17 +23,17 @@ interface Named {
 export class PublishedNames {
   readonly #store: Store;
   readonly #access: NodeAccess;
-  readonly #list: NameList;
+  readonly #directory: () => NameDirectory;
   readonly #texts = new Map<string, string>();
   /** The names of local objects. */
   readonly #names = new Map<string, Named>();
   readonly #tracked: TrackedObjects<Named>;
 
-  constructor(store: Store, list: NameList) {
+  constructor(store: Store, directory: () => NameDirectory) {
     this.#store = store;
     this.#access = nodeAccessOf(store);
     this.#tracked = new TrackedObjects(this.#access);
-    this.#list = list;
+    this.#directory = directory;
   }
 
   /** The ref string of each name. */
@@ -45,6 +41,35 @@ export class PublishedNames {
     return this.#texts;
   }
 
+  /** Publishes a cluster-wide name. @throws NameTakenError, DirectoryUnavailableError */
+  async publish(name: string, text: string, replace: boolean): Promise<void> {
+    ObjectRef.parse(text);
+    // The name of an object that is gone can be reused without waiting for the next update.
+    const named = this.#names.get(name);
+    if (named !== undefined && hasEnded(this.#access.states(Int32Array.from(named.words))[0]!))
+      await this.unpublish(name);
+    await this.#directory().publish(name, text, { replace });
+    this.add(name, text);
+  }
+
+  /** Removes a published name. Returns false if this node has not published it. */
+  async unpublish(name: string): Promise<boolean> {
+    this.delete(name);
+    return await this.#directory().unpublish(name);
+  }
+
+  /** Returns the ref that any node has published under `name`. Given a signal, waits while the answer is `known`. */
+  async lookUp(name: string, signal?: AbortSignal, known?: string): Promise<string | undefined> {
+    if (signal === undefined) return await this.#directory().lookUp(name);
+    try {
+      return await this.#directory().waitFor(name, signal, known);
+    } catch (error) {
+      if (signal.aborted) return undefined;
+      throw error;
+    }
+  }
+
+  /** Records a name that the directory already lists for this node. */
   add(name: string, text: string): void {
     const ref = ObjectRef.parse(text);
     // Publishing the same object again must not end its keeper.
@@ -75,13 +100,6 @@ export class PublishedNames {
     this.#names.delete(name);
   }
 
-  /** Unpublishes `name` if its object is gone, so that it can be reused without waiting for the next update. */
-  async beforePublish(name: string): Promise<void> {
-    const named = this.#names.get(name);
-    if (named !== undefined && hasEnded(this.#access.states(Int32Array.from(named.words))[0]!))
-      await this.#list.unpublish(name);
-  }
-
   onChange({ slot }: SlotChange): void {
     this.#tracked.slotChanged(slot);
   }
@@ -97,10 +115,10 @@ export class PublishedNames {
       this.#tracked.recheck(named);
       if (now() < named.nextCheckAt) return;
       named.nextCheckAt = now() + PUBLISHED_OBJECT_POLL_MS;
-      if (await this.#list.hasCopy(idText(named.ref))) return;
+      if ((await this.#directory().holders(idText(named.ref))).length > 0) return;
     }
     // The name may have been rebound in the meantime.
-    if (this.#names.get(named.name) === named) await this.#list.unpublish(named.name);
+    if (this.#names.get(named.name) === named) await this.unpublish(named.name);
   }
 }
 

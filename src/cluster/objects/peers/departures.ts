@@ -20,12 +20,12 @@ export class Departures {
   }
 
   /** Call when the directory no longer lists a node. */
-  left(node: string): void {
+  nodeLeft(node: string): void {
     const since = now();
     const check = () => {
       if (this.#isStopped || this.#peers.isAlive(node)) return;
       // A node that still sends messages has only lost its directory connection, and is likely to return.
-      if ((this.#lastMessageAt.get(node) ?? 0) > since) this.left(node);
+      if ((this.#lastMessageAt.get(node) ?? 0) > since) this.nodeLeft(node);
       else this.#forget(node);
     };
     startTimeout(check, timeouts.nodeGoneMs);

@@ -1,12 +1,18 @@
-import { now } from "../../../base/clock.ts";
+import { now, sleep } from "../../../base/clock.ts";
 import { AbortedError, NodeUnavailableError } from "../../../base/errors.ts";
 import { race } from "../../../base/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import type { Directory } from "../../directory/directory.ts";
-import type { ClusterNode } from "../../directory/node.ts";
+import { type MembershipEvent } from "../../directory/members.ts";
+import { type ClusterNode, type NodeState } from "../../directory/node.ts";
 import { LinkClient, type LinkOptions, type RequestOptions } from "../../link/link-client.ts";
-import { HOLDER_LOOKUP_TIMEOUT_MS, MAX_SILENCE_EXTENSION_MS, PEER_REQUEST_TIMEOUT_MS } from "../../timeouts.ts";
+import {
+  HOLDER_LOOKUP_TIMEOUT_MS,
+  MAX_SILENCE_EXTENSION_MS,
+  MIN_RENEWAL_INTERVAL_MS,
+  PEER_REQUEST_TIMEOUT_MS,
+} from "../../timeouts.ts";
 import { type Download, streamedDownload } from "./streamed-download.ts";
 
 /** Maximum number of unknown node ids remembered. */
@@ -29,6 +35,9 @@ export class Peers {
   readonly #left = new Map<string, { at: number; wasDraining: boolean }>();
   /** When each node that the directory has never listed was first looked up. */
   readonly #unknown = new Map<string, number>();
+  /** The display names of all nodes seen so far. */
+  readonly #names = new Map<string, string>();
+  readonly #listeners = new Set<(event: MembershipEvent) => void>();
   #directory: Directory | undefined;
 
   constructor(access: NodeAccess, options: LinkOptions) {
@@ -40,29 +49,59 @@ export class Peers {
     this.#directory = directory;
   }
 
-  joined(node: ClusterNode): void {
-    this.#left.delete(node.id);
-    this.#unknown.delete(node.id);
+  /** Records an event of the directory, and then passes it on to the listeners. */
+  membershipChanged(event: MembershipEvent): void {
+    const { id, name, state } = event.node;
+    if (event.type === "joined") {
+      this.#names.set(id, name);
+      this.#left.delete(id);
+      this.#unknown.delete(id);
+    } else if (event.type === "left") {
+      this.#left.set(id, { at: now(), wasDraining: state === "draining" });
+      this.#links.get(id)?.client.close();
+      this.#links.delete(id);
+    }
+    for (const listener of this.#listeners) listener(event);
   }
 
-  left(node: ClusterNode): void {
-    this.#left.set(node.id, { at: now(), wasDraining: node.state === "draining" });
-    this.#links.get(node.id)?.client.close();
-    this.#links.delete(node.id);
+  /** Calls `listener` when another node joins, changes or leaves. Returns a function that removes the listener. */
+  onMembership(listener: (event: MembershipEvent) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Resolves once the list of nodes has been refreshed at or after `time`, or the directory is unavailable. */
+  async listSince(time: number): Promise<void> {
+    while (this.#directory?.isAvailable && !this.#directory.isListedSince(time)) await sleep(MIN_RENEWAL_INTERVAL_MS);
+  }
+
+  /** The directory's record of a live node, which may be this one. */
+  recordOf(node: string): ClusterNode | undefined {
+    return this.#directory?.node(node);
+  }
+
+  /** A node's state. "gone" also covers a node that has joined too recently to be listed here. */
+  stateOf(node: string): NodeState | "gone" {
+    return this.recordOf(node)?.state ?? "gone";
+  }
+
+  /** A node's display name, even if it has left. */
+  nameOf(node: string): string {
+    return this.#names.get(node) ?? node;
   }
 
   /** Whether the directory lists the node. */
   isAlive(node: string): boolean {
-    return this.#find(node) !== undefined;
+    return this.recordOf(node) !== undefined;
   }
 
   /** Whether the node has announced a restart, and its grace period has not ended. */
   isRestarting(node: string): boolean {
-    return this.#find(node)?.state === "restarting";
+    return this.recordOf(node)?.state === "restarting";
   }
 
   isDraining(node: string): boolean {
-    return this.#find(node)?.state === "draining";
+    return this.recordOf(node)?.state === "draining";
   }
 
   /** Whether the node is expected to answer requests. */
@@ -164,12 +203,8 @@ export class Peers {
     this.#links.clear();
   }
 
-  #find(id: string): ClusterNode | undefined {
-    return this.#directory?.node(id);
-  }
-
   #linkTo(id: string): LinkClient {
-    const node = this.#find(id);
+    const node = this.recordOf(id);
     if (node === undefined) throw new NodeUnavailableError(`the directory does not list the node ${id}`);
     const known = this.#links.get(id);
     if (known?.epoch === node.epoch) return known.client;

@@ -1,16 +1,13 @@
 import { idText } from "../../../object/ref.ts";
 import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
+import { type Directory } from "../../directory/directory.ts";
 import { TrackedObjects } from "./tracked-objects.ts";
 
 /** Only copies of at least this size are listed in the directory. */
 const MIN_LISTED_BYTES = 1 << 20;
 
-/** The part of the directory that lists copies. */
-export interface CopyList {
-  addCopies(ids: Iterable<string>): void;
-  dropCopies(ids: Iterable<string>): void;
-}
+type CopyDirectory = Pick<Directory, "addCopies" | "dropCopies">;
 
 interface Copy {
   readonly id: string;
@@ -19,13 +16,13 @@ interface Copy {
 
 /** Local copies of large remote objects, which this node can serve on behalf of their home nodes. */
 export class Copies {
-  readonly #list: CopyList;
+  readonly #directory: () => CopyDirectory;
   readonly #copies = new Map<string, Copy>();
   readonly #tracked: TrackedObjects<Copy>;
 
-  constructor(access: NodeAccess, list: CopyList) {
+  constructor(access: NodeAccess, directory: () => CopyDirectory) {
     this.#tracked = new TrackedObjects(access);
-    this.#list = list;
+    this.#directory = directory;
   }
 
   /** Lists a copy in the directory, unless it is small. `words` holds the object's local slot and its id. */
@@ -36,7 +33,7 @@ export class Copies {
     this.#delete(id);
     this.#copies.set(id, copy);
     this.#tracked.add(copy);
-    this.#list.addCopies([id]);
+    this.#directory().addCopies([id]);
   }
 
   has(id: string): boolean {
@@ -52,7 +49,7 @@ export class Copies {
     const gone = this.#tracked.takeChanged().flatMap(([{ id }, state]) => (state === 0 ? [] : [id]));
     if (gone.length === 0) return;
     for (const id of gone) this.#delete(id);
-    this.#list.dropCopies(gone);
+    this.#directory().dropCopies(gone);
   }
 
   #delete(id: string): void {

@@ -4,7 +4,7 @@ import type { ObjectRef } from "../../../object/ref.ts";
 import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
 import { REF_WORDS, type ReferencesRequest } from "../messages.ts";
-import { joinWords, refKey } from "../ref-key.ts";
+import { joinWords, refKey, wordsOfRef } from "../ref-key.ts";
 import { TrackedObjects } from "./tracked-objects.ts";
 
 /** Records that a peer references or caches a local object. */
@@ -115,6 +115,13 @@ export class ExportedObjects {
     const ended = joined(this.#ended);
     this.#ended.clear();
     return ended;
+  }
+
+  /** Pins local objects until the next server of this store has learned which of them the peers need. */
+  pinForNextServer(refs: readonly ObjectRef[]): void {
+    this.#access.lock.run(() => {
+      for (const ref of refs) this.#access.track(wordsOfRef(ref), true);
+    });
   }
 
   /** Takes over the pin that a previous server left on an object. */

@@ -1,6 +1,7 @@
 import { backoffDelay } from "../../../base/backoff.ts";
 import { now } from "../../../base/clock.ts";
 import { Code } from "../../../native/code.ts";
+import { type ObjectRef } from "../../../object/ref.ts";
 import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import type { RemoteUse, SlotChange } from "../../../store/cluster-node/slot-changes.ts";
 import { formatNode } from "../../../store/remote/origins.ts";
@@ -104,6 +105,11 @@ export class HeldReferences {
         held.home.changed.add(held);
       }
     }
+  }
+
+  /** Tells the homes of remote objects at once that this node needs them. After a failure, a later update does. */
+  reportNeeded(refs: readonly ObjectRef[]): Promise<void> {
+    return this.during(this.#access.remoteWords(refs), async () => undefined);
   }
 
   /** Whether an object's home has recorded that this node needs it. `remote` has seven words. */

@@ -1,6 +1,8 @@
 import { Code } from "../../../native/code.ts";
-import { idText } from "../../../object/ref.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import { idText, ObjectRef, parsedOriginOf, refAt } from "../../../object/ref.ts";
+import { nodeAccessOf, refsOf } from "../../../store/access.ts";
+import { type Store } from "../../../store/store.ts";
+import { type Directory } from "../../directory/directory.ts";
 import { checkRefsMessage, REF_WORDS } from "../messages.ts";
 import type { Peers } from "../peers/peers.ts";
 import { ClusterProtocolError } from "../protocol-error.ts";
@@ -14,16 +16,46 @@ export const PRESENCE_PATH = "/v1/cluster/presence";
  */
 export type Presence = "unlisted" | "ended" | "other";
 
-/** Handles a peer's presence query for one object. @throws ClusterProtocolError */
-export function presenceOf(access: NodeAccess, copies: Copies, body: unknown): Presence {
-  const { refs } = checkRefsMessage(body);
-  if (refs.length !== REF_WORDS) throw new ClusterProtocolError("refs must hold exactly one ref");
-  const [state] = access.states(Int32Array.from(refs));
-  if (state === Code.FREED || state === Code.LOST) return "ended";
-  return state === 0 && !copies.has(idText(access.refs.borrowAt(refs))) ? "unlisted" : "other";
-}
+/** Finds the nodes that hold an object. The directory lists only large copies, so each node is asked too. */
+export class Locations {
+  readonly #store: Store;
+  readonly #peers: Peers;
+  readonly #copies: Copies;
+  readonly #directory: () => Pick<Directory, "holders">;
 
-/** Asks a node whether it has an object. The directory cannot answer that, because it lists only large copies. */
-export function askPresence(peers: Peers, node: string, refs: Uint32Array): Promise<unknown> {
-  return peers.send(node, PRESENCE_PATH, { refs }).catch((): Presence => "other");
+  constructor(store: Store, peers: Peers, copies: Copies, directory: () => Pick<Directory, "holders">) {
+    this.#store = store;
+    this.#peers = peers;
+    this.#copies = copies;
+    this.#directory = directory;
+  }
+
+  /** Returns the nodes that hold an object, its home node first. */
+  async locate(text: string): Promise<string[]> {
+    const self = nodeAccessOf(this.#store).number!;
+    // Use a non-holding ref, so that locating an object does not keep it alive.
+    const ref = refsOf(this.#store).parse(text);
+    const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? refsOf(this.#store).originOf(ref)!;
+    const copies = await this.#directory().holders(idText(ref));
+    const ask = async (other: string) => {
+      const query = { refs: Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d) };
+      if (other === self) return [other, this.presence(query)] as const;
+      return [other, await this.#peers.send(other, PRESENCE_PATH, query).catch((): Presence => "other")] as const;
+    };
+    const presences = new Map(await Promise.all([self, ...this.#peers.ids()].map(ask)));
+    const home = presences.get(node) === "ended" ? [] : [node];
+    const here = this.#store.contains(ref) ? [self] : [];
+    const unlisted = presences.keys().filter(other => presences.get(other) === "unlisted");
+    const listed = copies.map(({ id }) => id).filter(other => presences.get(other) !== "ended");
+    return [...new Set([...home, ...here, ...listed, ...unlisted])];
+  }
+
+  /** Answers a peer that asks for one object's state on this node. @throws ClusterProtocolError */
+  presence(body: unknown): Presence {
+    const { refs } = checkRefsMessage(body);
+    if (refs.length !== REF_WORDS) throw new ClusterProtocolError("refs must hold exactly one ref");
+    const [state] = nodeAccessOf(this.#store).states(Int32Array.from(refs));
+    if (state === Code.FREED || state === Code.LOST) return "ended";
+    return state === 0 && !this.#copies.has(idText(refAt(refs))) ? "unlisted" : "other";
+  }
 }

@@ -1,46 +1,29 @@
-import type { ServerResponse } from "node:http";
 import { PlasmidError } from "../../../base/errors.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { ObjectRef } from "../../../object/ref.ts";
 import { gateOf, inspectorOf, maintenanceOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { Store } from "../../../store/store.ts";
-import type { Fetcher } from "../fetching/fetcher.ts";
-import {
-  checkObjectsRequest,
-  checkReferencesRequest,
-  checkRefsMessage,
-  type PackedAnswers,
-  REF_WORDS,
-  refsHomedAt,
-} from "../messages.ts";
-import type { PayloadRequest } from "../peers/streamed-download.ts";
+import { checkObjectsRequest, checkRefsMessage, type PackedAnswers, REF_WORDS, refsHomedAt } from "../messages.ts";
 import type { Traffic } from "../peers/traffic.ts";
-import type { Copies } from "../references/copies.ts";
 import type { ExportedObjects } from "../references/exported-objects.ts";
-import { type Presence, presenceOf } from "./locations.ts";
 import type { ObjectReader } from "./object-reader.ts";
-import { PayloadSender } from "./payload-sender.ts";
 import type { ReadyNotices } from "./ready-notices.ts";
 
-export interface ObjectParts {
+interface ObjectParts {
   /** Opened with `openMessages`. */
   readonly store: Store;
   readonly exported: ExportedObjects;
-  readonly copies: Copies;
   readonly ready: ReadyNotices;
   readonly reader: ObjectReader;
-  readonly fetcher: Fetcher;
   readonly traffic: Traffic;
 }
 
 /** Handles the messages of other nodes about objects. */
 export class ObjectService {
   readonly #parts: ObjectParts;
-  readonly #sender: PayloadSender;
 
   constructor(parts: ObjectParts) {
     this.#parts = parts;
-    this.#sender = new PayloadSender(nodeAccessOf(parts.store), parts.reader, parts.traffic);
   }
 
   /** Describes objects to a peer and records its references to them. */
@@ -71,16 +54,6 @@ export class ObjectService {
     return answers;
   }
 
-  /** Retries the fetches of objects that a peer reports as now available. */
-  fetchReady(body: unknown): void {
-    this.#parts.fetcher.retry(checkRefsMessage(body).refs);
-  }
-
-  /** Records which objects a peer needs. */
-  updateReferences(peer: string, body: unknown): void {
-    this.#parts.exported.apply(peer, checkReferencesRequest(body));
-  }
-
   /** Frees local copies of objects that were freed on their home node, and evicts unused ones of ended versions. */
   free(peer: string, body: unknown): void {
     const { store } = this.#parts;
@@ -105,16 +78,6 @@ export class ObjectService {
       // It has been evicted meanwhile, or will be when its space is needed.
       if (!(error instanceof PlasmidError)) throw error;
     }
-  }
-
-  /** Sends an object's payload to another node. */
-  send(peer: string, response: ServerResponse, { id, slot, from, format }: PayloadRequest): Promise<void> {
-    return this.#sender.send(peer, response, ObjectRef.parse(`plasmid:${id}@${slot}`), from, format);
-  }
-
-  /** Reports an object's state on this node. */
-  presence(body: unknown): Presence {
-    return presenceOf(nodeAccessOf(this.#parts.store), this.#parts.copies, body);
   }
 }
 

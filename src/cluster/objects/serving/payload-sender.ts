@@ -3,9 +3,9 @@ import { nextTurn, startTimeout } from "../../../base/clock.ts";
 import { InvalidArgumentError } from "../../../base/errors.ts";
 import { flushHeaders, plainEndpointsOf } from "../../../engine/response-socket.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../../native/layout.ts";
-import { idText, type ObjectRef } from "../../../object/ref.ts";
 import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import { UPLOAD_STALL_TIMEOUT_MS } from "../../timeouts.ts";
+import { type PayloadRequest } from "../peers/streamed-download.ts";
 import type { Traffic } from "../peers/traffic.ts";
 import { ChunkSums, chunksOf, type ObjectSums } from "./chunks.ts";
 import type { ObjectReader, Payload } from "./object-reader.ts";
@@ -31,7 +31,7 @@ export class PayloadSender {
   }
 
   /** Sends a payload. Resolves once the kernel no longer uses its memory. @throws FreedError, ObjectLostError */
-  send(node: string, response: ServerResponse, ref: ObjectRef, from: number, format: number): Promise<void> {
+  send(node: string, response: ServerResponse, { id, slot, from, format }: PayloadRequest): Promise<void> {
     const sendPayload = async (payload: Payload) => {
       const isInMemory = Array.isArray(payload);
       const lengths = isInMemory ? payload.map(({ length }) => length) : payload.lengths;
@@ -42,7 +42,7 @@ export class PayloadSender {
         "content-type": "application/octet-stream",
         "content-length": bytes + chunks * SUM_BYTES,
       });
-      const sums = this.#sums.of(`${idText(ref)} ${format}`, from + bytes);
+      const sums = this.#sums.of(`${id} ${format}`, from + bytes);
       if (!isInMemory) return await this.#write(node, response, payload.chunks(from), from, sums);
       const { socket } = response.req;
       const isSent = bytes >= THREAD_BYTES && (await this.#sendByThread(node, response, payload, from, sums));
@@ -50,7 +50,7 @@ export class PayloadSender {
       // A zero-copy send leaves the socket using the object's pages. Hold the object until the socket closes.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     };
-    return this.#reader.read(this.#access.refs.borrowAt([ref.slot, ref.a, ref.b, ref.c, ref.d]), sendPayload, format);
+    return this.#reader.read(this.#access.refs.parse(`plasmid:${id}@${slot}`), sendPayload, format);
   }
 
   // Sends the payload from a native thread. Returns false if that thread cannot use this socket.
