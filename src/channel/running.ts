@@ -2,9 +2,9 @@ import { startUserTimeout, type Timeout } from "../base/clock.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
 import { ExportFlag } from "../native/code.ts";
-import { type ObjectRef } from "../object/ref.ts";
+import type { ObjectRef } from "../object/ref.ts";
 import { structuresOf } from "../store/access.ts";
-import { type Store } from "../store/store.ts";
+import type { Store } from "../store/store.ts";
 
 /** The time limit and the signal of one leased message, within the thread that holds it. */
 export class LeaseTimer {

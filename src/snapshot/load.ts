@@ -4,7 +4,7 @@ import type { Cache } from "../cache/cache.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { SavedEntries } from "../cache/saved-entries.ts";
 import { attachmentOf, inspectorOf, maintenanceOf } from "../store/access.ts";
-import { type OpenOptions } from "../store/options.ts";
+import type { OpenOptions } from "../store/options.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import type { SavedStore } from "../transfer/load.ts";
 import type { ObjectSettings } from "../transfer/load-objects.ts";

@@ -1,9 +1,9 @@
 import { inspectorOf, structuresOf } from "../store/access.ts";
-import { type Store } from "../store/store.ts";
+import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT, counterValueOf } from "../sync/counter.ts";
 import type { StoreHeader } from "../transfer/save-format.ts";
-import { type Restorer, type StructureCounts, type StructureRecord, type Structures } from "../transfer/structures.ts";
+import type { Restorer, StructureCounts, StructureRecord, Structures } from "../transfer/structures.ts";
 import { namesOfKind } from "./find-structures.ts";
 import { ChannelLoader } from "./load-channel.ts";
 import { Mark, takeTurn } from "./marks.ts";

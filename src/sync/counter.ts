@@ -4,7 +4,7 @@ import { LOCATION } from "../base/identity.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
-import { type Store } from "../store/store.ts";
+import type { Store } from "../store/store.ts";
 
 export const COUNTER_LAYOUT = { bytes: 8, isPersistent: true };
 

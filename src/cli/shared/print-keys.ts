@@ -6,7 +6,7 @@ import { namesAlong, parseEntryName } from "../../cache/names.ts";
 import { DecodeError } from "../../codec/index.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
-import { type EncodedValue } from "../../object/item.ts";
+import type { EncodedValue } from "../../object/item.ts";
 import { inspectorOf } from "../../store/access.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { withParts } from "../../transfer/stored-parts.ts";

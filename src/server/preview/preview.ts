@@ -1,4 +1,4 @@
-import { type Table } from "@uwdata/flechette";
+import type { Table } from "@uwdata/flechette";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
@@ -13,7 +13,7 @@ import { Tensor } from "../../tensor/index.ts";
 import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
 import { MAX_TEXT_LENGTH, truncate } from "./text.ts";
 import { treeOf } from "./tree.ts";
-import { type Histogram, type Preview } from "./types.ts";
+import type { Histogram, Preview } from "./types.ts";
 
 /** Maximum encoded size of a previewed value, excluding its buffers. Decoding more would block the event loop. */
 const MAX_BYTES = 2 ** 20;

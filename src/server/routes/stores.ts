@@ -7,7 +7,7 @@ import { inspectorOf, refsOf } from "../../store/access.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
-import { type ServerCall, type ServerRoute } from "../context.ts";
+import type { ServerCall, ServerRoute } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
