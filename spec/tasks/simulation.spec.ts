@@ -130,8 +130,8 @@ describe("the simulator finds the fault if", () => {
 });
 
 test("the state machine and everything that it imports use no I/O, clock, timer or randomness", () => {
-  const core = join(root, "src", "tasks", "core");
-  const files = new Set(readdirSync(core).map(name => join(core, name)));
+  const directory = join(root, "src", "tasks", "state-machine");
+  const files = new Set(readdirSync(directory).map(name => join(directory, name)));
   const transpiler = new Bun.Transpiler({ loader: "ts" });
   const impure =
     /\b(Bun|process|Date|performance|globalThis|console|Math\.random|Promise|async|set(Timeout|Interval|Immediate)|queueMicrotask|Atomics|fetch\()/;
@@ -144,6 +144,6 @@ test("the state machine and everything that it imports use no I/O, clock, timer 
       files.add(join(dirname(file), path));
     }
   }
-  const outside = [...files].filter(file => dirname(file) !== core).map(file => relative(root, file));
+  const outside = [...files].filter(file => dirname(file) !== directory).map(file => relative(root, file));
   expect(outside.sort()).toEqual(["src/base/backoff.ts", "src/tasks/protocol/pacing.ts", "src/tasks/timeouts.ts"]);
 });
