@@ -63,7 +63,7 @@ test("every link between pages leads to an existing page and heading", () => {
 });
 
 test("every page that a comment or a message names exists", () => {
-  const sources = filesIn("{src,csrc,scripts,perf,examples,python}/**/*.{ts,c,h,py}", "deploy/**");
+  const sources = filesIn("{src,csrc,scripts,perf,examples,python}/**/*.{ts,c,h,lua,py}", "deploy/**");
   const mentions = sources.flatMap(path => mentionsIn(path));
   expect(mentions.length).toBeGreaterThan(10);
   expect(broken(mentions)).toEqual([]);

@@ -54,9 +54,9 @@ export function nearestSpecs(changed: readonly string[], tree = root): string[][
 }
 
 /** Matches imports, and also scripts that specs spawn by a relative path. */
-const RELATIVE_PATH = /"(\.\.?\/[^"\n]+\.ts)"/g;
+const RELATIVE_PATH = /"(\.\.?\/[^"\n]+\.(?:ts|lua))"/g;
 
-/** Maps each TypeScript file to those that import it. */
+/** Maps each TypeScript or Lua file to those that import it. */
 function importersIn(files: readonly string[], tree: string): Map<string, Set<string>> {
   const importers = new Map<string, Set<string>>();
   for (const path of files) {

@@ -1,11 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { connect, type Socket } from "node:net";
-import { PURGE, READ } from "../../../src/cluster/directory/batches.ts";
 import { Connection, type Script } from "../../../src/cluster/directory/connection.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { Entries } from "../../../src/cluster/directory/entries.ts";
-import { BATCH } from "../../../src/cluster/directory/keys.ts";
-import { RESTORE } from "../../../src/cluster/directory/scripts.ts";
+import { BATCH, PURGE, READ, RESTORE } from "../../../src/cluster/directory/scripts.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join, PATIENT_MS, someNode, TIMEOUT_MS } from "./join.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Script } from "../../../src/cluster/directory/connection.ts";
-import * as scripts from "../../../src/cluster/directory/scripts.ts";
+import * as allScripts from "../../../src/cluster/directory/scripts.ts";
 import { DIRECTORY_REPLY_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
@@ -21,6 +21,9 @@ const faults: Record<string, (server: DirectoryServer) => Promise<unknown>> = {
   },
   emptied: server => server.command("FLUSHALL"),
 };
+
+// batches.spec.ts interrupts the scripts that work through the fields of a node.
+const { BATCH: _batch, LIST: _list, READ: _read, PURGE: _purge, ...scripts } = allScripts;
 
 /** The way of one node to the directory. The first request or reply of one script causes a fault, and waits for its end. */
 class FaultProxy implements Disposable {

@@ -1,8 +1,6 @@
 import { nextTurn } from "../../base/clock.ts";
-import { LIST, READ } from "./batches.ts";
 import type { Script } from "./connection.ts";
-import { BATCH } from "./keys.ts";
-import { ADD, REMOVE, RESTORE } from "./scripts.ts";
+import { ADD, BATCH, LIST, READ, REMOVE, RESTORE } from "./scripts.ts";
 
 /** Number of its own withdrawals that a node remembers. */
 const MAX_WITHDRAWALS = 10_000;

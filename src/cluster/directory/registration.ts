@@ -10,16 +10,14 @@ import {
   MIN_RENEWAL_INTERVAL_MS,
   renewalIntervalMs,
 } from "../timeouts.ts";
-import { PURGE } from "./batches.ts";
 import { ClusterClock, initialTime } from "./cluster-clock.ts";
 import type { Connection, Script } from "./connection.ts";
 import type { Connector } from "./connector.ts";
 import type { Entries, Send } from "./entries.ts";
-import { BATCH } from "./keys.ts";
 import type { Members } from "./members.ts";
 import { type ClusterNode, writeNode } from "./node.ts";
 import { type Head, originOf, type Report, readReport } from "./report.ts";
-import { ADD, LEAVE, REGISTER, RENEW, RESTORE } from "./scripts.ts";
+import { ADD, BATCH, LEAVE, PURGE, REGISTER, RENEW, RESTORE } from "./scripts.ts";
 
 /** Every node reads every changed record, so the whole cluster publishes about this many routine changes per renewal. */
 const ROUTINE_CHANGES = 10;

@@ -1,24 +1,19 @@
-import { timeouts } from "../../base/timeouts.ts";
-import { DIRECTORY_SETTLE_MS, KEY_SPARE_MS, KEY_UPKEEP_MS, LEGACY_NODE_LIFE_MS, SUSPECT_MS } from "../timeouts.ts";
+-- Finds dead nodes and extends the TTLs of all keys. It visits every member, so it runs only when the earliest lease
+-- can have run out, in whichever node's renewal comes first: `head.due` is the TTL that `nodes` will have then.
+--
+-- A lease's TTL is the node's timeout plus KEY_SPARE_MS, so a lease that has run out differs from one that Redis has
+-- evicted. Such a node becomes a suspect: it gets a `deadline`, and loses its lease so that its next renewal notices.
+--
+-- Deadlines refer to `head.clock`, which advances by little more than the planned time between two sweeps. Neither an
+-- outage of Redis nor a step of its clock can therefore expel a node.
 
-/**
- * Lua that finds dead nodes and extends the TTLs of all keys. It visits every member, so it runs only when the earliest
- * lease can have run out, in whichever node's renewal comes first: `head.due` is the TTL that `nodes` will have then.
- *
- * A lease's TTL is the node's timeout plus KEY_SPARE_MS, so a lease that has run out differs from one that Redis has
- * evicted. Such a node becomes a suspect: it gets a `deadline`, and loses its lease so that its next renewal notices.
- *
- * Deadlines refer to `head.clock`, which advances by little more than the planned time between two sweeps. Neither an
- * outage of Redis nor a step of its clock can therefore expel a node.
- */
-export const SWEEP = `
 -- Lists legacy nodes as members, since they do not write to the cluster's hash themselves.
 local function import_legacy_nodes()
   for _, node in ipairs(legacy_ids()) do
     local previous, record = member(node), redis.call('HGET', key('node', node), 'record')
     if not previous or previous.record ~= record or previous.deadline or previous.awaited then
       discard_fields(node)
-      local life = ${LEGACY_NODE_LIFE_MS}
+      local life = LEGACY_NODE_LIFE_MS
       set_member(node, { id = node, record = record, legacy = true, timeout = life, life = life })
       announce(member(node))
     end
@@ -28,17 +23,17 @@ end
 -- Milliseconds until a node's lease runs out, or nil if the lease is missing.
 local function time_left(node)
   if maybe_legacy and member(node).legacy and not member(node).awaited then
-    redis.pcall('PEXPIRE', key('node', node), ${LEGACY_NODE_LIFE_MS}, 'LT')
-    return redis.call('EXISTS', key('node', node)) * ${LEGACY_NODE_LIFE_MS}
+    redis.pcall('PEXPIRE', key('node', node), LEGACY_NODE_LIFE_MS, 'LT')
+    return redis.call('EXISTS', key('node', node)) * LEGACY_NODE_LIFE_MS
   end
   local ttl = tonumber(redis.pcall('PTTL', key('lease', node))) or -1
   if ttl < 0 then return nil end
   -- Redis's clock was set back.
-  if ttl > head.ttl and ttl > member(node).life + ${KEY_SPARE_MS} then
-    ttl = member(node).life + ${KEY_SPARE_MS}
+  if ttl > head.ttl and ttl > member(node).life + KEY_SPARE_MS then
+    ttl = member(node).life + KEY_SPARE_MS
     redis.call('PEXPIRE', key('lease', node), ttl)
   end
-  return ttl - ${KEY_SPARE_MS}
+  return ttl - KEY_SPARE_MS
 end
 
 -- Returns the milliseconds until the node must be checked again, or nil if it was expelled.
@@ -47,17 +42,17 @@ local function check(node)
   if left and left > 0 then return left end
   local entry = member(node)
   if not entry.deadline then
-    entry.deadline = head.clock + (left and 0 or entry.life) + ${SUSPECT_MS}
+    entry.deadline = head.clock + (left and 0 or entry.life) + SUSPECT_MS
     entry.has_left = entry.legacy and not entry.awaited and redis.call('SISMEMBER', nodes, node) == 0
     set_member(node, entry)
     redis.call('DEL', key('lease', node))
   end
   if entry.deadline > head.clock then return entry.deadline - head.clock end
   -- What interrupted the caller's contact with the directory may still keep the suspect away.
-  local needed = entry.timeout + ${SUSPECT_MS}
+  local needed = entry.timeout + SUSPECT_MS
   if steady < needed then
     head.steady = math.min(head.steady or needed, needed)
-    return ${timeouts.renewalMs}
+    return RENEWAL_MS
   end
   remove_member(entry, entry.has_left and 'left' or 'died')
 end
@@ -70,7 +65,7 @@ local function extend_keys(lefts, has_legacy)
   for node, left in pairs(lefts) do
     if not (has_legacy and member(node).legacy) then
       -- Legacy nodes count a node as alive while its hash exists.
-      local has_hash = redis.call('PEXPIRE', key('node', node), has_legacy and left + ${LEGACY_NODE_LIFE_MS} or head.ttl)
+      local has_hash = redis.call('PEXPIRE', key('node', node), has_legacy and left + LEGACY_NODE_LIFE_MS or head.ttl)
       if has_hash + redis.call('PEXPIRE', key('entries', node), head.ttl) < 2 then head.notices = head.notices + 1 end
       if maybe_legacy and has_hash == 1 then redis.call('SADD', nodes, node) end
       if maybe_legacy then redis.call('PEXPIRE', key('lost', node), head.ttl) end
@@ -88,10 +83,10 @@ end
 local function sweep(interval)
   local ttl = tonumber(redis.pcall('PTTL', cluster))
   local elapsed = ttl and head.ttl - ttl or math.floor(interval / #member_ids())
-  head.clock = head.clock + math.max(0, math.min(elapsed, head.ttl - head.due + ${timeouts.renewalMs}))
+  head.clock = head.clock + math.max(0, math.min(elapsed, head.ttl - head.due + RENEWAL_MS))
   head.steady, head.time = nil, clock(0)
   import_legacy_nodes()
-  local lefts, soonest, latest, has_legacy = {}, ${KEY_UPKEEP_MS}, 0, false
+  local lefts, soonest, latest, has_legacy = {}, KEY_UPKEEP_MS, 0, false
   for _, node in ipairs(member_ids()) do
     local left = check(node)
     if left then
@@ -99,14 +94,13 @@ local function sweep(interval)
       has_legacy = has_legacy or (maybe_legacy and member(node).legacy)
     end
   end
-  head.ttl = latest + ${KEY_SPARE_MS}
+  head.ttl = latest + KEY_SPARE_MS
   head.due, nodes_ttl = head.ttl - soonest, head.ttl
   purge()
-  if maybe_legacy or head.clock + soonest > head.upkeep + ${KEY_UPKEEP_MS} then extend_keys(lefts, has_legacy) end
+  if maybe_legacy or head.clock + soonest > head.upkeep + KEY_UPKEEP_MS then extend_keys(lefts, has_legacy) end
   redis.call('PEXPIRE', cluster, head.ttl)
-  redis.call('PEXPIRE', nodes, has_legacy and ${LEGACY_NODE_LIFE_MS} or head.ttl)
-  if maybe_legacy then redis.pcall('PEXPIRE', settling, ${DIRECTORY_SETTLE_MS}, 'LT') end
-  if has_legacy and head.awaited > 0 then redis.call('SET', settling, '1', 'PX', ${DIRECTORY_SETTLE_MS}) end
+  redis.call('PEXPIRE', nodes, has_legacy and LEGACY_NODE_LIFE_MS or head.ttl)
+  if maybe_legacy then redis.pcall('PEXPIRE', settling, DIRECTORY_SETTLE_MS, 'LT') end
+  if has_legacy and head.awaited > 0 then redis.call('SET', settling, '1', 'PX', DIRECTORY_SETTLE_MS) end
   return soonest
 end
-`;

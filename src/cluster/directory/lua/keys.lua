@@ -1,30 +1,21 @@
-import { DIRECTORY_SETTLE_MS, LEGACY_NODE_LIFE_MS } from "../timeouts.ts";
-import { TICKS_PER_MS } from "./cluster-clock.ts";
+-- The start of every script: access to the keys that "The cluster directory" in docs/internals/format.md describes.
+--
+-- Members, names and copies share the hash `cluster`, so Redis can evict them only together, which every node notices
+-- and handles as data loss. A missing key never means that a node has died.
+--
+-- Legacy nodes (release 0.2) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those are
+-- maintained as well. Each of their registrations and renewals gives `nodes` a short TTL, which reveals them.
+--
+-- Every script takes the prefix, the node's id, its fence, and a list of numbers: how many milliseconds the node has
+-- been in contact with the directory, its cluster time, the highest version that it has seen, the sequence number of
+-- the last call whose effect it relies on, and that of this call. A delayed command from an earlier start or connection
+-- carries a stale fence and has no effect.
 
-/** Maximum fields per command. A script takes at most about 8,000 arguments, and blocks Redis while it runs. */
-export const BATCH = 500;
+-- Maximum fields that a script purges if it had to read a node's whole set, because the ACL lacks SSCAN.
+local MAX_PURGED = 20000
+-- Number of membership changes that the directory remembers. A node that has missed more reads the whole list.
+local MAX_CHANGES = 1024
 
-/** Maximum fields that a script purges if it had to read a node's whole set, because the ACL lacks SSCAN. */
-const MAX_PURGED = 20_000;
-
-/** Number of membership changes that the directory remembers. A node that has missed more reads the whole list. */
-const MAX_CHANGES = 1024;
-
-/**
- * The start of every script: access to the keys that "The cluster directory" in docs/internals/format.md describes.
- *
- * Members, names and copies share the hash `cluster`, so Redis can evict them only together, which every node notices
- * and handles as data loss. A missing key never means that a node has died.
- *
- * Legacy nodes (release 0.2) know only `nodes`, `node:ID`, `lost:ID`, `version`, `origin` and `settling`, so those
- * are maintained as well. Each of their registrations and renewals gives `nodes` a short TTL, which reveals them.
- *
- * Every script takes the prefix, the node's id, its fence, and a list of numbers: how many milliseconds the node has been
- * in contact with the directory, its cluster time, the highest version that it has seen, the sequence number of the
- * last call whose effect it relies on, and that of this call. A delayed command from an earlier start or connection
- * carries a stale fence and has no effect.
- */
-export const KEYS = `
 local prefix, id, fence = ARGV[1], ARGV[2], ARGV[3]
 local steady, time, seen_version, relied_on, sequence = unpack(cjson.decode(ARGV[4]))
 local cluster, nodes, versions = prefix .. 'cluster', prefix .. 'nodes', prefix .. 'version'
@@ -48,7 +39,7 @@ local function epoch_of(some_fence) return string.match(some_fence, '^[^/]*') en
 local head = read('head')
 -- A user who may not call PTTL always takes the slow path.
 local nodes_ttl = tonumber(redis.pcall('PTTL', nodes)) or -1
-local maybe_legacy = nodes_ttl <= ${LEGACY_NODE_LIFE_MS}
+local maybe_legacy = nodes_ttl <= LEGACY_NODE_LIFE_MS
 
 -- At maxmemory, Redis refuses to allocate only until the script's first write. Deleting a missing key counts as one.
 local function ignore_maxmemory() redis.call('DEL', prefix .. 'none') end
@@ -58,11 +49,11 @@ local function unlink(...)
   if not tonumber(redis.pcall('UNLINK', ...)) then redis.call('DEL', ...) end
 end
 
--- The cluster time. \`head.time\` is that of the last sweep, which also set the TTL of \`nodes\`.
+-- The cluster time. `head.time` is that of the last sweep, which also set the TTL of `nodes`.
 local function clock(margin_ms)
   local elapsed = maybe_legacy and 0 or math.max(0, head.ttl - nodes_ttl)
   -- TTLs are rounded. Without a margin, nodes that hand the time back would push it ahead.
-  return math.max(time, head.version, (head.time or 0) + (elapsed - (margin_ms or 1)) * ${TICKS_PER_MS})
+  return math.max(time, head.version, (head.time or 0) + (elapsed - (margin_ms or 1)) * TICKS_PER_MS)
 end
 
 local members, ids, ids_changed = {}, nil, false
@@ -98,7 +89,7 @@ local function set_member(node, entry)
   ids, ids_changed = others, true
 end
 
-local function change_field(number) return 'change:' .. number % ${MAX_CHANGES} end
+local function change_field(number) return 'change:' .. number % MAX_CHANGES end
 
 local function announce(change)
   head.changes, head.version = head.changes + 1, head.version + 1
@@ -107,7 +98,7 @@ end
 
 -- Returns nil if the directory no longer has them all.
 local function changes_after(number)
-  if head.changes - number > ${MAX_CHANGES} then return nil end
+  if head.changes - number > MAX_CHANGES then return nil end
   local changes = {}
   for n = number + 1, head.changes do changes[#changes + 1] = redis.call('HGET', cluster, change_field(n)) end
   return changes
@@ -137,7 +128,7 @@ end
 local function is_intact() return is_current() and redis.call('EXISTS', own, own_entries) == 2 end
 
 -- Whether the directory was empty so recently that nodes may not have noticed yet.
-local function is_new() return head.new and steady < ${DIRECTORY_SETTLE_MS} end
+local function is_new() return head.new and steady < DIRECTORY_SETTLE_MS end
 
 -- Names and copies refer to their node by "ID/TENURE". The tenure survives a restart but not an expulsion.
 local function owner_of(entry) return entry.id .. '/' .. entry.tenure end
@@ -172,7 +163,7 @@ end
 
 -- Returns the next cursor and about a batch of a node's fields, or all of them if the ACL lacks SSCAN.
 local function scan(node, cursor)
-  local page = redis.pcall('SSCAN', key('entries', node), cursor, 'COUNT', ${BATCH})
+  local page = redis.pcall('SSCAN', key('entries', node), cursor, 'COUNT', BATCH)
   if page.err then return '0', redis.call('SMEMBERS', key('entries', node)) end
   return page[1], page[2]
 end
@@ -185,12 +176,12 @@ end
 
 -- Deletes about a batch of discarded fields. A node that has returned deals with its own.
 local function purge()
-  local queue, budget = words(head.garbage), ${BATCH}
+  local queue, budget = words(head.garbage), BATCH
   while #queue > 0 and budget > 0 do
     local node, fields = queue[1], {}
     local is_back = member(node) and member(node).tenure
     if not is_back then head.cursor, fields = scan(node, head.cursor or '0') end
-    for i = 1, math.min(#fields, ${MAX_PURGED}) do unindex(fields[i], node) end
+    for i = 1, math.min(#fields, MAX_PURGED) do unindex(fields[i], node) end
     budget = budget - #fields - 1
     if is_back or redis.call('PEXPIRE', key('entries', node), head.ttl) == 0 then
       table.remove(queue, 1)
@@ -250,4 +241,3 @@ local function holder_of(name)
   local holder = owner and living_member(owner)
   if holder and not is_taken_by_legacy(holder.id, name, version) then return holder.id, tonumber(version), ref end
 end
-`;
