@@ -1,9 +1,9 @@
 /** The state machines of a few nodes. The test plays Redis, the network and the hosts, so nothing depends on timing. */
 
-import type { Batch, Effect, Event, Guest, Member, Offer } from "../../src/cluster/tasks/core/events.ts";
-import { handle } from "../../src/cluster/tasks/core/machine.ts";
-import { sessionIdFor } from "../../src/cluster/tasks/core/sessions.ts";
-import { State } from "../../src/cluster/tasks/core/state.ts";
+import { dialogIdFor } from "../../src/cluster/tasks/state-machine/dialogs.ts";
+import type { Batch, Effect, Event, Guest, Member, Offer } from "../../src/cluster/tasks/state-machine/events.ts";
+import { handle } from "../../src/cluster/tasks/state-machine/machine.ts";
+import { State } from "../../src/cluster/tasks/state-machine/state.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
 import type { Cause, Event as SchedulerEvent } from "../../src/tasks/state-machine/events.ts";
 import { Job } from "../../src/tasks/state-machine/job.ts";
@@ -156,7 +156,7 @@ export class Net {
       for (const { from, to, batch } of this.requests.splice(0)) {
         const [receiver, loss] = [this.nodes.find(({ id }) => id === to)!, this.loses(batch)];
         if (loss !== "request") receiver.emit({ type: "received", node: from.id, batch });
-        from.emit({ type: "sent", node: to, batch, reply: loss ? undefined : sessionIdFor(receiver.state, from.id) });
+        from.emit({ type: "sent", node: to, batch, reply: loss ? undefined : dialogIdFor(receiver.state, from.id) });
       }
     }
   }

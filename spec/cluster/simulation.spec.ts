@@ -13,8 +13,8 @@
  * A failure prints its seed and a trace. `simulate(seed)` repeats it.
  */
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { handle } from "../../src/cluster/tasks/core/machine.ts";
-import { resourceStream, TRANSITIONS } from "../../src/cluster/tasks/core/state.ts";
+import { handle } from "../../src/cluster/tasks/state-machine/machine.ts";
+import { resourceStream, TRANSITIONS } from "../../src/cluster/tasks/state-machine/state.ts";
 import { scaled } from "../support/long.ts";
 import { fixedSeed } from "../support/random.ts";
 import { combine } from "../tasks/simulator/scenario.ts";
@@ -151,7 +151,7 @@ describe("placement", () => {
     expect(starts[16]).toBeLessThan(800);
   });
 
-  test("a task stays with its arguments while their node's slots are only reserved for another lane", () => {
+  test("a task stays with its arguments while their node's slots are only reserved for another group", () => {
     const sketches = [
       { near: 1, bytes: 1 },
       { near: 0, ms: 900 },
@@ -162,14 +162,14 @@ describe("placement", () => {
     expect(run(nodes, sketches, [], { latencyMs: 8 }).places[2]).toBe("B");
   });
 
-  test("a node claims no more than it can start", () => {
+  test("a node bids for no more than it can start", () => {
     const nodes = [node(), node({ slots: 3, ...GPU }), node()];
-    const claimed = (sketch: Sketch) => {
+    const reserved = (sketch: Sketch) => {
       const sketches = [0, 2].flatMap(owner => times(4, { ...sketch, owner, near: 1, ms: 150 }));
       return run(nodes, sketches).maxGuests[1];
     };
     const options = [{}, { cpus: 2 }, { resources: { gpu: 0.5 } }, { cpus: 0, ...GPU }, { cpus: 0 }];
-    expect(options.map(options => claimed({ options }))).toEqual([3, 1, 2, 1, 8]);
+    expect(options.map(options => reserved({ options }))).toEqual([3, 1, 2, 1, 8]);
   });
 
   test("`near` does not pin tasks if its node lacks what they need", () => {
@@ -207,7 +207,7 @@ describe("placement", () => {
       expect(run(NODES, [...times(2, { near: 0, bytes: 60 }), ...readers()]).places.slice(2)).toEqual(["A", "B"]);
     });
 
-    test("it claims no tasks", () => {
+    test("it bids for no tasks", () => {
       const sketches = [...times(2, { near: 0, bytes: 60 }), ...readers(0), { owner: 1, near: 0, at: 500 }];
       expect(run(NODES, sketches).starts[4]).toBeGreaterThan(1150);
     });
@@ -226,7 +226,7 @@ describe("placement", () => {
     ["an owner without the resource", {}, {}, true],
     ["an owner with the resource", GPU, {}, true],
     ["a node that has too little", {}, { resources: { gpu: 0.5 } }, false],
-  ])("more nodes than a lane has offers all get tasks, beside %s", (_, owner, other, isShared) => {
+  ])("more nodes than a group has offers all get tasks, beside %s", (_, owner, other, isShared) => {
     const nodes = [node(owner), node(other), ...Array.from({ length: 33 }, () => node(GPU))];
     const { places, seen, starts } = run(nodes, times(33, { options: GPU, ms: 250, bytes: 0 }));
     expect([new Set(places).size, seen.has("stream resource")]).toEqual([33, isShared]);
@@ -235,7 +235,7 @@ describe("placement", () => {
 });
 
 describe("order", () => {
-  /** A node's first claim only tests the connection. */
+  /** A node's first bid only tests the connection. */
   const CONTACTS = [0, 2].map(owner => ({ near: 1, owner, ms: owner === 0 ? 300 : 0, at: 100 - 45 * owner }));
 
   test("clients take turns", () => {
@@ -708,7 +708,7 @@ describe("schedules that are rare among the random ones", () => {
 });
 
 describe("faults that the simulator has found", () => {
-  test("a task is not granted to a node that can claim it but not receive it", () => {
+  test("a task is not granted to a node that can bid for it but not receive it", () => {
     expect(run([node(), node({ defect: "unreachable" })], [{ near: 1 }]).results).toEqual([1]);
     expect(run(TWO, [{ near: 1 }], [incident(0, "partition", 0, 45_000, 50)]).results).toEqual([1]);
   });
@@ -735,7 +735,7 @@ describe("faults that the simulator has found", () => {
     expect(seen).toContain("message unstarted");
   });
 
-  test("no session remains with a node that spoke up after its expulsion, and then left", () => {
+  test("no dialog remains with a node that spoke up after its expulsion, and then left", () => {
     const incidents = [incident(11, "longPause", 1, 15_000), incident(100, "drain", 1, 3000)];
     expect(run([node(), node()], [{ near: 1 }], incidents).results).toEqual([1]);
   });
@@ -747,7 +747,7 @@ describe("faults that the simulator has found", () => {
     expect(maxGuests[1]).toBe(3);
   });
 
-  test("the offer of an owner that is not listed opens no session, and holds up no stream", () => {
+  test("the offer of an owner that is not listed opens no dialog, and holds up no stream", () => {
     const { state } = simulate(1, { change: scenarioFrom(TWO, []) }).nodes[1]!.server.queue;
     handle(state, { type: "offers", stream: "any", offers: [{ owner: "Z", id: 1, lane: "", priority: 0 }] }, state.now);
     const effects = handle(state, { type: "dispatch" }, state.now + 100);
@@ -759,13 +759,13 @@ describe("faults that the simulator has found", () => {
     const { state } = simulate(1, { change }).nodes[1]!.server.queue;
     const stream = resourceStream("gpu");
     const readsAfter = (id: number) => {
-      const offer = { owner: "A", id, lane: "lane", priority: 0, resources: { gpu: 0.5 } };
+      const offer = { owner: "A", id, lane: "group", priority: 0, resources: { gpu: 0.5 } };
       handle(state, { type: "offers", stream, offers: [offer] }, state.now);
       return handle(state, { type: "dispatch" }, state.now).some(
         effect => effect.type === "read" && effect.stream === stream,
       );
     };
-    // The claim for the first offer reserves the only slot.
+    // The bid for the first offer reserves the only slot.
     expect([readsAfter(1), readsAfter(2)]).toEqual([true, false]);
   });
 });
@@ -789,9 +789,9 @@ describe("the simulator finds the fault if", () => {
       scenarioFrom(TWO, times(6, { near: 1 }), [incident(0, "lossyNetwork", 0, 2000)]),
       {
         event(event, { queue }) {
-          const session = event.type === "received" ? queue.state.sessions.get(event.node) : undefined;
-          if (session && event.type === "received" && event.batch.sequence > 0)
-            session.receivedCount = event.batch.sequence - 1;
+          const dialog = event.type === "received" ? queue.state.dialogs.get(event.node) : undefined;
+          if (dialog && event.type === "received" && event.batch.sequence > 0)
+            dialog.receivedCount = event.batch.sequence - 1;
           return event;
         },
       },

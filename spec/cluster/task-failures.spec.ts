@@ -150,7 +150,7 @@ test.skipIf(withoutDirectory)(
 );
 
 test.skipIf(withoutDirectory)(
-  "a stopping node finishes the tasks of other nodes and refuses new channels",
+  "a stopping node finishes the tasks of other nodes and refuses new tunnels",
   async () => {
     // The first node must know the address and the epoch of a server that has just restarted.
     await until(

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import { ActorService } from "../../src/cluster/tasks/actor-service.ts";
-import type { Guest } from "../../src/cluster/tasks/core/events.ts";
-import { Lines } from "../../src/cluster/tasks/core/lines.ts";
+import type { Guest } from "../../src/cluster/tasks/state-machine/events.ts";
+import { Lines } from "../../src/cluster/tasks/state-machine/lines.ts";
 import { OFFER_TTL_MS, PARKED_TASK_TIMEOUT_MS } from "../../src/cluster/timeouts.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
 import { Job } from "../../src/tasks/state-machine/job.ts";
@@ -27,7 +27,7 @@ test("a node pulls only what it has slots for, highest priority first, and a lon
   for (let i = 0; i < 1000; i++) net.home.submit("home", { ...GPU, priority: i === 500 ? 1 : 0 });
   net.run();
   expect(numbersOf(net.other)).toEqual([501, 1]);
-  // The first claim only tests the connection, and the third offer, with the lower priority, stays with the node.
+  // The first bid only tests the connection, and the third offer, with the lower priority, stays with the node.
   expect(countOf(net.home, "post")).toBe(3);
   net.other.finish(net.other.started[0]!);
   net.run();
@@ -223,7 +223,7 @@ test("tasks for a listed node that cannot reach this one run at home, or fail wi
   expect(later.node).toBe("other");
 });
 
-test("a node that can claim but cannot be reached is granted nothing", () => {
+test("a node that can bid but cannot be reached is granted nothing", () => {
   const net = new Net();
   net.loses = ({ from }) => (from.startsWith("home") ? "request" : undefined);
   const job = net.home.submit("other");

@@ -1,7 +1,7 @@
 /** Where tasks with requirements run, and where retries do. */
 
 import { describe, expect, test } from "bun:test";
-import { MAX_OFFERS } from "../../src/cluster/tasks/core/offers.ts";
+import { MAX_OFFERS } from "../../src/cluster/tasks/state-machine/offers.ts";
 import { PARKED_TASK_TIMEOUT_MS, PREFETCH_HOLD_MS, SPARE_RETRY_WAIT_MS } from "../../src/cluster/timeouts.ts";
 import type { JobOptions } from "../../src/tasks/protocol/messages.ts";
 import type { Job } from "../../src/tasks/state-machine/job.ts";

@@ -18,6 +18,8 @@ for (const release of LATER_RELEASES) {
     async function joinOld(url: string, options: object = {}): Promise<Directory> {
       // bun-ignore TS100064
       const { Directory } = await import(moduleOf());
+      // Releases have this method under another name.
+      Directory.prototype.reserveActor ??= Directory.prototype.claimActor;
       return await Directory.connect({
         url,
         cluster: "tests",
@@ -51,7 +53,7 @@ for (const release of LATER_RELEASES) {
           await other.unpublish(name);
           expect([await one.lookUp(name), await other.lookUp(name)]).toEqual([undefined, undefined]);
           await until(() => lost.includes(name));
-          expect([await one.claimActor(name), await other.claimActor(name)]).toEqual([true, false]);
+          expect([await one.reserveActor(name), await other.reserveActor(name)]).toEqual([true, false]);
           one.addCopies([name]);
           await until(async () => (await other.holders(name)).length === 1 && other.nodes().length === 2);
         }

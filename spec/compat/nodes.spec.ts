@@ -129,21 +129,21 @@ for (const release of LATER_RELEASES) {
   describe.skipIf(!release.runs)(`a node of ${release.name} and one of this version`, () => {
     const installed = installForTests(release);
 
-    // Without a channel, messages fall back to HTTP requests, so a working cluster does not prove that channels open.
-    test("open channels to each other", async () => {
+    // Without a tunnel, messages fall back to HTTP requests, so a working cluster does not prove that tunnels open.
+    test("open tunnels to each other", async () => {
       const load = (file: string) => import(join(installed.path, "src", file));
       await using home = await LinkNode.start();
       const { LinkClient } = await load("cluster/link/link-client.ts");
       using oldClient = new LinkClient(home.address, { node: GUEST, secret: SECRET });
-      await until(async () => (await oldClient.send("/echo", 1)) === 1 && home.inChannels > 0);
+      await until(async () => (await oldClient.send("/echo", 1)) === 1 && home.inTunnels > 0);
 
-      const { serveChannel } = await load("cluster/link/channel-server.ts");
+      const { serveChannel: serveTunnel } = await load("cluster/link/channel-server.ts");
       const options = release.isAtLeast("0.3")
-        ? { upgrades: { serveChannel, routeUpgrades: (await load("rpc/accept.ts")).routeUpgrades } }
-        : { released: serveChannel };
+        ? { upgrades: { serveTunnel, routeUpgrades: (await load("rpc/accept.ts")).routeUpgrades } }
+        : { released: serveTunnel };
       await using oldHome = await LinkNode.start({}, options);
       using client = oldHome.client();
-      await until(async () => (await client.send("/echo", 2)) === 2 && oldHome.inChannels > 0);
+      await until(async () => (await client.send("/echo", 2)) === 2 && oldHome.inTunnels > 0);
     });
 
     describe.skipIf(withoutDirectory)("in one cluster", () => {

@@ -42,7 +42,7 @@ export interface NodeStatus extends ClusterNode, TrafficBytes {
 /** What the layers above may do with the cluster directory. */
 type DirectoryAccess = Pick<
   Directory,
-  "isAvailable" | "timeoutMs" | "update" | "claimActor" | "releaseActor" | "nodeOfActor" | "openConnection" | "prefix"
+  "isAvailable" | "timeoutMs" | "update" | "reserveActor" | "releaseActor" | "nodeOfActor" | "openConnection" | "prefix"
 >;
 
 /** The local cluster node. It builds the parts in `objects/`, joins the directory, and updates the parts regularly. */

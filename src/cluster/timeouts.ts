@@ -31,19 +31,19 @@ export const DIAGNOSIS_TIMEOUT_MS = 500;
 /** How long the cause found by those probes explains further failures at the same address. */
 export const DIAGNOSIS_REUSE_MS = 5000;
 
-/** Interval between two renewals of a node's lease. */
+/** Interval between two renewals of a node's heartbeat. */
 export const renewalIntervalMs = (nodeTimeoutMs: number): number => Math.min(timeouts.renewalMs, nodeTimeoutMs / 2);
 
 /** Bounds of `--node-timeout`. */
 export const NODE_TIMEOUT_MS = { min: 1000, max: 3_600_000 };
 
 /**
- * How long a node whose lease has run out can still renew it. A pause may begin just before a renewal is due, and the
+ * How long a node whose heartbeat has expired can still renew it. A pause may begin just before a renewal is due, and the
  * node may have to reconnect afterwards.
  */
 export const SUSPECT_MS = timeouts.renewalMs + 2 * DIRECTORY_RETRY_MS;
 
-/** How long keys outlive the leases that they belong to. After that, nothing is left of a cluster whose nodes have died. */
+/** How long keys outlive the heartbeats that they belong to. After that, nothing is left of a cluster whose nodes have died. */
 export const KEY_SPARE_MS = 30_000;
 
 /** How often the TTLs of all keys are extended. Well below KEY_SPARE_MS. */
@@ -87,26 +87,26 @@ export const PEER_REQUEST_TIMEOUT_MS = 10_000;
 /** The same for stopping an actor. Longer than its grace period, its dispose method and its stop hooks together. */
 export const END_ACTOR_TIMEOUT_MS = 14_000;
 
-/** A session expires after this long without a request. */
-export const SESSION_IDLE_TIMEOUT_MS = 3_600_000;
+/** A login expires after this long without a request. */
+export const LOGIN_IDLE_TIMEOUT_MS = 3_600_000;
 
-/** A new session expires if unused for this long. This is short because a replayed login also creates a session. */
+/** A new login expires if unused for this long. This is short because a replayed hello also creates a login. */
 export const FIRST_REQUEST_TIMEOUT_MS = 10_000;
 
-/** A client logs in again after this long without a request, well before its session expires. */
-export const SESSION_REUSE_MS = 1_800_000;
+/** A client logs in again after this long without a request, well before its login expires. */
+export const LOGIN_REUSE_MS = 1_800_000;
 
-/** Timeout for opening a channel to another node. */
-export const CHANNEL_CONNECT_TIMEOUT_MS = 5000;
+/** Timeout for opening a tunnel to another node. */
+export const TUNNEL_CONNECT_TIMEOUT_MS = 5000;
 
-/** Delay before another attempt to open a channel. A stopping node refuses them. */
-export const CHANNEL_RETRY_MS = 1000;
+/** Delay before another attempt to open a tunnel. A stopping node refuses them. */
+export const TUNNEL_RETRY_MS = 1000;
 
-/** A channel is closed when its oldest request has gone unanswered for this long. */
-export const CHANNEL_REPLY_TIMEOUT_MS = 10_000;
+/** A tunnel is closed when its oldest request has gone unanswered for this long. */
+export const TUNNEL_REPLY_TIMEOUT_MS = 10_000;
 
-/** How often a channel checks its requests for timeouts, and whether it is idle. */
-export const CHANNEL_POLL_MS = 1000;
+/** How often a tunnel checks its requests for timeouts, and whether it is idle. */
+export const TUNNEL_POLL_MS = 1000;
 
 // Object transfers
 
@@ -216,7 +216,7 @@ export const STREAM_TTL_MS = 3 * STREAM_BLOCK_MS;
 /** How often a node checks whether the commands that it lacks have been added to the ACL. */
 export const ACL_RETRY_MS = 2000;
 
-/** An unclaimed offer is posted again after this long, because Redis or its reader may have lost it. */
+/** An offer without a bid is posted again after this long, because Redis or its reader may have lost it. */
 export const OFFER_TTL_MS = 2000;
 
 /** A job may move to another node once it has waited this long, and a worker there has been idle this long. */
@@ -229,13 +229,13 @@ export const BUSY_NODE_TURN_MS = 50;
 export const PREFETCH_HOLD_MS = 200;
 
 /** Interval between two pings of a node that has tasks of this one, or whose tasks are here. */
-export const HEARTBEAT_MS = 500;
+export const PING_INTERVAL_MS = 500;
 
 /** Delay before a batch of messages about tasks is sent again. */
-export const SESSION_BACKOFF_MS = { initial: 20, max: 1000 };
+export const DIALOG_BACKOFF_MS = { initial: 20, max: 1000 };
 
 /** A listed node loses its tasks after not answering for this long, or for twice the node timeout if that is longer. */
-export const MIN_SESSION_LOSS_MS = 30_000;
+export const MIN_DIALOG_LOSS_MS = 30_000;
 
 /** How long a task waits for the directory, or for a node that alone can run it, to come back. */
 export const PARKED_TASK_TIMEOUT_MS = 600_000;

@@ -154,19 +154,19 @@ describe.skipIf(withoutDirectory)("a node with many names and copies", () => {
     expect(await countFields()).toBe(BATCH);
   });
 
-  test("renews its lease while it rewrites them after a rollback", async () => {
+  test("renews its heartbeat while it rewrites them after a rollback", async () => {
     let returns = 0;
     await using node = await start("e", { names: namesAt(5), onReturned: () => returns++ });
-    const lease = `${other.prefix}lease:${"e".repeat(16)}`;
-    let hasLease: unknown;
+    const heartbeat = `${other.prefix}lease:${"e".repeat(16)}`;
+    let hasHeartbeat: unknown;
     using _ = intercept(RESTORE, async call => {
-      if (call === 1) await server.command("DEL", lease).then(() => Bun.sleep(1100));
-      if (call === 2) hasLease = await server.command("EXISTS", lease);
+      if (call === 1) await server.command("DEL", heartbeat).then(() => Bun.sleep(1100));
+      if (call === 2) hasHeartbeat = await server.command("EXISTS", heartbeat);
     });
     await server.command("HSET", `${other.prefix}node:${"e".repeat(16)}`, "sequence", "0");
     await node.lookUp("item-0").catch(() => undefined);
     await until(() => returns > 0);
-    expect([hasLease, await countFields()]).toEqual([1, COUNT]);
+    expect([hasHeartbeat, await countFields()]).toEqual([1, COUNT]);
     await until(() => other.isAvailable && other.nodes().length === 2);
   });
 });

@@ -44,7 +44,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       expect(a.isAvailable).toBe(false);
       b.addCopies(["2"]);
       expect(await b.unpublish("nothing")).toBe(false);
-      await Bun.sleep(TIMEOUT_MS + 2 * RENEWAL_MS); // All leases run out.
+      await Bun.sleep(TIMEOUT_MS + 2 * RENEWAL_MS); // All heartbeats expire.
       expect(a.nodes()).toHaveLength(2);
       await end(server);
       expect(await until(() => a.isAvailable && b.isAvailable)).toBeLessThan(1000);
@@ -64,8 +64,8 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     await using early = await join(server.url);
     await early.publish("name", "ref");
     // The entry of the second node lives half a renewal longer.
-    const lease = `plasmid:tests:lease:${early.nodes()[0]!.id}`;
-    const lifeOf = async () => ((await server.command("PTTL", lease)) as number) - KEY_SPARE_MS;
+    const heartbeat = `plasmid:tests:lease:${early.nodes()[0]!.id}`;
+    const lifeOf = async () => ((await server.command("PTTL", heartbeat)) as number) - KEY_SPARE_MS;
     await until(async () => (await lifeOf()) < TIMEOUT_MS - 500);
     const leftMs = await lifeOf();
     await using late = await join(server.url);

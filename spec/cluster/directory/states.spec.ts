@@ -27,7 +27,7 @@ describe.skipIf(withoutDirectory).concurrent("the states of a node", () => {
     const node = someNode({ name: "b" });
     const before = await join(server.url, { node });
     for (const name of ["kept", "replaced"]) await before.publish(name, "of b");
-    await before.claimActor("actor");
+    await before.reserveActor("actor");
     before.addCopies(["kept", "evicted"]);
     await until(async () => (await a.holders("evicted")).length === 1);
     await before.close({ restartGraceMs: PATIENT_MS });
@@ -53,7 +53,7 @@ describe.skipIf(withoutDirectory).concurrent("the states of a node", () => {
 
   test("the next server also adopts the names of one that crashed", async () => {
     await using server = await startDirectory();
-    const code = `await directory.publish("name", "ref"); await directory.claimActor("actor");`;
+    const code = `await directory.publish("name", "ref"); await directory.reserveActor("actor");`;
     using crashed = await joinFromProcess(server, code, PATIENT_MS);
     crashed.child.kill("SIGKILL");
     await using after = await join(server.url, { node: { ...crashed.node, epoch: NEXT_EPOCH } });

@@ -13,8 +13,8 @@ describe.skipIf(withoutDirectory).concurrent("the node timeout", () => {
     await using server = await startDirectory();
     await using a = await joinAndWatch(server.url);
     using paused = await joinFromProcess(server, `await directory.publish("name", "ref");`);
-    const lease = `plasmid:tests:lease:${paused.node.id}`;
-    const silenceMs = async () => KEY_SPARE_MS + TIMEOUT_MS - ((await server.command("PTTL", lease)) as number);
+    const heartbeat = `plasmid:tests:lease:${paused.node.id}`;
+    const silenceMs = async () => KEY_SPARE_MS + TIMEOUT_MS - ((await server.command("PTTL", heartbeat)) as number);
     // By now the other node has been connected for long enough to expel it.
     await until(() => performance.now() - a.steadySince > TIMEOUT_MS);
     await until(async () => (await silenceMs()) > 0.8 * RENEWAL_MS);

@@ -1,11 +1,11 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
-import { type ServedChannel, serveChannel } from "../../../src/cluster/link/channel-server.ts";
 import { LinkClient, type LinkOptions } from "../../../src/cluster/link/link-client.ts";
 import { LinkServer } from "../../../src/cluster/link/link-server.ts";
-import { CHANNEL_PATH, HELLO_PATH, type LinkIdentity } from "../../../src/cluster/link/protocol.ts";
-import type { Sessions } from "../../../src/cluster/link/sessions.ts";
+import type { Logins } from "../../../src/cluster/link/logins.ts";
+import { HELLO_PATH, type LinkIdentity, TUNNEL_PATH } from "../../../src/cluster/link/protocol.ts";
+import { type ServedTunnel, serveTunnel } from "../../../src/cluster/link/tunnel-server.ts";
 import { routeUpgrades } from "../../../src/rpc/accept.ts";
 import { decodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
 import { readBody } from "../../../src/server/http/body.ts";
@@ -23,11 +23,11 @@ interface Context {
 
 interface NodeOptions {
   readonly tls?: { key: string; cert: string };
-  readonly sessions?: Sessions;
-  /** The `serveChannel` of a release. The node then has no support for Upgrade. */
-  readonly released?: (request: IncomingMessage, response: ServerResponse, channel: ServedChannel) => Promise<void>;
+  readonly logins?: Logins;
+  /** The `serveTunnel` of a release. The node then has no support for Upgrade. */
+  readonly released?: (request: IncomingMessage, response: ServerResponse, tunnel: ServedTunnel) => Promise<void>;
   /** The functions of a release that supports Upgrade, in place of this version's. */
-  readonly upgrades?: { readonly serveChannel: typeof serveChannel; readonly routeUpgrades: typeof routeUpgrades };
+  readonly upgrades?: { readonly serveTunnel: typeof serveTunnel; readonly routeUpgrades: typeof routeUpgrades };
 }
 
 /** The server of a node, with the routes of links and one that returns what it gets. */
@@ -37,24 +37,24 @@ export class LinkNode implements AsyncDisposable {
   link: LinkServer;
   /** The messages that were accepted, with their senders. */
   readonly accepted: [peer: string, message: unknown][] = [];
-  /** How many of them came in channels. */
-  inChannels = 0;
-  /** Ends the channels. */
+  /** How many of them came in tunnels. */
+  inTunnels = 0;
+  /** Ends the tunnels. */
   stopping = new AbortController();
   #work: (message: unknown) => unknown = message => message;
 
   private constructor(
     identity: LinkIdentity,
-    { tls, sessions, released, upgrades = { serveChannel, routeUpgrades } }: NodeOptions,
+    { tls, logins, released, upgrades = { serveTunnel, routeUpgrades } }: NodeOptions,
   ) {
-    this.link = new LinkServer(identity, sessions);
+    this.link = new LinkServer(identity, logins);
     const routes: Route<Context>[] = [
       {
         method: "POST",
         path: HELLO_PATH,
         about: "Logs in a node.",
         access: null,
-        answers: { 200: "a session" },
+        answers: { 200: "a login" },
         handle: async ({ context, request, response }) => {
           const body = this.link.hello(await readBody(request, 1024, context.stalls));
           response.writeHead(200, { "content-length": body.length }).end(body);
@@ -62,19 +62,19 @@ export class LinkNode implements AsyncDisposable {
       },
       {
         method: "POST",
-        path: CHANNEL_PATH,
+        path: TUNNEL_PATH,
         about: "Returns messages, too.",
         access: null,
         answers: { 200: "their answers" },
         handle: ({ request, response }) => {
           const peer = this.link.verify(request, new Uint8Array(0));
           const answer = (_: string, message: unknown) => {
-            this.inChannels++;
+            this.inTunnels++;
             this.accepted.push([peer, message]);
             return this.#work(message);
           };
-          const channel = { key: this.link.channelKey(request), stopping: this.stopping.signal, answer };
-          return released?.(request, response, channel) ?? upgrades.serveChannel(response, channel);
+          const tunnel = { key: this.link.tunnelKey(request), stopping: this.stopping.signal, answer };
+          return released?.(request, response, tunnel) ?? upgrades.serveTunnel(response, tunnel);
         },
       },
       {
@@ -137,7 +137,7 @@ export class LinkNode implements AsyncDisposable {
     this.#work = work;
   }
 
-  /** Forgets all sessions, as a server that starts again does. */
+  /** Forgets all logins, as a server that starts again does. */
   restart(identity: Partial<LinkIdentity> = {}): void {
     this.link = new LinkServer({ node: HOME, secret: SECRET, ...identity });
   }

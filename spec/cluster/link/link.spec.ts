@@ -4,8 +4,8 @@ import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { AbortedError, NodeUnavailableError } from "../../../src/base/errors.ts";
 import { LinkClient } from "../../../src/cluster/link/link-client.ts";
+import { Logins } from "../../../src/cluster/link/logins.ts";
 import { HELLO_PATH } from "../../../src/cluster/link/protocol.ts";
-import { Sessions } from "../../../src/cluster/link/sessions.ts";
 import { DecodeError, encode } from "../../../src/codec/index.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
@@ -97,7 +97,7 @@ describe("login", () => {
           version: 1,
           node: HOME,
           nonce: "0".repeat(32),
-          session: "0".repeat(32),
+          login: "0".repeat(32),
           proof: "0".repeat(64),
         }),
     });
@@ -153,22 +153,22 @@ describe("login", () => {
     expect(large.status).toBe(413);
   });
 
-  test("a session expires after an hour idle, or 10 s after a login that no request follows", () => {
+  test("a login expires after an hour idle, or 10 s after a hello that no request follows", () => {
     let now = 0;
-    const sessions = new Sessions(() => now);
-    sessions.begin("a", GUEST, "key");
+    const logins = new Logins(() => now);
+    logins.begin("a", GUEST, "key");
     now = 10_001;
-    expect(sessions.find("a")).toBeUndefined();
-    sessions.begin("b", GUEST, "key");
-    sessions.use(sessions.find("b")!);
+    expect(logins.find("a")).toBeUndefined();
+    logins.begin("b", GUEST, "key");
+    logins.use(logins.find("b")!);
     now += 3_600_000;
-    expect(sessions.find("b")?.node).toBe(GUEST);
-    // New logins, which anybody can repeat, cannot end the session.
-    for (let i = 0; i < 1000; i++) sessions.begin(`new ${i}`, GUEST, "key");
-    expect(sessions.find("b")?.node).toBe(GUEST);
-    expect(sessions.find("new 0")).toBeUndefined();
+    expect(logins.find("b")?.node).toBe(GUEST);
+    // New logins, which anybody can repeat, cannot end this one.
+    for (let i = 0; i < 1000; i++) logins.begin(`new ${i}`, GUEST, "key");
+    expect(logins.find("b")?.node).toBe(GUEST);
+    expect(logins.find("new 0")).toBeUndefined();
     now += 1;
-    expect(sessions.find("b")).toBeUndefined();
+    expect(logins.find("b")).toBeUndefined();
   });
 });
 
@@ -205,10 +205,10 @@ describe("signed requests", () => {
     expect((await send(home, "/bytes/b", headers)).status).toBe(401);
     expect((await send(home, "/bytes/a?x", headers)).status).toBe(401);
     expect((await send(home, "/bytes/a", headers, { method: "HEAD" })).status).toBe(401);
-    const [node, session, counter, signature] = headers["plasmid-link"]!.split(" ");
-    const changed = { "plasmid-link": [node, session, Number(counter) + 1, signature].join(" ") };
+    const [node, login, counter, signature] = headers["plasmid-link"]!.split(" ");
+    const changed = { "plasmid-link": [node, login, Number(counter) + 1, signature].join(" ") };
     expect((await send(home, "/bytes/a", changed)).status).toBe(401);
-    const other = { "plasmid-link": [HOME, session, counter, signature].join(" ") };
+    const other = { "plasmid-link": [HOME, login, counter, signature].join(" ") };
     expect((await send(home, "/bytes/a", other)).status).toBe(401);
     expect((await send(home, "/bytes/a", headers)).status).toBe(200);
     expect((await send(home, "/bytes/a", headers)).status).toBe(401);

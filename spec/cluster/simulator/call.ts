@@ -1,4 +1,4 @@
-import type { Guest } from "../../../src/cluster/tasks/core/events.ts";
+import type { Guest } from "../../../src/cluster/tasks/state-machine/events.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Call, Result } from "../../tasks/simulator/pool.ts";
 import type { Entry, Node } from "./node.ts";

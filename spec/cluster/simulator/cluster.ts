@@ -1,7 +1,7 @@
 /** Runs the state machines of several nodes against a fake Redis, network and stores, on virtual time. */
 
-import type { Effect, Event } from "../../../src/cluster/tasks/core/events.ts";
-import { isQuiet } from "../../../src/cluster/tasks/core/machine.ts";
+import type { Effect, Event } from "../../../src/cluster/tasks/state-machine/events.ts";
+import { isQuiet } from "../../../src/cluster/tasks/state-machine/machine.ts";
 import { STREAM_BLOCK_MS } from "../../../src/cluster/timeouts.ts";
 import { type Random, randomFrom } from "../../support/random.ts";
 import { Clock } from "../../tasks/simulator/clock.ts";
@@ -140,7 +140,7 @@ export class Cluster {
   onExpelled(node: Node): void {
     this.trace?.add(this.clock.now, node.id, "is expelled");
     this.seen.add("expelled");
-    // A node that cannot be reached does not learn that its session has ended, so its last read may swallow an offer.
+    // A node that cannot be reached does not learn that its dialog has ended, so its last read may swallow an offer.
     this.disturb(node.setup.defect === "unreachable" ? STREAM_BLOCK_MS : 0);
     this.#excuse(node, RECOVERY_MS);
   }
@@ -221,7 +221,7 @@ export class Cluster {
     for (const { id, server, isOff, clients: own } of this.nodes) {
       if (isOff) continue;
       const { state, clients, guests, streams } = server.queue;
-      const sessions = [...state.sessions.values()];
+      const dialogs = [...state.dialogs.values()];
       // The number 0 stands for the server itself, which never disconnects.
       const isClient = ({ number }: { number: number }) => number !== 0;
       const counts = {
@@ -230,18 +230,18 @@ export class Cluster {
         "running functions": server.liveWorkers.filter(({ running }) => running.size > 0).length,
         guests: state.guests.size + guests.size,
         "clients of other nodes": [...clients.keys()].some(isClient),
-        "clients in sessions": sessions.some(
+        "clients in dialogs": dialogs.some(
           ({ clients, servedClients }) =>
             clients.values().some(isClient) || servedClients.values().some(number => number !== 0),
         ),
-        lanes: state.lanes.size + state.overflows.size + state.parked.size,
+        groups: state.groups.size + state.overflows.size + state.parked.size,
         lines: Number(!state.locating.isEmpty || !state.arriving.isEmpty),
         offers: streams.posted.size + state.held.size,
         messages: Number(!isQuiet(state)),
         // A node that cannot be reached is pinged for as long as it is listed.
         timers: Number(state.tickAt < Infinity && this.nodes.every(({ setup }) => setup.defect === undefined)),
         refusals: state.refusals.size,
-        "sessions with nodes that have left": sessions.filter(({ node }) => this.nodeOf(node).isOff).length,
+        "dialogs with nodes that have left": dialogs.filter(({ node }) => this.nodeOf(node).isOff).length,
         fetches: server.results.fetching.size,
       };
       for (const [what, count] of Object.entries(counts)) if (count) return `left behind on ${id}: ${what}`;

@@ -1,10 +1,10 @@
 /** Events and messages that come too late or twice. The task queue must ignore each of them. */
 
-import type { Event, Message } from "../../../src/cluster/tasks/core/events.ts";
-import type { State } from "../../../src/cluster/tasks/core/state.ts";
+import type { Event, Message } from "../../../src/cluster/tasks/state-machine/events.ts";
+import type { State } from "../../../src/cluster/tasks/state-machine/state.ts";
 import type { ServerCall } from "./call.ts";
 
-/** About a job and a client that no session knows. */
+/** About a job and a client that no dialog knows. */
 export const OUTDATED_MESSAGES: readonly Message[] = [
   { type: "streaming", number: -1 },
   { type: "done", number: -1, hasFailed: true, results: "failure" },
@@ -17,10 +17,10 @@ export const OUTDATED_MESSAGES: readonly Message[] = [
 
 export function* outdatedEvents(state: State, { job, guest }: ServerCall): Generator<Event> {
   for (const node of state.members.keys())
-    yield { type: "sent", node, batch: { from: "", to: "", sequence: 1, messages: [] }, reply: "another session" };
-  for (const { node, peerId, receivedCount } of state.sessions.values()) {
+    yield { type: "sent", node, batch: { from: "", to: "", sequence: 1, messages: [] }, reply: "another dialog" };
+  for (const { node, peerId, receivedCount } of state.dialogs.values()) {
     if (peerId === undefined || !state.members.has(node)) continue;
-    const batch = { from: peerId, to: "an earlier session", sequence: receivedCount + 1 };
+    const batch = { from: peerId, to: "an earlier dialog", sequence: receivedCount + 1 };
     yield { type: "received", node, batch: { ...batch, messages: [{ type: "ping" }] } };
   }
   if (guest === undefined) {

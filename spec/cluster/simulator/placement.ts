@@ -1,6 +1,6 @@
 /** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
 
-import { type HeldOffer, PLAIN_OVERFLOW } from "../../../src/cluster/tasks/core/state.ts";
+import { type HeldOffer, PLAIN_OVERFLOW } from "../../../src/cluster/tasks/state-machine/state.ts";
 import {
   ARGUMENT_ARRIVAL_MS,
   BUSY_NODE_TURN_MS,
@@ -36,10 +36,10 @@ export function bestFor(task: Task, runs = task.runs): readonly Node[] {
   return candidates.filter((_, index) => counts[index] === Math.min(...counts));
 }
 
-/** Call it when a node claims `room` tasks. It may exceed its means only for short tasks, or to give others a turn. */
-export function checkClaim(server: Server, { offer, since }: HeldOffer, room: number): void {
+/** Call it when a node bids for `room` tasks. It may exceed its means only for short tasks, or to give others a turn. */
+export function checkBid(server: Server, { offer, since }: HeldOffer, room: number): void {
   const { state, queue, node, now } = server;
-  const fail = (why: string) => () => `greedy: ${node.id} claims ${room} tasks of ${offer.owner}, although ${why}`;
+  const fail = (why: string) => () => `greedy: ${node.id} bids for ${room} tasks of ${offer.owner}, although ${why}`;
   check(!queue.state.isDraining && queue.state.slots > 0, fail("it takes none"));
   check(state.throttled.size === 0, fail("its byte budget is used up"));
   if (state.workers.values().some(({ ahead }) => ahead > 1)) return;

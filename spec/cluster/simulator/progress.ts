@@ -111,7 +111,7 @@ function hasRoomFor(server: Server, job: Job): boolean {
     other.state === "fetching" ||
     other.state === "throttled" ||
     (other.state === "ready" && state.resources.fits(other));
-  // A guest has a claim to its resources, and for a while to a slot.
+  // A guest has a right to its resources, and for a while to a slot.
   const isExpected = ({ job: other, queuedAt, program }: ServerCall) =>
     !isOnWorker(other?.state ?? "new") &&
     (now - queuedAt < ARGUMENT_ARRIVAL_MS || (program.options.resources && job.call.options.resources));

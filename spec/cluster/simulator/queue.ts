@@ -1,12 +1,19 @@
 /** The host of the task queue's state machine. Follows task-queue.ts and guests.ts in src/cluster/tasks. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { Batch, Effect, Event, Guest, GuestClient, Offer } from "../../../src/cluster/tasks/core/events.ts";
-import { handle } from "../../../src/cluster/tasks/core/machine.ts";
-import { isAnnouncedOnYield } from "../../../src/cluster/tasks/core/runner.ts";
-import { sessionIdFor } from "../../../src/cluster/tasks/core/sessions.ts";
-import { State } from "../../../src/cluster/tasks/core/state.ts";
-import { MIN_RENEWAL_INTERVAL_MS, MIN_SESSION_LOSS_MS } from "../../../src/cluster/timeouts.ts";
+import { dialogIdFor } from "../../../src/cluster/tasks/state-machine/dialogs.ts";
+import type {
+  Batch,
+  Effect,
+  Event,
+  Guest,
+  GuestClient,
+  Offer,
+} from "../../../src/cluster/tasks/state-machine/events.ts";
+import { handle } from "../../../src/cluster/tasks/state-machine/machine.ts";
+import { isAnnouncedOnYield } from "../../../src/cluster/tasks/state-machine/runner.ts";
+import { State } from "../../../src/cluster/tasks/state-machine/state.ts";
+import { MIN_DIALOG_LOSS_MS, MIN_RENEWAL_INTERVAL_MS } from "../../../src/cluster/timeouts.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Timer } from "../../tasks/simulator/clock.ts";
@@ -14,7 +21,7 @@ import { check, type Result } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
 import { OUTDATED_MESSAGES, outdatedEvents } from "./outdated.ts";
-import { checkClaim, checkGrant, checkRelease, checkTakenBack } from "./placement.ts";
+import { checkBid, checkGrant, checkRelease, checkTakenBack } from "./placement.ts";
 import { Streams } from "./redis.ts";
 import { NODE_TIMEOUT_MS, STALL_MS } from "./scenario.ts";
 import type { Server } from "./server.ts";
@@ -25,11 +32,11 @@ import { validate } from "./validate.ts";
 const TIMEOUTS = {
   orderMs: DEFAULT_TIMEOUTS.taskOrderMs,
   silentMs: DEFAULT_TIMEOUTS.fetchSilenceMs,
-  lostMs: MIN_SESSION_LOSS_MS,
+  lostMs: MIN_DIALOG_LOSS_MS,
   settleMs: NODE_TIMEOUT_MS,
 };
 
-// Release 0.3 offers only plain tasks to idle nodes, and marks them only by the name of the lane.
+// Release 0.3 offers only plain tasks to idle nodes, and marks them only by the name of the group.
 function sometimesAsOf03(offer: Offer): Offer {
   return offer.lane === "" && offer.id % 2 === 0 ? { ...offer, isOverflow: undefined } : offer;
 }
@@ -42,7 +49,7 @@ export class Queue {
   readonly guests = new Map<Guest, ServerCall>();
   readonly #server: Server;
   readonly #line: ServerCall[] = [];
-  /** The jobs that the current event has taken out of a lane, other than by granting them. */
+  /** The jobs that the current event has taken out of a group, other than by granting them. */
   readonly #takenBack: Job[] = [];
   #effects: Effect[] | undefined;
   #tick: Timer | undefined;
@@ -148,14 +155,14 @@ export class Queue {
     for (const call of this.guests.values())
       call.hasWaited ||= call.job !== undefined && call.job.state !== "fetching" && call.job.state !== "waiting";
     if (this.#takenBack.length > 0) checkTakenBack(server, this.#takenBack);
-    for (const { claims } of this.state.claiming)
-      for (const { held, room, since } of claims) if (since === server.now) checkClaim(server, held, room);
+    for (const { bids } of this.state.bidding)
+      for (const { held, room, since } of bids) if (since === server.now) checkBid(server, held, room);
   }
 
   #checkOutdated(): void {
     const { state } = this;
     const call = this.#line[(this.#validations >> 3) % this.#line.length];
-    const sizeOf = () => state.sessions.values().reduce((sum, { outbox }) => sum + 1 + outbox.length, state.tasks.size);
+    const sizeOf = () => state.dialogs.values().reduce((sum, { outbox }) => sum + 1 + outbox.length, state.tasks.size);
     const size = sizeOf();
     for (const event of call === undefined ? [] : outdatedEvents(state, call)) {
       const isIgnored = handle(state, event, this.#server.now).length === 0 && sizeOf() === size;
@@ -290,7 +297,7 @@ export class Queue {
       if (to.setup.defect === "noWorkers") return undefined;
       const messages = batch.sequence % 8 === 2 ? [...OUTDATED_MESSAGES, ...batch.messages] : batch.messages;
       queue.emit({ type: "received", node: id, batch: { ...batch, messages } });
-      return sessionIdFor(queue.state, id);
+      return dialogIdFor(queue.state, id);
     };
     to.cluster.network.request(this.#server, to, answer, reply => {
       if (reply === undefined) to.cluster.traffic.onFailed(batch);

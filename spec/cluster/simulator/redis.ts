@@ -1,8 +1,8 @@
 /** Redis with the members' leases and the streams, and one server's connections to it. */
 
 import { DEFAULT_TIMEOUTS } from "../../../src/base/timeouts.ts";
-import type { Member, Offer } from "../../../src/cluster/tasks/core/events.ts";
-import { nodeStream } from "../../../src/cluster/tasks/core/state.ts";
+import type { Member, Offer } from "../../../src/cluster/tasks/state-machine/events.ts";
+import { nodeStream } from "../../../src/cluster/tasks/state-machine/state.ts";
 import { DIRECTORY_RETRY_MS, STREAM_BLOCK_MS, STREAM_TTL_MS } from "../../../src/cluster/timeouts.ts";
 import type { Clock } from "../../tasks/simulator/clock.ts";
 import type { Node } from "./node.ts";

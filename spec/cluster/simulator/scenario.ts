@@ -189,7 +189,7 @@ export function scenarioOf(random: Random): Scenario {
     at += isShuffle ? 0 : pick(0, 0, 0, 0, 5, 60);
     calls.push({ at, owner, client, program: { ...program, needs: read } });
   }
-  // Short tasks for one node are claimed in growing batches, and queue up there.
+  // Short tasks for one node are pulled in growing batches, and queue up there.
   if (oneIn(20)) {
     const [program, near] = [programOf([]), random(nodes.length)];
     for (let i = 0; i < 24; i++) {

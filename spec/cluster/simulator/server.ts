@@ -1,9 +1,9 @@
 /** One run of a node's server. Follows TaskHost, ClusterTasks and ServedTasks. */
 
 import type { Derivation } from "../../../src/cluster/lineage/graph.ts";
-import type { Guest, Member } from "../../../src/cluster/tasks/core/events.ts";
-import { isQuiet } from "../../../src/cluster/tasks/core/machine.ts";
-import { fits } from "../../../src/cluster/tasks/core/routing.ts";
+import type { Guest, Member } from "../../../src/cluster/tasks/state-machine/events.ts";
+import { isQuiet } from "../../../src/cluster/tasks/state-machine/machine.ts";
+import { fits } from "../../../src/cluster/tasks/state-machine/routing.ts";
 import { LAST_REPORTS_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import type { Effect, Event } from "../../../src/tasks/state-machine/events.ts";

@@ -1,6 +1,6 @@
 /** A readable record of a schedule. */
 
-import type { Effect, Event, Message } from "../../../src/cluster/tasks/core/events.ts";
+import type { Effect, Event, Message } from "../../../src/cluster/tasks/state-machine/events.ts";
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { OUTDATED_MESSAGES } from "./outdated.ts";
 
@@ -33,7 +33,7 @@ function detailsOf(item: Event | Effect): string | undefined {
   if (item.type === "offers") return item.offers.map(({ owner, id }) => `${owner}#${id}`).join(" ") || undefined;
   if (item.type === "schedule") return `${item.event.type} ${"job" in item.event ? item.event.job.call.task : ""}`;
   if (item.type === "recall") return item.jobs.map(({ call }) => call.task).join(" ") || undefined;
-  if ("offer" in item) return `#${item.offer.id} in ${item.stream}, for the lane "${item.offer.lane}"`;
+  if ("offer" in item) return `#${item.offer.id} in ${item.stream}, for the group "${item.offer.lane}"`;
   if ("job" in item) return `${item.job.call.task} (job ${item.job.number}) ${"node" in item ? (item.node ?? "") : ""}`;
   if ("guest" in item) return `${(item.guest.grant.call as TaskCall).task} ${"reason" in item ? item.reason : ""}`;
   if (item.type !== "received") return fieldsOf(item);

@@ -1,8 +1,8 @@
 /** Counts and limits what the task queues cost the network, Redis and the event loops. */
 
 import { backoffDelay } from "../../../src/base/backoff.ts";
-import type { Batch, Effect, Offer } from "../../../src/cluster/tasks/core/events.ts";
-import { SESSION_BACKOFF_MS } from "../../../src/cluster/timeouts.ts";
+import type { Batch, Effect, Offer } from "../../../src/cluster/tasks/state-machine/events.ts";
+import { DIALOG_BACKOFF_MS } from "../../../src/cluster/timeouts.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Server } from "./server.ts";
@@ -16,7 +16,7 @@ const LIMITS = {
   setTick: [20, 250],
 } as const;
 
-/** For each lane, and for each batch. */
+/** For each group, and for each batch. */
 const MAX_OFFERS = 32;
 const MAX_MESSAGES = 2048;
 
@@ -54,16 +54,16 @@ export class Traffic {
     const failure = this.#failures.get(batch);
     if (failure === undefined || node.pausedUntil > failure.at) return;
     const ms = now - failure.at;
-    const isOnTime = Math.abs(ms - backoffDelay(SESSION_BACKOFF_MS, failure.count - 1)) < 2;
+    const isOnTime = Math.abs(ms - backoffDelay(DIALOG_BACKOFF_MS, failure.count - 1)) < 2;
     check(isOnTime, () => `not backed off: ${node.id} resends ${ms} ms after failure ${failure.count}`);
   }
 
   #checkOffer(stream: string, { lane, isOverflow, cpus, resources }: Offer, { queue }: Server): void {
     this.maxOffers = Math.max(this.maxOffers, queue.streams.posted.size + 1);
     const isPlain = isOverflow === true && cpus === undefined && resources === undefined;
-    check(isPlain === (lane === ""), () => `release 0.3 would misread the lane "${lane}"`);
+    check(isPlain === (lane === ""), () => `release 0.3 would misread the group "${lane}"`);
     // A reader of this stream misses further offers while it holds one that is too large for it.
     const mayShare = this.#cluster.nodes.length > MAX_OFFERS + 1;
-    check(mayShare || !stream.startsWith("resource"), () => `needlessly shared: the lane "${lane}"`);
+    check(mayShare || !stream.startsWith("resource"), () => `needlessly shared: the group "${lane}"`);
   }
 }

@@ -1,5 +1,5 @@
-import { MAX_OFFERS } from "../../../src/cluster/tasks/core/offers.ts";
-import type { State } from "../../../src/cluster/tasks/core/state.ts";
+import { MAX_OFFERS } from "../../../src/cluster/tasks/state-machine/offers.ts";
+import type { State } from "../../../src/cluster/tasks/state-machine/state.ts";
 import { TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
 import { isAway } from "../../../src/tasks/state-machine/job.ts";
 
@@ -11,39 +11,39 @@ import { isAway } from "../../../src/tasks/state-machine/job.ts";
 export function validate(state: State): void {
   validateTasks(state);
   validateGuests(state);
-  for (const session of state.sessions.values()) {
-    check(state.claiming.has(session) === session.claims.length > 0, "the sessions with claims");
-    check(state.sending.has(session) || (session.outbox.length === 0 && !session.batch), "the sessions that send");
+  for (const dialog of state.dialogs.values()) {
+    check(state.bidding.has(dialog) === dialog.bids.length > 0, "the dialogs with bids");
+    check(state.sending.has(dialog) || (dialog.outbox.length === 0 && !dialog.batch), "the dialogs that send");
   }
-  for (const session of [...state.sending, ...state.claiming])
-    check(state.sessions.get(session.node) === session, "an ended session");
+  for (const dialog of [...state.sending, ...state.bidding])
+    check(state.dialogs.get(dialog.node) === dialog, "an ended dialog");
 }
 
-function validateTasks({ tasks, lanes, overflows, sessions, parked }: State): void {
-  for (const [job, { state, lane, session }] of tasks) {
+function validateTasks({ tasks, groups, overflows, dialogs, parked }: State): void {
+  for (const [job, { state, group, dialog }] of tasks) {
     check(isAway(job.state), "the job of a task");
-    check((state === "offered") === (lane !== undefined && lanes.get(lane.name) === lane), "the lane of a task");
-    check((state === "granted") === (session?.granted.has(job.number) === true), "the session of a task");
-    check(job.node === session?.node && sessions.get(job.node!) === session, "the node of a job");
+    check((state === "offered") === (group !== undefined && groups.get(group.name) === group), "the group of a task");
+    check((state === "granted") === (dialog?.granted.has(job.number) === true), "the dialog of a task");
+    check(job.node === dialog?.node && dialogs.get(job.node!) === dialog, "the node of a job");
   }
   const count = (state: string) => [...tasks.values()].filter(task => task.state === state).length;
-  check(sum([...lanes.values()].map(({ jobs }) => jobs.size)) === count("offered"), "the sizes of the lanes");
-  check(sum([...sessions.values()].map(({ granted }) => granted.size)) === count("granted"), "the granted tasks");
+  check(sum([...groups.values()].map(({ jobs }) => jobs.size)) === count("offered"), "the sizes of the groups");
+  check(sum([...dialogs.values()].map(({ granted }) => granted.size)) === count("granted"), "the granted tasks");
   check(parked.size === count("parked"), "the parked tasks");
-  for (const { offers } of [...overflows.values(), ...lanes.values()])
+  for (const { offers } of [...overflows.values(), ...groups.values()])
     check(offers.size <= MAX_OFFERS, "the window of offers");
 }
 
-function validateGuests({ guests, sessions, preparing, unannounced, guestResources }: State): void {
+function validateGuests({ guests, dialogs, preparing, unannounced, guestResources }: State): void {
   const all = [...guests];
   for (const guest of all) {
     const { state, client, grant } = guest;
-    const isListed = sessions.get(client.owner)?.guests.get(grant.number) === guest;
-    check(state !== "gone" && isListed === (state !== "detached"), "the session of a guest");
+    const isListed = dialogs.get(client.owner)?.guests.get(grant.number) === guest;
+    check(state !== "gone" && isListed === (state !== "detached"), "the dialog of a guest");
     check(client.guestCount === all.filter(other => other.client === client).length, "the guests of a client");
   }
-  for (const session of sessions.values())
-    for (const guest of session.guests.values()) check(guests.has(guest), "the guests of a session");
+  for (const dialog of dialogs.values())
+    for (const guest of dialog.guests.values()) check(guests.has(guest), "the guests of a dialog");
   for (const guest of preparing) check(guests.has(guest), "the guests that are being prepared");
   for (const guest of unannounced) check(guest.state === "arriving" || guest.state === "scheduled", "the generators");
   for (const [name, used] of guestResources.used) {

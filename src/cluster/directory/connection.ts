@@ -122,9 +122,9 @@ export class Connection {
     return this.#request(() => this.#client.send(args[0]!, args.slice(1)), timeoutMs);
   }
 
-  /** Subscribes to a channel. The connection cannot run commands afterwards. @throws DirectoryUnavailableError */
-  async subscribe(channel: string, listener: (message: string) => void): Promise<void> {
-    await this.#request(() => this.#client.subscribe(channel, listener), DIRECTORY_REPLY_TIMEOUT_MS);
+  /** Subscribes to a Pub/Sub topic. The connection cannot run commands afterwards. @throws DirectoryUnavailableError */
+  async subscribe(topic: string, listener: (message: string) => void): Promise<void> {
+    await this.#request(() => this.#client.subscribe(topic, listener), DIRECTORY_REPLY_TIMEOUT_MS);
   }
 
   close(): void {

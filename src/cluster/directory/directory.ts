@@ -31,7 +31,7 @@ export interface DirectoryOptions extends DirectoryAddress {
   readonly onContact?: ((event: ContactEvent) => void) | undefined;
   /** Called when another node takes a name from this node, by using `replace` or while this node was unreachable. */
   readonly onNameLost?: ((name: string) => void) | undefined;
-  /** Called when another node has claimed one of this node's actor names while this node was unreachable. */
+  /** Called when another node has reserved one of this node's actor names while this node was unreachable. */
   readonly onActorLost?: ((name: string) => void) | undefined;
 }
 
@@ -55,7 +55,7 @@ class SettlingError extends DirectoryUnavailableError {
  * can rebuild everything in it.
  */
 export class Directory {
-  /** The prefix of all keys and channels of this cluster. */
+  /** The prefix of all keys and Pub/Sub topics of this cluster. */
   readonly prefix: string;
   readonly #connector: Connector;
   readonly #members: Members;
@@ -186,17 +186,17 @@ export class Directory {
    * DirectoryUnavailableError.
    */
   async publish(name: string, ref: string, { replace = false } = {}): Promise<void> {
-    await this.#claim(objectField(checkObjectName(name)), name, ref, replace);
+    await this.#bind(objectField(checkObjectName(name)), name, ref, replace);
   }
 
   /**
-   * Claims an actor name for this node. Returns false if another node holds it; in a race, exactly one wins.
+   * Reserves an actor name for this node. Returns false if another node holds it; in a race, exactly one wins.
    *
    * @throws (rejects) DirectoryUnavailableError
    */
-  async claimActor(name: string): Promise<boolean> {
+  async reserveActor(name: string): Promise<boolean> {
     try {
-      await this.#claim(actorField(name), name, this.#registration.node.id, false);
+      await this.#bind(actorField(name), name, this.#registration.node.id, false);
       return true;
     } catch (error) {
       if (error instanceof NameTakenError) return false;
@@ -204,17 +204,17 @@ export class Directory {
     }
   }
 
-  /** Releases this node's claim on an actor name. During a directory outage, the write is deferred. */
+  /** Releases an actor name of this node. During a directory outage, the write is deferred. */
   async releaseActor(name: string): Promise<void> {
     if (this.#entries.unpublish(actorField(name))) await this.#registration.settle();
   }
 
-  /** Returns the live node that has claimed an actor name. @throws (rejects) DirectoryUnavailableError */
+  /** Returns the live node that has reserved an actor name. @throws (rejects) DirectoryUnavailableError */
   nodeOfActor(name: string): Promise<string | undefined> {
     return this.#read(actorField(name));
   }
 
-  async #claim(field: string, name: string, value: string, replace: boolean): Promise<void> {
+  async #bind(field: string, name: string, value: string, replace: boolean): Promise<void> {
     await this.#entries.publish(field, value, async () => {
       const reply = await this.#settled(() => this.#registration.run(PUBLISH, [field, value, replace ? "1" : "0"]));
       if (typeof reply === "number") return reply;

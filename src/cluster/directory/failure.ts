@@ -159,7 +159,7 @@ function replyCode(text: string): string {
 
 /** What the server was asked. */
 export interface Request {
-  /** The prefix of the cluster's keys and channels. */
+  /** The prefix of the cluster's keys and Pub/Sub topics. */
   readonly prefix: string;
   /** The source of the script, if one was run. */
   readonly script?: string | undefined;

@@ -5,14 +5,14 @@ import type { Connector } from "./connector.ts";
 /** Notifies waiters when a name is published. Connects on first use, and may miss notifications. */
 export class Publications {
   readonly #connector: Connector;
-  readonly #channel: string;
+  readonly #topic: string;
   readonly #waiting = new Map<string, Set<() => void>>();
   #connection: Promise<Connection | undefined> | undefined;
   #isClosed = false;
 
-  constructor(connector: Connector, channel: string) {
+  constructor(connector: Connector, topic: string) {
     this.#connector = connector;
-    this.#channel = channel;
+    this.#topic = topic;
   }
 
   /** Calls `wake` whenever the name may have been published. Returns a function that stops watching. */
@@ -43,7 +43,7 @@ export class Publications {
     };
     try {
       connection = await this.#connector.open(SUBSCRIPTION_IDLE_TIMEOUT_MS);
-      await connection.subscribe(this.#channel, name => {
+      await connection.subscribe(this.#topic, name => {
         for (const wake of this.#waiting.get(name) ?? []) wake();
       });
     } catch {

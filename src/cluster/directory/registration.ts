@@ -67,8 +67,8 @@ export class Registration {
   /** Whether the record has a change that must not wait. */
   #isUrgent = false;
   #connection: Connection | undefined;
-  /** Incremented on each registration, so that delayed commands from an earlier one have no effect. */
-  #session = 0;
+  /** Counts the registrations. It is part of the fence, so delayed commands from an earlier one have no effect. */
+  #count = 0;
   /** Lets callers wait until this node is registered. Undefined if it already is. */
   #registered: PromiseWithResolvers<void> | undefined = Promise.withResolvers<void>();
   /** Monotonic time of the directory's last reply. */
@@ -165,11 +165,11 @@ export class Registration {
         continue;
       }
       const connection = this.#connection!;
-      const session = this.#session;
+      const count = this.#count;
       try {
         const reply = await this.#send(script, args, left);
         if (reply !== "STALE") return reply;
-        if (session === this.#session) this.#unregister();
+        if (count === this.#count) this.#unregister();
       } catch (error) {
         if (connection.isOpen) throw error;
       }
@@ -223,7 +223,7 @@ export class Registration {
   }
 
   async #send(script: Script, args: readonly string[], timeoutMs?: number): Promise<unknown> {
-    const fence = `${this.node.epoch}/${this.#session}`;
+    const fence = `${this.node.epoch}/${this.#count}`;
     const sequence = ++this.#sequence;
     const numbers = [Math.floor(now() - this.#steadySince), this.#clock.time, this.#version, this.#reliedOn, sequence];
     const own = [this.#prefix, this.node.id, fence, JSON.stringify(numbers)];
@@ -304,18 +304,18 @@ export class Registration {
     this.#isPurging = false;
   }
 
-  /** Extends the lease with three plain commands, which is all that an idle node sends. Returns whether that suffices. */
+  /** Renews the heartbeat with three plain commands, which is all that an idle node sends. Returns whether that suffices. */
   async #renewIfIdle(): Promise<boolean> {
     if (this.#isUrgent || this.#lostNames > 0 || this.#recordToPublish() !== this.#published.record) return false;
     const connection = this.#connection!;
     const version = this.#version;
-    const [hasLease, text, ttl] = await Promise.all([
+    const [hasHeartbeat, text, ttl] = await Promise.all([
       connection.command(["PEXPIRE", `${this.#prefix}lease:${this.node.id}`, String(this.timeoutMs + KEY_SPARE_MS)]),
       connection.command(["HGET", `${this.#prefix}cluster`, "head"]),
       // The script also works for a user who may not call PTTL.
       connection.command(["PTTL", `${this.#prefix}nodes`]).catch(() => -1) as Promise<number>,
     ]);
-    if (hasLease !== 1 || text === null) return false;
+    if (hasHeartbeat !== 1 || text === null) return false;
     const head: Head = JSON.parse(text as string);
     const { origin, changes, notices } = this.#head;
     if (originOf(head) !== origin || head.changes !== changes || head.notices !== notices) return false;
@@ -397,8 +397,8 @@ export class Registration {
   async #register(): Promise<void> {
     // The node may have left the cluster while connecting.
     if (this.#closeReason !== undefined) throw this.#closeReason;
-    const isFirst = this.#session === 0;
-    this.#session++;
+    const isFirst = this.#count === 0;
+    this.#count++;
     this.#steadySince = now();
     const record = writeNode(this.node);
     const seen = [this.#head.origin, this.#head.changes, this.#startedAt, initialTime()].map(String);

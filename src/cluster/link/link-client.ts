@@ -7,31 +7,26 @@ import { timeouts } from "../../base/timeouts.ts";
 import { connect } from "../../rpc/connect.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import {
-  CHANNEL_CONNECT_TIMEOUT_MS,
-  CHANNEL_RETRY_MS,
-  PEER_REQUEST_TIMEOUT_MS,
-  SESSION_REUSE_MS,
-} from "../timeouts.ts";
-import { ChannelClient, ChannelLost } from "./channel-client.ts";
+import { LOGIN_REUSE_MS, PEER_REQUEST_TIMEOUT_MS, TUNNEL_CONNECT_TIMEOUT_MS, TUNNEL_RETRY_MS } from "../timeouts.ts";
 import { newNonce } from "./link-server.ts";
 import {
   ANSWER_HEADER,
   areCompatible,
-  CHANNEL_PATH,
-  channelKey,
   HELLO_PATH,
   type LinkIdentity,
+  loginKey,
   PROTOCOL_VERSION,
   proveHello,
   proveWelcome,
   SIGNATURE_HEADER,
-  sessionKey,
   signAnswer,
   signaturesMatch,
   signRequest,
+  TUNNEL_PATH,
+  tunnelKey,
   type Welcome,
 } from "./protocol.ts";
+import { TunnelClient, TunnelLost } from "./tunnel-client.ts";
 
 const NO_BODY = new Uint8Array(0);
 
@@ -56,7 +51,7 @@ export interface RequestText {
   readonly text: string;
 }
 
-interface ClientSession {
+interface ClientLogin {
   readonly id: string;
   readonly key: string;
   counter: number;
@@ -67,14 +62,14 @@ interface ClientSession {
 export class LinkClient implements Disposable {
   readonly #url: URL;
   readonly #options: LinkOptions;
-  #session: ClientSession | undefined;
+  #login: ClientLogin | undefined;
   /** The login in progress, shared by concurrent requests. */
-  #login: Promise<ClientSession> | undefined;
-  #channel: ChannelClient | undefined;
+  #loggingIn: Promise<ClientLogin> | undefined;
+  #tunnel: TunnelClient | undefined;
   #opening: Promise<void> | undefined;
   #isClosed = false;
-  /** Earliest time for the next attempt to open a channel. */
-  #nextChannelMs = 0;
+  /** Earliest time for the next attempt to open a tunnel. */
+  #nextTunnelMs = 0;
 
   /** `address`: `http://host:port` or `https://host:port`. */
   constructor(address: string, options: LinkOptions) {
@@ -96,39 +91,39 @@ export class LinkClient implements Disposable {
     const limit = timeoutSignal(options.timeoutMs ?? PEER_REQUEST_TIMEOUT_MS);
     const signal = options.signal === undefined ? limit : AbortSignal.any([limit, options.signal]);
     return await this.#mapErrors(signal, options.signal, async () => {
-      const { response, session, counter } = await this.#send(method, path, body, signal);
+      const { response, login, counter } = await this.#send(method, path, body, signal);
       const answer = await readAll(response);
       if (!response.ok) throw refusalOf(response, answer);
-      if (!signaturesMatch(signAnswer(session.key, counter, answer), response.headers.get(ANSWER_HEADER)))
+      if (!signaturesMatch(signAnswer(login.key, counter, answer), response.headers.get(ANSWER_HEADER)))
         throw new NodeUnavailableError(`the reply from ${this.#url.host} is not signed by that node`);
       return decodeMessage(answer);
     });
   }
 
   /**
-   * Sends a message and returns the reply. All messages share one channel, which is opened on demand. If the other node
+   * Sends a message and returns the reply. All messages share one tunnel, which is opened on demand. If the other node
    * refuses or closes it, the message goes in a request of its own.
    *
    * @throws (rejects) as `request`
    */
   async send(path: string, message: unknown): Promise<unknown> {
-    if (!this.#channel?.isOpen && !this.#isClosed && now() >= this.#nextChannelMs) {
-      this.#opening ??= this.#openChannel().finally(() => {
+    if (!this.#tunnel?.isOpen && !this.#isClosed && now() >= this.#nextTunnelMs) {
+      this.#opening ??= this.#openTunnel().finally(() => {
         this.#opening = undefined;
       });
       await this.#opening;
     }
     try {
-      if (this.#channel?.isOpen) return await this.#channel.send(path, message);
+      if (this.#tunnel?.isOpen) return await this.#tunnel.send(path, message);
     } catch (error) {
-      if (!(error instanceof ChannelLost)) throw error;
+      if (!(error instanceof TunnelLost)) throw error;
     }
     return await this.request("POST", path, message);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#channel?.close();
+    this.#tunnel?.close();
   }
 
   [Symbol.dispose](): void {
@@ -146,8 +141,8 @@ export class LinkClient implements Disposable {
 
   /** Returns the signature headers for one request with no body. @throws (rejects) NodeUnavailableError */
   async headers(method: string, path: string): Promise<Record<string, string>> {
-    const session = await this.#ensureSession();
-    return this.#sign(session, method, this.#pathOf(path), NO_BODY).headers;
+    const login = await this.#ensureLogin();
+    return this.#sign(login, method, this.#pathOf(path), NO_BODY).headers;
   }
 
   /** Returns a serialized, signed request with no body. @throws (rejects) NodeUnavailableError */
@@ -158,36 +153,36 @@ export class LinkClient implements Disposable {
   }
 
   /** @throws (rejects) NodeUnavailableError if the login fails */
-  async #openChannel(): Promise<void> {
-    const hadSession = this.#session !== undefined;
-    const session = await this.#ensureSession();
+  async #openTunnel(): Promise<void> {
+    const hadLogin = this.#login !== undefined;
+    const login = await this.#ensureLogin();
     try {
-      this.#channel = await this.#connect(session);
-      if (this.#isClosed) this.#channel.close();
+      this.#tunnel = await this.#connect(login);
+      if (this.#isClosed) this.#tunnel.close();
     } catch (error) {
-      if (hadSession && error instanceof LinkError && error.code === "ERR_PLASMID_LINK") {
-        // The other node has restarted, or the session has expired.
-        this.#session = undefined;
-        return await this.#openChannel();
+      if (hadLogin && error instanceof LinkError && error.code === "ERR_PLASMID_LINK") {
+        // The other node has restarted, or the login has expired.
+        this.#login = undefined;
+        return await this.#openTunnel();
       }
-      // Without a channel, messages are sent over HTTP, which reports any error.
-      this.#nextChannelMs = now() + CHANNEL_RETRY_MS;
+      // Without a tunnel, messages are sent over HTTP, which reports any error.
+      this.#nextTunnelMs = now() + TUNNEL_RETRY_MS;
     }
   }
 
-  async #connect(session: ClientSession): Promise<ChannelClient> {
+  async #connect(login: ClientLogin): Promise<TunnelClient> {
     const { host } = this.#url;
     let key = "";
     const headers = () => {
-      const signed = this.#sign(session, "POST", CHANNEL_PATH, NO_BODY);
-      key = channelKey(session.key, signed.counter);
+      const signed = this.#sign(login, "POST", TUNNEL_PATH, NO_BODY);
+      key = tunnelKey(login.key, signed.counter);
       return { host, ...signed.headers };
     };
     const timeout = new AbortController();
-    const timer = startTimeout(() => timeout.abort(), CHANNEL_CONNECT_TIMEOUT_MS);
+    const timer = startTimeout(() => timeout.abort(), TUNNEL_CONNECT_TIMEOUT_MS);
     try {
-      const connection = await connect({ path: CHANNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
-      return new ChannelClient(connection, key, host);
+      const connection = await connect({ path: TUNNEL_PATH, dial: () => this.#dial(), headers }, timeout.signal);
+      return new TunnelClient(connection, key, host);
     } finally {
       timer.cancel();
     }
@@ -211,23 +206,23 @@ export class LinkClient implements Disposable {
     return pathname + search;
   }
 
-  #sign(session: ClientSession, method: string, path: string, body: Uint8Array) {
-    const counter = ++session.counter;
-    session.usedMs = now();
-    const signature = signRequest(session.key, method, path, counter, body);
-    return { counter, headers: { [SIGNATURE_HEADER]: `${this.#options.node} ${session.id} ${counter} ${signature}` } };
+  #sign(login: ClientLogin, method: string, path: string, body: Uint8Array) {
+    const counter = ++login.counter;
+    login.usedMs = now();
+    const signature = signRequest(login.key, method, path, counter, body);
+    return { counter, headers: { [SIGNATURE_HEADER]: `${this.#options.node} ${login.id} ${counter} ${signature}` } };
   }
 
   async #send(method: string, path: string, body: Uint8Array, signal: AbortSignal) {
     for (let isRetry = false; ; isRetry = true) {
       // If already aborted, do not start a login: nothing would await it, and its failure would crash the process.
       signal.throwIfAborted();
-      const session = await race(this.#ensureSession(), { signal });
-      const { counter, headers } = this.#sign(session, method, this.#pathOf(path), body);
+      const login = await race(this.#ensureLogin(), { signal });
+      const { counter, headers } = this.#sign(login, method, this.#pathOf(path), body);
       const response = await this.#fetch(method, path, body, headers, signal);
-      if (response.status !== 401 || isRetry) return { response, session, counter };
+      if (response.status !== 401 || isRetry) return { response, login, counter };
       await response.body?.cancel();
-      if (this.#session === session) this.#session = undefined;
+      if (this.#login === login) this.#login = undefined;
     }
   }
 
@@ -238,7 +233,7 @@ export class LinkClient implements Disposable {
       headers,
       signal,
       redirect: "error",
-      // Only downloads reuse their connections, until the other node closes them. Messages have the channel.
+      // Only downloads reuse their connections, until the other node closes them. Messages have the tunnel.
       keepalive: method === "GET",
       // Cluster traffic ignores proxy settings, as the core's download threads do.
       proxy: false,
@@ -262,16 +257,16 @@ export class LinkClient implements Disposable {
     }
   }
 
-  /** Returns the open session, or logs in. */
-  async #ensureSession(): Promise<ClientSession> {
-    if (this.#session !== undefined && now() - this.#session.usedMs < SESSION_REUSE_MS) return this.#session;
-    this.#login ??= this.#hello().finally(() => {
-      this.#login = undefined;
+  /** Returns the current login, or logs in. */
+  async #ensureLogin(): Promise<ClientLogin> {
+    if (this.#login !== undefined && now() - this.#login.usedMs < LOGIN_REUSE_MS) return this.#login;
+    this.#loggingIn ??= this.#hello().finally(() => {
+      this.#loggingIn = undefined;
     });
-    return await this.#login;
+    return await this.#loggingIn;
   }
 
-  #hello(): Promise<ClientSession> {
+  #hello(): Promise<ClientLogin> {
     const { node, secret, peer, version = PROTOCOL_VERSION } = this.#options;
     const signal = timeoutSignal(timeouts.loginMs);
     return this.#mapErrors(signal, undefined, async () => {
@@ -291,9 +286,9 @@ export class LinkClient implements Disposable {
         );
       if (peer !== undefined && welcome.node !== peer)
         throw new NodeUnavailableError(`node ${welcome.node} is at ${host}, not node ${peer}`);
-      const key = sessionKey(secret, hello, welcome);
-      this.#session = { id: welcome.session, key, counter: 0, usedMs: now() };
-      return this.#session;
+      const key = loginKey(secret, hello, welcome);
+      this.#login = { id: welcome.session, key, counter: 0, usedMs: now() };
+      return this.#login;
     });
   }
 }

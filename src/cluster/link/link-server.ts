@@ -2,22 +2,22 @@ import { randomBytes } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { decodeMessage, encodeMessage } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import { type Login, Logins } from "./logins.ts";
 import {
   ANSWER_HEADER,
   areCompatible,
-  channelKey,
   type Hello,
   type LinkIdentity,
+  loginKey,
   PROTOCOL_VERSION,
   proveHello,
   proveWelcome,
   SIGNATURE_HEADER,
-  sessionKey,
   signAnswer,
   signaturesMatch,
   signRequest,
+  tunnelKey,
 } from "./protocol.ts";
-import { type Session, Sessions } from "./sessions.ts";
 
 /** The parts of an HTTP request, other than its body, that are needed to verify its signature. */
 export type SignedRequest = Pick<IncomingMessage, "method" | "url" | "headers">;
@@ -29,7 +29,7 @@ export interface Answer {
 }
 
 interface Accepted {
-  readonly session: Session;
+  readonly login: Login;
   readonly counter: number;
   readonly signature: string;
 }
@@ -39,13 +39,13 @@ const refusal = (what: string) => new LinkError("ERR_PLASMID_LINK", what);
 /** Authenticates requests from other nodes. */
 export class LinkServer {
   readonly #identity: LinkIdentity;
-  readonly #sessions: Sessions;
+  readonly #logins: Logins;
   /** Verified requests, whose replies can be signed. */
   readonly #accepted = new WeakMap<SignedRequest, Accepted>();
 
-  constructor(identity: LinkIdentity, sessions = new Sessions()) {
+  constructor(identity: LinkIdentity, logins = new Logins()) {
     this.#identity = identity;
-    this.#sessions = sessions;
+    this.#logins = logins;
   }
 
   /** Logs a node in. Takes the request body and returns the response body. @throws LinkError */
@@ -59,11 +59,11 @@ export class LinkServer {
       throw new LinkError("ERR_PLASMID_LINK_VERSION", `${both}: upgrade the older one, one release at a time`);
     }
     const welcome = { version, node, nonce: newNonce(), session: newNonce() };
-    this.#sessions.begin(welcome.session, hello.node, sessionKey(secret, hello, welcome));
+    this.#logins.begin(welcome.session, hello.node, loginKey(secret, hello, welcome));
     return encodeMessage({ ...welcome, proof: proveWelcome(secret, hello, welcome) });
   }
 
-  /** Rejects a request that names no valid session, before its body is read. @throws LinkError */
+  /** Rejects a request that names no valid login, before its body is read. @throws LinkError */
   expect(request: SignedRequest): void {
     this.#read(request);
   }
@@ -75,29 +75,29 @@ export class LinkServer {
    */
   verify(request: SignedRequest, body: Uint8Array): string {
     const accepted = this.#read(request);
-    const { session, counter, signature } = accepted;
-    if (!signaturesMatch(signRequest(session.key, request.method!, request.url!, counter, body), signature))
+    const { login, counter, signature } = accepted;
+    if (!signaturesMatch(signRequest(login.key, request.method!, request.url!, counter, body), signature))
       throw refusal("the signature is invalid");
-    if (!session.counters.accept(counter)) throw refusal("the request is a replay, or arrived too far out of order");
-    this.#sessions.use(session);
+    if (!login.counters.accept(counter)) throw refusal("the request is a replay, or arrived too far out of order");
+    this.#logins.use(login);
     this.#accepted.set(request, accepted);
-    return session.node;
+    return login.node;
   }
 
   /** Encodes and signs the reply to a verified request. */
   answer(request: SignedRequest, message: unknown): Answer {
     const accepted = this.#accepted.get(request);
     if (accepted === undefined) throw refusal("cannot sign the reply to an unverified request");
-    const { session, counter } = accepted;
+    const { login, counter } = accepted;
     const body = encodeMessage(message);
     const headers = { "content-type": "application/octet-stream", "content-length": String(body.length) };
-    return { headers: { ...headers, [ANSWER_HEADER]: signAnswer(session.key, counter, body) }, body };
+    return { headers: { ...headers, [ANSWER_HEADER]: signAnswer(login.key, counter, body) }, body };
   }
 
-  /** Returns the key for the channel that a verified request opens. */
-  channelKey(request: SignedRequest): string {
-    const { session, counter } = this.#accepted.get(request)!;
-    return channelKey(session.key, counter);
+  /** Returns the key for the tunnel that a verified request opens. */
+  tunnelKey(request: SignedRequest): string {
+    const { login, counter } = this.#accepted.get(request)!;
+    return tunnelKey(login.key, counter);
   }
 
   #read({ headers }: SignedRequest): Accepted {
@@ -105,9 +105,9 @@ export class LinkServer {
     const match = /^([0-9a-f]{16}) ([0-9a-f]{32}) (\d{1,15}) ([0-9a-f]{64})$/.exec(String(header));
     if (match === null) throw refusal("only nodes of this cluster can use this path");
     const [, node, id, counter, signature] = match as unknown as [string, string, string, string, string];
-    const session = this.#sessions.find(id);
-    if (session?.node !== node) throw refusal("the session has expired: log in again");
-    return { session, counter: Number(counter), signature };
+    const login = this.#logins.find(id);
+    if (login?.node !== node) throw refusal("the session has expired: log in again");
+    return { login, counter: Number(counter), signature };
   }
 }
 

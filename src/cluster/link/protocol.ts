@@ -4,9 +4,9 @@ import { timingSafeEqual } from "node:crypto";
 export const PROTOCOL_VERSION = 1;
 /** The login path. Its message format is the same in all protocol versions. */
 export const HELLO_PATH = "/v1/cluster/hello";
-/** The path that opens a channel: a persistent connection that carries signed frames. */
-export const CHANNEL_PATH = "/v1/cluster/channel";
-/** The header of a signed request: node, session, counter and signature. */
+/** The path that opens a tunnel: a persistent connection that carries signed frames. */
+export const TUNNEL_PATH = "/v1/cluster/channel";
+/** The header of a signed request: node, login, counter and signature. */
 export const SIGNATURE_HEADER = "plasmid-link";
 /** The response header that carries the signature of the reply. */
 export const ANSWER_HEADER = "plasmid-answer";
@@ -31,6 +31,7 @@ export interface Hello {
 
 /** The server's reply to a `Hello`. */
 export interface Welcome extends Hello {
+  /** The id of the new login. */
   readonly session: string;
 }
 
@@ -52,12 +53,12 @@ const transcript = (hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">
 export const proveWelcome = (secret: string, hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">) =>
   sign(secret, "welcome", ...transcript(hello, welcome));
 
-/** Derives a session's key. Both sides compute it, so it is never sent. */
-export const sessionKey = (secret: string, hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">) =>
+/** Derives the key of a login. Both sides compute it, so it is never sent. */
+export const loginKey = (secret: string, hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">) =>
   sign(secret, "session", ...transcript(hello, welcome));
 
-/** The key that signs a channel's frames. It is unique to the channel. */
-export const channelKey = (key: string, counter: number) => sign(key, "channel", counter);
+/** The key that signs a tunnel's frames. It is unique to the tunnel. */
+export const tunnelKey = (key: string, counter: number) => sign(key, "channel", counter);
 
 /** Names the task queue of the nodes that share a secret and a version of the queue's protocol. */
 export const queueName = (secret: string, version: number) => sign(secret, "queue", version).slice(0, 12);

@@ -183,8 +183,8 @@ export class ClusterTasks implements Placement {
     return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#store.name };
   }
 
-  claimName(name: string): Promise<boolean> {
-    return this.#node.directory.claimActor(name);
+  reserveName(name: string): Promise<boolean> {
+    return this.#node.directory.reserveActor(name);
   }
 
   releaseName(name: string): Promise<void> {

@@ -14,10 +14,10 @@ import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
 import type { NodeService } from "../node-service.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
-import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./core/events.ts";
-import { isAnnouncedOnYield } from "./core/runner.ts";
 import { type CodeSource, type GuestCode, Refusal } from "./guest-code.ts";
 import { type HeldResults, promiseResult, readInline, writeInline } from "./results.ts";
+import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./state-machine/events.ts";
+import { isAnnouncedOnYield } from "./state-machine/runner.ts";
 import type { SentCall, SentResults } from "./task-messages.ts";
 
 /** The parts of a node's server that run tasks. */

@@ -3,11 +3,11 @@
 import * as is from "../../rpc/schema.ts";
 import { isActorDetails, isJobOptions, isRefWords, MAX_RESULTS } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
-import type { Batch, Message, Offer } from "./core/events.ts";
+import type { Batch, Message, Offer } from "./state-machine/events.ts";
 
 /** The URL path of each kind of message. */
 export const TaskPath = {
-  /** A `Batch` of claims, grants and reports. */
+  /** A `Batch` of bids, grants and reports. */
   BATCH: "/v1/cluster/tasks/batch",
   /** Asks for a bundle of a module. */
   BUNDLE: "/v1/cluster/tasks/bundle",
@@ -174,7 +174,7 @@ export function checkRequest<Path extends TaskPath>(path: Path, message: unknown
   return validator<unknown>(`a request for ${path}`, REQUEST_SCHEMAS[path])(message) as TaskRequests[Path];
 }
 
-/** The reply to a batch. `isStored`: the receiver has stored all the values that came with its reports. */
+/** `session`: the receiver's ID in the `Dialog`. `isStored`: it has stored all the values that came with the batch. */
 export type BatchReply = ReturnType<typeof checkBatchReply>;
 export const checkBatchReply = validator("a reply to a batch", is.object({ session: is.string, isStored: is.boolean }));
 

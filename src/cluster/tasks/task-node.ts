@@ -11,10 +11,10 @@ import { queueName } from "../link/protocol.ts";
 import type { NodeService } from "../node-service.ts";
 import type { ErrorLog } from "../settings.ts";
 import { SELF_CHECK_RETRY_MS } from "../timeouts.ts";
-import type { Member } from "./core/events.ts";
+import type { Member } from "./state-machine/events.ts";
 import { TaskPath, type TaskRequests } from "./task-messages.ts";
 
-/** The version of offers and of the messages in `core/events.ts`. Tasks stay among the nodes of one version. */
+/** The version of offers and of the messages in `state-machine/events.ts`. Tasks stay among the nodes of one version. */
 const QUEUE_VERSION = 1;
 
 /** How many peers are asked in one round whether they can reach this node. */

@@ -10,14 +10,14 @@ import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { MembershipEvent } from "../directory/members.ts";
 import type { ErrorLog } from "../settings.ts";
-import { MIN_SESSION_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
-import type { Batch, Effect, Event, Message } from "./core/events.ts";
-import { handle, isQuiet } from "./core/machine.ts";
-import { sessionIdFor } from "./core/sessions.ts";
-import { State } from "./core/state.ts";
+import { MIN_DIALOG_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
 import type { GuestCode } from "./guest-code.ts";
 import { Guests, type TaskParts } from "./guests.ts";
 import { collectResults, type HeldResults, readInline } from "./results.ts";
+import { dialogIdFor } from "./state-machine/dialogs.ts";
+import type { Batch, Effect, Event, Message } from "./state-machine/events.ts";
+import { handle, isQuiet } from "./state-machine/machine.ts";
+import { State } from "./state-machine/state.ts";
 import { Streams } from "./streams.ts";
 import {
   type BatchReply,
@@ -40,7 +40,7 @@ export interface QueueParts extends TaskParts {
   readonly place: (job: Job) => void;
 }
 
-/** Drives the state machine in `core`: feeds it events, and performs its effects. */
+/** Drives the state machine: feeds it events, and performs its effects. */
 export class TaskQueue implements ClusterQueue {
   readonly #parts: QueueParts;
   readonly #state: State;
@@ -69,7 +69,7 @@ export class TaskQueue implements ClusterQueue {
       epoch: node.peers.recordOf(node.number)!.epoch,
       orderMs: timeouts.taskOrderMs,
       silentMs: timeouts.fetchSilenceMs,
-      lostMs: Math.max(MIN_SESSION_LOSS_MS, 2 * node.directory.timeoutMs, 2 * timeouts.fetchSilenceMs),
+      lostMs: Math.max(MIN_DIALOG_LOSS_MS, 2 * node.directory.timeoutMs, 2 * timeouts.fetchSilenceMs),
       settleMs: node.directory.timeoutMs,
       scaleUpMs: parts.scaleUpMs,
     };
@@ -132,16 +132,16 @@ export class TaskQueue implements ClusterQueue {
   };
 
   async receive(node: string, batch: Batch): Promise<BatchReply> {
-    const next = (this.#state.sessions.get(node)?.receivedCount ?? 0) + 1;
+    const next = (this.#state.dialogs.get(node)?.receivedCount ?? 0) + 1;
     // What became of the values in a duplicate is no longer known.
     this.#isStored = batch.sequence === next;
     for (const message of batch.messages) {
       if (message.type !== "cancel") continue;
-      const job = this.#state.sessions.get(node)?.guests.get(message.number)?.job;
+      const job = this.#state.dialogs.get(node)?.guests.get(message.number)?.job;
       if (job !== undefined) job.cancelledBy ??= message.by;
     }
     this.emit({ type: "received", node, batch });
-    const reply = { session: sessionIdFor(this.#state, node), isStored: this.#isStored };
+    const reply = { session: dialogIdFor(this.#state, node), isStored: this.#isStored };
     // The other node holds its results only briefly after this reply.
     if (this.#remoteResults.length > 0) await this.#parts.node.held.reportNeeded(this.#remoteResults.splice(0));
     return reply;

@@ -2,8 +2,8 @@ import { isIntegerIn } from "../../base/arguments.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { DrainPath } from "../../cluster/drain/messages.ts";
 import { RECOVER_PATH, REFERENCED_PATH } from "../../cluster/lineage/messages.ts";
-import { serveChannel } from "../../cluster/link/channel-server.ts";
-import { CHANNEL_PATH, HELLO_PATH } from "../../cluster/link/protocol.ts";
+import { HELLO_PATH, TUNNEL_PATH } from "../../cluster/link/protocol.ts";
+import { serveTunnel } from "../../cluster/link/tunnel-server.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { checkReferencesRequest, checkRefsMessage } from "../../cluster/objects/messages.ts";
 import { FREE_MOVED_PATH } from "../../cluster/objects/moves/moved-objects.ts";
@@ -33,7 +33,7 @@ function taskMessage(path: TaskPath, about: string): [string, { about: string; a
   return [path, { about, answer: (_, peer, message, { tasks }) => tasks.answer(path, peer, message) }];
 }
 
-/** Handlers for messages between nodes, by path. Each message can arrive as an HTTP request or on a channel. */
+/** Handlers for messages between nodes, by path. Each message can arrive as an HTTP request or on a tunnel. */
 const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   "/v1/cluster/objects": {
     about: "Describes objects to another node, which holds references to them from then on.",
@@ -134,14 +134,14 @@ const MESSAGE_ROUTES = Object.entries(MESSAGES).map(
   }),
 );
 
-async function channel(call: ServerCall): Promise<void> {
+async function tunnel(call: ServerCall): Promise<void> {
   const { request, response, context } = call;
   const node = nodeOf(call);
   const peer = node.link.verify(request, new Uint8Array(0));
-  // Refuse new channels during shutdown, which they would delay. The peer then sends plain HTTP requests instead.
+  // Refuse new tunnels during shutdown, which they would delay. The peer then sends plain HTTP requests instead.
   if (context.stopping.aborted) throw stoppingError();
-  await serveChannel(response, {
-    key: node.link.channelKey(request),
+  await serveTunnel(response, {
+    key: node.link.tunnelKey(request),
     stopping: context.stopping,
     answer(path, message) {
       const entry = MESSAGES[path];
@@ -207,7 +207,7 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
   ...MESSAGE_ROUTES,
   {
     ...POST,
-    path: CHANNEL_PATH,
+    path: TUNNEL_PATH,
     about:
       "Opens a channel that carries another node's signed messages and their replies, until either side closes it.",
     answers: {
@@ -215,7 +215,7 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
       200: "signed frames in the body, without Upgrade",
       401: "the request is not signed by a cluster node",
     },
-    handle: channel,
+    handle: tunnel,
   },
   {
     ...PAYLOAD,

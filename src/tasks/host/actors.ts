@@ -78,7 +78,7 @@ export interface OtherNodes {
   /** Whether another node uses, not just caches, any of these objects. @throws (rejects) if a node doesn't reply */
   isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean>;
   /** Claims an actor name for this node. False if another node holds it. @throws (rejects) DirectoryUnavailableError */
-  claimName(name: string): Promise<boolean>;
+  reserveName(name: string): Promise<boolean>;
   releaseName(name: string): Promise<void>;
 }
 
@@ -183,7 +183,7 @@ export class Actors {
     const claim = { owner, isAbandoned: false };
     this.#claims.set(name, claim);
     await this.#endingOf(name);
-    if ((await this.others?.claimName(name)) === false) throw nameTakenError(name, this.#store.name);
+    if ((await this.others?.reserveName(name)) === false) throw nameTakenError(name, this.#store.name);
     if (claim.isAbandoned)
       throw this.#invalid("the actor's creator has exited or its pool has closed", "create it again");
   }

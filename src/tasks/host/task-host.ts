@@ -206,7 +206,7 @@ export class TaskHost {
   }
 
   async #claimLate(placement: Placement, name: string): Promise<void> {
-    if (!(await placement.claimName(name).catch(() => false))) this.loseActorName(name);
+    if (!(await placement.reserveName(name).catch(() => false))) this.loseActorName(name);
   }
 
   get progress(): Progress {

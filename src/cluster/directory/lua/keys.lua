@@ -21,6 +21,7 @@ local steady, time, seen_version, relied_on, sequence = unpack(cjson.decode(ARGV
 local cluster, nodes, versions = prefix .. 'cluster', prefix .. 'nodes', prefix .. 'version'
 local origin, settling = prefix .. 'origin', prefix .. 'settling'
 local function key(kind, node) return prefix .. kind .. ':' .. node end
+local function heartbeat_key(node) return key('lease', node) end
 local own, own_entries, lost = key('node', id), key('entries', id), key('lost', id)
 
 local function read(field)
@@ -193,7 +194,7 @@ end
 
 local function remove_member(entry, reason)
   discard_fields(entry.id)
-  unlink(key('node', entry.id), key('lost', entry.id), key('lease', entry.id))
+  unlink(key('node', entry.id), key('lost', entry.id), heartbeat_key(entry.id))
   redis.call('SREM', nodes, entry.id)
   set_member(entry.id, false)
   announce({ id = entry.id, gone = reason })

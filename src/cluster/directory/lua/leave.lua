@@ -7,7 +7,7 @@ if grace > 0 then
   entry.nameless = ARGV[7] == '1'
   entry.fence, entry.life = epoch_of(fence) .. '/closed', grace
   set_record(entry, record)
-  grant_lease(entry)
+  renew_heartbeat(entry)
   set_member(id, entry)
   announce(entry)
   sweep(0)

@@ -1,7 +1,7 @@
 -- Helpers of the scripts that change the membership.
 
-local function grant_lease(entry)
-  redis.call('SET', key('lease', entry.id), '1', 'PX', entry.life + KEY_SPARE_MS)
+local function renew_heartbeat(entry)
+  redis.call('SET', heartbeat_key(entry.id), '1', 'PX', entry.life + KEY_SPARE_MS)
   entry.deadline = nil
 end
 

@@ -30,7 +30,7 @@ end
 
 if not is_first and is_rolled_back() then
   for _, node in ipairs(redis.call('SMEMBERS', nodes)) do
-    unlink(key('node', node), key('entries', node), key('lost', node), key('lease', node))
+    unlink(key('node', node), key('entries', node), key('lost', node), heartbeat_key(node))
   end
   redis.call('DEL', nodes, versions)
   delete_cluster()
@@ -66,7 +66,7 @@ if is_same and (not previous or (not listed and #legacy_ids() > 0)) then outcome
 entry.tenure = entry.tenure or head.version
 set_member(id, entry)
 if not (previous and previous.tenure == entry.tenure and previous.record == record) then announce(entry) end
-grant_lease(entry)
+renew_heartbeat(entry)
 redis.call('HSET', own, 'fence', fence, 'record', record, 'indexed', '1', 'started', started)
 redis.call('SADD', own_entries, '')
 redis.call('SADD', nodes, id)

@@ -7,13 +7,13 @@ local entry = member(id)
 local unread = entry.taken or 0
 local last = acknowledged + unread - 1
 if unread > 0 and #redis.call('LRANGE', lost, last, last) == 0 then return 'STALE' end
-local has_lease = redis.call('PEXPIRE', key('lease', id), entry.life + KEY_SPARE_MS) == 1
+local has_heartbeat = redis.call('PEXPIRE', heartbeat_key(id), entry.life + KEY_SPARE_MS) == 1
 local is_changed = entry.record ~= record
 if is_changed then set_record(entry, record) end
-if is_changed or entry.awaited or entry.deadline or entry.taken or not has_lease then
+if is_changed or entry.awaited or entry.deadline or entry.taken or not has_heartbeat then
   if ARGV[9] == '1' then entry.awaited = nil end
   entry.taken = unread > BATCH and unread - BATCH or nil
-  grant_lease(entry)
+  renew_heartbeat(entry)
   set_member(id, entry)
 end
 if is_changed then announce(entry) end
@@ -23,7 +23,7 @@ for i = 10, #ARGV do
   local missing = cjson.decode(ARGV[i])
   if not member(missing.id) then
     missing.awaited, missing.fence, missing.tenure, missing.deadline = true, nil, nil, nil
-    redis.call('DEL', key('lease', missing.id))
+    redis.call('DEL', heartbeat_key(missing.id))
     set_member(missing.id, missing)
     maybe_legacy = maybe_legacy or missing.legacy
   end

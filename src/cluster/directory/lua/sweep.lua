@@ -1,8 +1,8 @@
--- Finds dead nodes and extends the TTLs of all keys. It visits every member, so it runs only when the earliest lease
--- can have run out, in whichever node's renewal comes first: `head.due` is the TTL that `nodes` will have then.
+-- Finds dead nodes and extends the TTLs of all keys. A sweep visits every member, so it runs only when a heartbeat can
+-- have expired, in whichever node's renewal comes first: `head.due` is the TTL that `nodes` will have then.
 --
--- A lease's TTL is the node's timeout plus KEY_SPARE_MS, so a lease that has run out differs from one that Redis has
--- evicted. Such a node becomes a suspect: it gets a `deadline`, and loses its lease so that its next renewal notices.
+-- A heartbeat's TTL is the node's timeout plus KEY_SPARE_MS, so an expired one differs from one that Redis has evicted.
+-- Its node becomes a suspect: it gets a `deadline`, and loses the heartbeat so that its next renewal notices.
 --
 -- Deadlines refer to `head.clock`, which advances by little more than the planned time between two sweeps. Neither an
 -- outage of Redis nor a step of its clock can therefore expel a node.
@@ -20,18 +20,18 @@ local function import_legacy_nodes()
   end
 end
 
--- Milliseconds until a node's lease runs out, or nil if the lease is missing.
+-- Milliseconds until a node's heartbeat expires, or nil if the heartbeat is missing.
 local function time_left(node)
   if maybe_legacy and member(node).legacy and not member(node).awaited then
     redis.pcall('PEXPIRE', key('node', node), LEGACY_NODE_LIFE_MS, 'LT')
     return redis.call('EXISTS', key('node', node)) * LEGACY_NODE_LIFE_MS
   end
-  local ttl = tonumber(redis.pcall('PTTL', key('lease', node))) or -1
+  local ttl = tonumber(redis.pcall('PTTL', heartbeat_key(node))) or -1
   if ttl < 0 then return nil end
   -- Redis's clock was set back.
   if ttl > head.ttl and ttl > member(node).life + KEY_SPARE_MS then
     ttl = member(node).life + KEY_SPARE_MS
-    redis.call('PEXPIRE', key('lease', node), ttl)
+    redis.call('PEXPIRE', heartbeat_key(node), ttl)
   end
   return ttl - KEY_SPARE_MS
 end
@@ -45,7 +45,7 @@ local function check(node)
     entry.deadline = head.clock + (left and 0 or entry.life) + SUSPECT_MS
     entry.has_left = entry.legacy and not entry.awaited and redis.call('SISMEMBER', nodes, node) == 0
     set_member(node, entry)
-    redis.call('DEL', key('lease', node))
+    redis.call('DEL', heartbeat_key(node))
   end
   if entry.deadline > head.clock then return entry.deadline - head.clock end
   -- What interrupted the caller's contact with the directory may still keep the suspect away.

@@ -5,20 +5,20 @@ import { decodeMessage, encodeToScratch, MAX_MESSAGE_BYTES } from "../../rpc/enc
 import { LinkError } from "../../rpc/link-error.ts";
 import { FrameKind, FrameReader, frameOf } from "./signed-frames.ts";
 
-/** The channel is closed if more than this many bytes are waiting for the peer to read them. */
+/** The tunnel is closed if more than this many bytes are waiting for the peer to read them. */
 const MAX_BUFFERED_BYTES = 4 * MAX_MESSAGE_BYTES;
 
-export interface ServedChannel {
+export interface ServedTunnel {
   /** The HMAC key that signs the frames. */
   readonly key: string;
-  /** Aborting this signal closes the channel. */
+  /** Aborting this signal closes the tunnel. */
   readonly stopping: AbortSignal;
   /** Returns the reply to a message. */
   answer(path: string, message: unknown): unknown;
 }
 
-/** Accepts a channel and replies to its messages. Resolves when the connection has closed. */
-export function serveChannel(response: ServerResponse, { key, stopping, answer }: ServedChannel): Promise<void> {
+/** Accepts a tunnel and replies to its messages. Resolves when the connection has closed. */
+export function serveTunnel(response: ServerResponse, { key, stopping, answer }: ServedTunnel): Promise<void> {
   const connection = accept(response, "application/octet-stream", stopping);
   const reader = new FrameReader(key);
   let last = 0;

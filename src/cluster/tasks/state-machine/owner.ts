@@ -2,14 +2,14 @@
 
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { send } from "./dialogs.ts";
 import type { Grant, Message } from "./events.ts";
 import { Failures } from "./failures.ts";
 import { MAX_OFFERS, retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";
-import { MAX_CLAIM } from "./room.ts";
+import { MAX_BID } from "./room.ts";
 import { canTake, codeOf, giveToScheduler, isMovable, isUnpinned, reroute, route } from "./routing.ts";
-import { send } from "./sessions.ts";
-import { nodeStream, type Session, type State, type Task } from "./state.ts";
+import { type Dialog, nodeStream, type State, type Task } from "./state.ts";
 
 /** A task that cannot run on its own node fails once others have been unable to fetch its arguments this often. */
 const MAX_FAILED_FETCHES = 3;
@@ -19,7 +19,7 @@ type MessageOf<Type extends Message["type"]> = Extract<Message, { type: Type }>;
 function newTask(state: State, job: Job, preferred: string): Task {
   const wasReady = job.state === "ready";
   const holdMs = PREFETCH_HOLD_MS;
-  return { job, state: "new", since: state.now, preferred, wasReady, holdMs, lane: undefined, session: undefined };
+  return { job, state: "new", since: state.now, preferred, wasReady, holdMs, group: undefined, dialog: undefined };
 }
 
 export function submit(state: State, job: Job, node: string | undefined): void {
@@ -53,56 +53,56 @@ export function locate(state: State, job: Job, node: string): void {
 
 export function cancel(state: State, job: Job): void {
   const task = state.tasks.get(job) ?? newTask(state, job, state.config.node);
-  if (task.session === undefined) giveToScheduler(state, task);
-  else send(state, task.session, { type: "cancel", number: job.number });
+  if (task.dialog === undefined) giveToScheduler(state, task);
+  else send(state, task.dialog, { type: "cancel", number: job.number });
 }
 
 /** Drops a job that the scheduler has ended. With `isKept`, a node that has it goes on. */
 export function close(state: State, job: Job, isKept: boolean): void {
   const task = state.tasks.get(job);
   if (task === undefined) return;
-  const { session } = task;
+  const { dialog } = task;
   state.transition(task, "gone");
-  if (session === undefined) return;
-  send(state, session, { type: "forget", number: job.number, isKept });
-  if (isKept) state.effects.push({ type: "collect", job, node: session.node, results: undefined });
+  if (dialog === undefined) return;
+  send(state, dialog, { type: "forget", number: job.number, isKept });
+  if (isKept) state.effects.push({ type: "collect", job, node: dialog.node, results: undefined });
 }
 
 export function disconnect(state: State, client: number): void {
-  for (const session of state.sessions.values())
-    if (session.servedClients.delete(client)) send(state, session, { type: "disconnect", client });
+  for (const dialog of state.dialogs.values())
+    if (dialog.servedClients.delete(client)) send(state, dialog, { type: "disconnect", client });
 }
 
-export function onClaim(state: State, session: Session, { lane: name, offer, room }: MessageOf<"claim">): void {
+export function onBid(state: State, dialog: Dialog, { lane: name, offer, room }: MessageOf<"claim">): void {
   const overflow = state.overflows.get(name);
-  const lane = overflow ?? state.lanes.get(name);
-  const member = state.members.get(session.node);
-  const waiting = overflow === undefined ? lane?.jobs.plainJobs() : overflowJobs(state, overflow);
+  const group = overflow ?? state.groups.get(name);
+  const member = state.members.get(dialog.node);
+  const waiting = overflow === undefined ? group?.jobs.plainJobs() : overflowJobs(state, overflow);
   const jobs: Job[] = [];
   // A grant that cannot be delivered would count as a lost attempt, so the first one is empty and tests the way.
-  const count = session.isConfirmed ? Math.min(room, MAX_CLAIM) : 0;
-  for (const job of waiting?.take(2 * MAX_CLAIM) ?? []) {
+  const count = dialog.isConfirmed ? Math.min(room, MAX_BID) : 0;
+  for (const job of waiting?.take(2 * MAX_BID) ?? []) {
     if (jobs.length === count) break;
     if (canTake(state, member, job)) jobs.push(job);
   }
-  const grants = jobs.map(job => grant(state, session, job));
+  const grants = jobs.map(job => grant(state, dialog, job));
   // A node that has no room left keeps the offer. One from a shared stream is also posted again for the others.
-  const isKept = jobs.length === room && lane?.offers.get(offer)?.stream === nodeStream(session.node);
-  // If there are too few offers for all nodes, one that has been served passes its own on. It claims again without.
-  if (lane !== undefined && (!isKept || (room > 0 && lane.nodes.length > MAX_OFFERS))) retract(state, lane, offer);
-  if (lane !== undefined && overflow === undefined && (session.isConfirmed || room === 0)) {
-    lane.busySince = Math.min(lane.busySince, state.now);
+  const isKept = jobs.length === room && group?.offers.get(offer)?.stream === nodeStream(dialog.node);
+  // If there are too few offers for all nodes, one that has been served passes its own on. It bids again without.
+  if (group !== undefined && (!isKept || (room > 0 && group.nodes.length > MAX_OFFERS))) retract(state, group, offer);
+  if (group !== undefined && overflow === undefined && (dialog.isConfirmed || room === 0)) {
+    group.busySince = Math.min(group.busySince, state.now);
     // Clients take turns.
-    if (jobs.length > 0) lane.jobs.levels[0]!.rotate(jobs[0]!.owner);
+    if (jobs.length > 0) group.jobs.levels[0]!.rotate(jobs[0]!.owner);
   }
-  if (room > 0) send(state, session, { type: "grant", grants });
+  if (room > 0) send(state, dialog, { type: "grant", grants });
 }
 
-function grant(state: State, session: Session, job: Job): Grant {
+function grant(state: State, dialog: Dialog, job: Job): Grant {
   const task = state.tasks.get(job) ?? newTask(state, job, state.config.node);
   if (task.state === "new") state.effects.push({ type: "schedule", event: { type: "sendAway", job } });
-  state.transition(task, "granted", session);
-  session.servedClients.add(job.owner);
+  state.transition(task, "granted", dialog);
+  dialog.servedClients.add(job.owner);
   const { number, owner: client, priority, call, retriesLeft } = job;
   const granted = { number, client, priority, call, holdMs: holdMsOf(state, task) };
   if (call.options.retries === 0) return granted;
@@ -118,12 +118,12 @@ function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {
   return leftMs > 0 ? Math.min(leftMs, ms ?? leftMs) : ms;
 }
 
-export function onStreaming(state: State, { granted, node }: Session, number: number): void {
+export function onStreaming(state: State, { granted, node }: Dialog, number: number): void {
   const job = granted.get(number)?.job;
   if (job?.call.stream) state.effects.push({ type: "streaming", job, node });
 }
 
-export function onDone(state: State, { granted, node }: Session, done: MessageOf<"done">): void {
+export function onDone(state: State, { granted, node }: Dialog, done: MessageOf<"done">): void {
   const task = granted.get(done.number);
   if (task === undefined) return;
   const { job } = task;
@@ -134,20 +134,20 @@ export function onDone(state: State, { granted, node }: Session, done: MessageOf
   );
 }
 
-export function onReturn(state: State, session: Session, { numbers, reason, detail }: MessageOf<"return">): void {
-  const name = state.nameOf(session.node);
+export function onReturn(state: State, dialog: Dialog, { numbers, reason, detail }: MessageOf<"return">): void {
+  const name = state.nameOf(dialog.node);
   for (const number of numbers.toReversed()) {
-    const task = session.granted.get(number);
+    const task = dialog.granted.get(number);
     if (task === undefined) continue;
     const { options } = task.job.call;
     if (reason === "refused") {
       const refusal = { why: detail, until: state.now + MODULE_REFUSAL_TTL_MS };
-      state.refusals.getOrInsert(codeOf(task.job.call), new Map()).set(session.node, refusal);
+      state.refusals.getOrInsert(codeOf(task.job.call), new Map()).set(dialog.node, refusal);
       state.transition(task, "parked");
     } else if (reason === "unfetched") {
       onUnfetched(state, task, `node ${name} could not fetch the arguments of task "${task.job.call.task}": ${detail}`);
     } else if (reason === "failed") {
-      onFailed(state, task, session.node);
+      onFailed(state, task, dialog.node);
     } else if (reason === "lost") {
       lose(state, task, `node ${name} could not fetch the arguments (${detail})`);
     } else if (reason === "interrupted" && (!options.idempotent || task.job.call.stream)) {
@@ -157,7 +157,7 @@ export function onReturn(state: State, session: Session, { numbers, reason, deta
       if (state.now - grantedAt >= task.holdMs) task.holdMs *= 2;
       route(state, task, true);
       // The time at the busy node counts towards the wait before the task moves away from its arguments.
-      if (task.lane !== undefined) task.lane.busySince = Math.min(task.lane.busySince, grantedAt);
+      if (task.group !== undefined) task.group.busySince = Math.min(task.group.busySince, grantedAt);
     }
   }
   if (reason === "refused") reroute(state);
@@ -189,13 +189,13 @@ export function lose(state: State, task: Task, why: string): void {
 }
 
 /** Ends the tasks on a silent node that are cancelled or past their timeout, which that node would otherwise enforce. */
-export function expireGrants(state: State, session: Session): void {
-  for (const task of session.granted.values()) {
+export function expireGrants(state: State, dialog: Dialog): void {
+  for (const task of dialog.granted.values()) {
     const { number, call } = task.job;
     const { timeoutMs = Number.POSITIVE_INFINITY } = call.options;
-    if (task.job.state === "away" && session.silentMs! < timeoutMs) continue;
-    send(state, session, { type: "forget", number, isKept: false });
-    const why = `node ${state.nameOf(session.node)} has not answered for longer than its timeout of ${timeoutMs} ms`;
+    if (task.job.state === "away" && dialog.silentMs! < timeoutMs) continue;
+    send(state, dialog, { type: "forget", number, isKept: false });
+    const why = `node ${state.nameOf(dialog.node)} has not answered for longer than its timeout of ${timeoutMs} ms`;
     const failure = { kind: "cancelled", message: `task "${call.task}" was cancelled: ${why}`, pid: 0 } as const;
     // The node has probably died, so an idempotent task gets another attempt.
     state.transition(task, "gone");

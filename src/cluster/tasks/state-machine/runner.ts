@@ -1,8 +1,9 @@
-/** The runner's side: reads offers, claims as many tasks as it has room for, and reports on them. */
+/** The runner's side: reads offers, bids for as many tasks as it has room for, and reports on them. */
 
 import { TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
 import { isFinal, type Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_DELAY_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { dialogWith, send } from "./dialogs.ts";
 import {
   type Grant,
   GUEST_TRANSITIONS,
@@ -14,15 +15,14 @@ import {
 } from "./events.ts";
 import { retract } from "./offers.ts";
 import { freeAmount, freeSlots, isIdle, roomFor } from "./room.ts";
-import { send, sessionWith } from "./sessions.ts";
 import {
   ANY_STREAM,
+  type Dialog,
   type HeldOffer,
   isOverflow,
   nodeStream,
   PLAIN_OVERFLOW,
   resourceStream,
-  type Session,
   type State,
 } from "./state.ts";
 
@@ -30,8 +30,8 @@ export function onOffers(state: State, stream: string, offers: readonly Offer[])
   state.reading.delete(stream);
   for (const offer of offers) {
     if (offer.owner === state.config.node) {
-      const lane = state.overflows.get(offer.lane);
-      if (lane !== undefined) retract(state, lane, offer.id);
+      const group = state.overflows.get(offer.lane);
+      if (group !== undefined) retract(state, group, offer.id);
       continue;
     }
     const key = keyOf(offer);
@@ -41,24 +41,24 @@ export function onOffers(state: State, stream: string, offers: readonly Offer[])
   }
 }
 
-function keyOf({ owner, lane }: Offer): string {
-  return `${owner} ${lane}`;
+function keyOf({ owner, lane: group }: Offer): string {
+  return `${owner} ${group}`;
 }
 
-/** Claims the offers that this node has room for, and reads more. */
+/** Bids on the offers that this node has room for, and reads more. */
 export function pull(state: State): void {
   if (state.isDraining || !state.isOnline) {
     // A read that began earlier may still bring an offer, which the other nodes would miss until it expires.
     for (const { offer, isReported } of state.held.values())
       if (!isReported && state.members.has(offer.owner))
-        send(state, sessionWith(state, offer.owner), { type: "claim", lane: offer.lane, offer: offer.id, room: 0 });
+        send(state, dialogWith(state, offer.owner), { type: "claim", lane: offer.lane, offer: offer.id, room: 0 });
     state.held.clear();
     return;
   }
-  // A node whose own jobs wait for space claims nothing, and would only read the offers for those jobs.
+  // A node whose own jobs wait for space makes no bids, and would only read the offers for those jobs.
   const hasRoom = freeSlots(state) > 0 && state.scheduler.throttled.size === 0;
   state.idleSince = hasRoom ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
-  if (state.held.size > 0) claim(state);
+  if (state.held.size > 0) placeBids(state);
   // A node always reads its own stream, to tell the owners when it is busy.
   read(state, nodeStream(state.config.node));
   for (const name in state.resources)
@@ -67,26 +67,26 @@ export function pull(state: State): void {
   else if (state.idleSince <= state.now && !state.reading.has(ANY_STREAM)) state.wakeIn(OFFER_DELAY_MS);
 }
 
-function claim(state: State): void {
+function placeBids(state: State): void {
   const rank = (offer: Offer) => Number(isOverflow(offer));
   const sorted = [...state.held].sort(
     ([, { offer: a }], [, { offer: b }]) => b.priority - a.priority || rank(a) - rank(b),
   );
   for (const [key, held] of sorted) {
-    const { owner, lane, id } = held.offer;
+    const { owner, lane: group, id } = held.offer;
     // An owner that is not listed has just joined, or has died.
     const isKnown = state.members.has(owner);
     const room = isKnown ? roomFor(state, held) : 0;
     if (room > 0 || state.now >= held.expiresAt) state.held.delete(key);
-    // The room that an unanswered claim reserves may not be used.
-    const isWaiting = state.sessions.get(owner)?.claims.some(({ since }) => since > state.now - OFFER_TTL_MS);
+    // The room that an unanswered bid reserves may not be used.
+    const isWaiting = state.dialogs.get(owner)?.bids.some(({ since }) => since > state.now - OFFER_TTL_MS);
     if (room === 0 && (held.isReported || !isKnown || isWaiting)) continue;
     held.isReported = true;
-    const session = sessionWith(state, owner);
-    send(state, session, { type: "claim", lane, offer: id, room });
+    const dialog = dialogWith(state, owner);
+    send(state, dialog, { type: "claim", lane: group, offer: id, room });
     if (room === 0) continue;
-    session.claims.push({ held, room, since: state.now });
-    state.claiming.add(session);
+    dialog.bids.push({ held, room, since: state.now });
+    state.bidding.add(dialog);
     state.isHelping = isOverflow(held.offer);
   }
   if (state.held.size > 0) state.wakeIn(OFFER_DELAY_MS);
@@ -102,30 +102,30 @@ function read(state: State, stream: string): void {
   state.effects.push({ type: "read", stream });
 }
 
-export function onGrant(state: State, session: Session, grants: readonly Grant[]): void {
-  const claim = session.claims.shift();
-  const isFilled = claim?.room === grants.length;
+export function onGrant(state: State, dialog: Dialog, grants: readonly Grant[]): void {
+  const bid = dialog.bids.shift();
+  const isFilled = bid?.room === grants.length;
   state.lastGrantSize = isFilled ? grants.length : 0;
-  // The lane probably has more, so the next claim does not wait for an offer through Redis.
-  if (isFilled) state.held.getOrInsert(keyOf(claim.held.offer), { ...claim.held, since: state.now });
-  if (session.claims.length === 0) state.claiming.delete(session);
+  // The group probably has more, so the next bid does not wait for an offer through Redis.
+  if (isFilled) state.held.getOrInsert(keyOf(bid.held.offer), { ...bid.held, since: state.now });
+  if (dialog.bids.length === 0) state.bidding.delete(dialog);
   if (state.isDraining) {
     const numbers = grants.map(({ number }) => number);
-    sendReturn(state, session, numbers, "unstarted", "");
+    sendReturn(state, dialog, numbers, "unstarted", "");
     return;
   }
   for (const grant of grants) {
     const client =
-      session.clients.get(grant.client) ??
-      session.clients.getOrInsert(grant.client, {
-        owner: session.node,
+      dialog.clients.get(grant.client) ??
+      dialog.clients.getOrInsert(grant.client, {
+        owner: dialog.node,
         number: grant.client,
         guestCount: 0,
         hasEnded: false,
       });
     const guest: Guest = { grant, client, since: state.now, state: "arriving", job: undefined };
     client.guestCount++;
-    session.guests.set(grant.number, guest);
+    dialog.guests.set(grant.number, guest);
     state.guests.add(guest);
     state.preparing.add(guest);
     if (grant.call.stream && !isAnnouncedOnYield(grant)) state.unannounced.add(guest);
@@ -148,7 +148,7 @@ function moveGuest(state: State, guest: Guest, to: GuestState): void {
   if (from === "arriving") state.arriving.delete(client, guest);
   if (to === "scheduled") return;
   state.unannounced.delete(guest);
-  if (from !== "detached") state.sessions.get(client.owner)!.guests.delete(grant.number);
+  if (from !== "detached") state.dialogs.get(client.owner)!.guests.delete(grant.number);
   if (to === "detached") return;
   state.guests.delete(guest);
   state.preparing.delete(guest);
@@ -177,7 +177,7 @@ export function announceStreams(state: State): void {
   for (const guest of state.unannounced) {
     if (!hasStarted(guest.job)) continue;
     state.unannounced.delete(guest);
-    send(state, sessionOf(state, guest), { type: "streaming", number: guest.grant.number });
+    send(state, dialogOf(state, guest), { type: "streaming", number: guest.grant.number });
     state.effects.push({ type: "announced", guest });
   }
 }
@@ -185,7 +185,7 @@ export function announceStreams(state: State): void {
 export function onFinished(state: State, guest: Guest, hasFailed: boolean, results: unknown): void {
   if (guest.state === "gone") return;
   if (guest.state !== "detached")
-    send(state, sessionOf(state, guest), { type: "done", number: guest.grant.number, hasFailed, results });
+    send(state, dialogOf(state, guest), { type: "done", number: guest.grant.number, hasFailed, results });
   moveGuest(state, guest, "gone");
 }
 
@@ -204,15 +204,15 @@ export function onFailed(state: State, job: Job): void {
 /** Returns guests of one owner, in the order in which they were granted. */
 function giveBack(state: State, guests: readonly Guest[], reason: ReturnReason, detail = ""): void {
   const numbers = guests.filter(isAttached).map(({ grant }) => grant.number);
-  if (numbers.length > 0) sendReturn(state, sessionOf(state, guests[0]!), numbers, reason, detail);
+  if (numbers.length > 0) sendReturn(state, dialogOf(state, guests[0]!), numbers, reason, detail);
   for (const guest of guests) if (guest.state !== "gone") drop(state, guest, reason === "failed");
 }
 
 // Consecutive returns share a message, so that the owner can restore their order.
-function sendReturn(state: State, session: Session, numbers: number[], reason: ReturnReason, detail: string): void {
-  const last = session.outbox.at(-1);
+function sendReturn(state: State, dialog: Dialog, numbers: number[], reason: ReturnReason, detail: string): void {
+  const last = dialog.outbox.at(-1);
   if (last?.type === "return" && last.reason === reason && last.detail === detail) last.numbers.push(...numbers);
-  else send(state, session, { type: "return", numbers, reason, detail });
+  else send(state, dialog, { type: "return", numbers, reason, detail });
 }
 
 /** Takes guests back from workers, where they may be queued behind a task that outlasts the node. */
@@ -235,9 +235,9 @@ export function giveBackSurplus(state: State): void {
     if (index >= state.slots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
     return mayMove && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
-  for (const { node, guests, claims } of state.sessions.values()) {
-    // The answer to a claim would overtake the returned tasks.
-    if (claims.length > 0 && !state.isDraining) continue;
+  for (const { node, guests, bids } of state.dialogs.values()) {
+    // The answer to a bid would overtake the returned tasks.
+    if (bids.length > 0 && !state.isDraining) continue;
     const all = [...guests.values()];
     // Later guests go too, or they would overtake.
     const first = state.isDraining ? 0 : all.findIndex(isStale);
@@ -266,8 +266,8 @@ export function onForget(state: State, guest: Guest, isKept: boolean): void {
   moveGuest(state, guest, "detached");
 }
 
-export function endClient(state: State, session: Session, client: GuestClient): void {
-  session.clients.delete(client.number);
+export function endClient(state: State, dialog: Dialog, client: GuestClient): void {
+  dialog.clients.delete(client.number);
   client.hasEnded = true;
   if (client.guestCount === 0) state.effects.push({ type: "disconnect", client });
 }
@@ -295,6 +295,6 @@ function isAttached({ state }: Guest): boolean {
   return state === "arriving" || state === "scheduled";
 }
 
-function sessionOf(state: State, { client }: Guest): Session {
-  return state.sessions.get(client.owner)!;
+function dialogOf(state: State, { client }: Guest): Dialog {
+  return state.dialogs.get(client.owner)!;
 }

@@ -4,11 +4,11 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { CHANNEL_POLL_MS, CHANNEL_REPLY_TIMEOUT_MS } from "../timeouts.ts";
+import { TUNNEL_POLL_MS, TUNNEL_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { type Frame, FrameKind, FrameReader, frameOf } from "./signed-frames.ts";
 
-/** The channel closed before the reply arrived. The message can be resent as an HTTP request. */
-export class ChannelLost extends Error {}
+/** The tunnel closed before the reply arrived. The message can be resent as an HTTP request. */
+export class TunnelLost extends Error {}
 
 interface Pending {
   readonly sentMs: number;
@@ -17,7 +17,7 @@ interface Pending {
 }
 
 /** A connection to another node that lasts until it is idle. HTTP headers would dominate the cost of short messages. */
-export class ChannelClient {
+export class TunnelClient {
   readonly #connection: Connection;
   readonly #key: string;
   readonly #pending = new Map<number, Pending>();
@@ -30,7 +30,7 @@ export class ChannelClient {
   constructor(connection: Connection, key: string, host: string) {
     this.#connection = connection;
     this.#key = key;
-    this.#timer = startInterval(() => this.#checkTimeout(host), CHANNEL_POLL_MS).unref();
+    this.#timer = startInterval(() => this.#checkTimeout(host), TUNNEL_POLL_MS).unref();
     const reader = new FrameReader(key);
     connection.read(chunk => {
       for (const frame of reader.read(chunk)) this.#receive(frame);
@@ -42,9 +42,9 @@ export class ChannelClient {
     return this.#isOpen;
   }
 
-  /** Sends a message to a path and returns the reply. @throws (rejects) ChannelLost; NodeUnavailableError; LinkError */
+  /** Sends a message to a path and returns the reply. @throws (rejects) TunnelLost; NodeUnavailableError; LinkError */
   send(path: string, message: unknown): Promise<unknown> {
-    if (!this.#isOpen) return Promise.reject(new ChannelLost());
+    if (!this.#isOpen) return Promise.reject(new TunnelLost());
     const number = ++this.#sent;
     const frame = frameOf(this.#key, { kind: FrameKind.REQUEST, number, body: encodeToScratch([path, message]) });
     return new Promise((resolve, reject) => {
@@ -58,7 +58,7 @@ export class ChannelClient {
     this.#isOpen = false;
     this.#timer.cancel();
     this.#connection.close();
-    for (const { reject } of this.#pending.values()) reject(new ChannelLost());
+    for (const { reject } of this.#pending.values()) reject(new TunnelLost());
     this.#pending.clear();
   }
 
@@ -75,7 +75,7 @@ export class ChannelClient {
   #checkTimeout(host: string): void {
     const [oldest] = this.#pending.values();
     if (oldest === undefined && now() - this.#repliedMs >= timeouts.idleLinkMs) this.close();
-    if (oldest === undefined || now() - oldest.sentMs < CHANNEL_REPLY_TIMEOUT_MS) return;
+    if (oldest === undefined || now() - oldest.sentMs < TUNNEL_REPLY_TIMEOUT_MS) return;
     oldest.reject(new NodeUnavailableError(`the node at ${host} does not answer in time`));
     this.close();
   }

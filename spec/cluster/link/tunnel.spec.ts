@@ -8,12 +8,12 @@ import { temporaryFolder } from "../../support/program.ts";
 import { until } from "../../support/until.ts";
 import { GUEST, LinkNode, SECRET } from "./link-node.ts";
 
-/** Sends messages until the client uses a channel. */
-async function openChannel(home: LinkNode, client: LinkClient): Promise<void> {
-  const before = home.inChannels;
+/** Sends messages until the client uses a tunnel. */
+async function openTunnel(home: LinkNode, client: LinkClient): Promise<void> {
+  const before = home.inTunnels;
   await until(async () => {
     await client.send("/echo", "hello");
-    return home.inChannels > before;
+    return home.inTunnels > before;
   });
   home.accepted.length = 0;
 }
@@ -21,7 +21,7 @@ async function openChannel(home: LinkNode, client: LinkClient): Promise<void> {
 test("messages of all sizes share one connection, and each gets its own answer", async () => {
   await using home = await LinkNode.start();
   using client = home.client();
-  await openChannel(home, client);
+  await openTunnel(home, client);
   home.work = async message => {
     await Bun.sleep(((message as Uint8Array).length % 3) * 5);
     return message;
@@ -32,24 +32,24 @@ test("messages of all sizes share one connection, and each gets its own answer",
   expect(home.accepted.map(([peer]) => peer)).toEqual(messages.map(() => GUEST));
 });
 
-test("an error of the other node arrives with its code, and the channel stays open", async () => {
+test("an error of the other node arrives with its code, and the tunnel stays open", async () => {
   await using home = await LinkNode.start();
   using client = home.client();
-  await openChannel(home, client);
-  const { inChannels } = home;
+  await openTunnel(home, client);
+  const { inTunnels } = home;
   home.work = () => {
     throw new LinkError("ERR_PLASMID_TEST", "no");
   };
   await expect(client.send("/echo", 1)).rejects.toMatchObject({ code: "ERR_PLASMID_TEST", message: "no" });
   home.work = message => message;
   expect(await client.send("/echo", 2)).toBe(2);
-  expect(home.inChannels).toBe(inChannels + 2);
+  expect(home.inTunnels).toBe(inTunnels + 2);
 });
 
-test("a message gets its reply even if the channel closes, and a new channel is opened", async () => {
+test("a message gets its reply even if the tunnel closes, and a new tunnel is opened", async () => {
   await using home = await LinkNode.start();
   using client = home.client();
-  await openChannel(home, client);
+  await openTunnel(home, client);
   home.work = async message => {
     await Bun.sleep(50);
     return message;
@@ -60,15 +60,15 @@ test("a message gets its reply even if the channel closes, and a new channel is 
   expect(await answer).toBe("kept");
   home.stopping = new AbortController();
   home.restart();
-  await openChannel(home, client);
+  await openTunnel(home, client);
 });
 
-test.skipIf(withoutOpenssl)("a channel works with TLS", async () => {
+test.skipIf(withoutOpenssl)("a tunnel works with TLS", async () => {
   using folder = temporaryFolder("channel");
   const { key, text: cert } = selfSigned(folder.path);
   await using home = await LinkNode.start({}, { tls: { key: readFileSync(key, "utf8"), cert } });
   using client = new LinkClient(`https://localhost:${home.port}`, { node: GUEST, secret: SECRET, authority: cert });
-  await openChannel(home, client);
+  await openTunnel(home, client);
   expect(await client.send("/echo", 1)).toBe(1);
 });
 

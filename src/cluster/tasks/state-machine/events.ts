@@ -24,14 +24,15 @@ export interface Member {
   readonly isForeign?: boolean;
 }
 
-/** A stream entry. It says that tasks wait in one of the owner's lanes. A claim decides which of them are granted. */
+/** A stream entry. It says that tasks wait in one of the owner's groups. Which of them are granted is decided at a bid. */
 export interface Offer extends Requirements {
   readonly owner: string;
   readonly id: number;
+  /** The name of the `Group`. */
   readonly lane: string;
-  /** The highest priority in the lane. */
+  /** The highest priority in the group. */
   readonly priority: number;
-  /** The tasks wait for a busy node, so only an idle one should claim them. Release 0.3 omits it. */
+  /** The tasks wait for a busy node, so only an idle one should bid for them. Release 0.3 omits it. */
   readonly isOverflow?: boolean | undefined;
 }
 
@@ -65,7 +66,8 @@ export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched"
 
 export type Message =
   | { type: "ping" | "pong" }
-  // From the runner. A claim with a `room` of 0 only reports that the runner is busy, and is not answered.
+  // From the runner.
+  /** A bid for `room` tasks of the group `lane`. With 0, it only reports that the runner is busy, and gets no answer. */
   | { type: "claim"; lane: string; offer: number; room: number }
   /** A generator has started, so the owner can fetch its values. */
   | { type: "streaming"; number: number }
@@ -81,7 +83,7 @@ export type Message =
   | { type: "forget"; number: number; isKept: boolean }
   | { type: "disconnect"; client: number };
 
-/** Messages from one end of a session to the other. Without `to`, it is empty and opens the session. */
+/** Messages from one end of a dialog to the other. Without `to`, it is empty and opens the dialog. */
 export interface Batch {
   readonly from: string;
   readonly to: string | undefined;
@@ -94,7 +96,7 @@ export interface GuestClient {
   readonly owner: string;
   readonly number: number;
   guestCount: number;
-  /** It has disconnected, or its session has ended. */
+  /** It has disconnected, or its dialog has ended. */
   hasEnded: boolean;
 }
 
@@ -123,7 +125,7 @@ export const GUEST_TRANSITIONS = {
 export type GuestState = keyof typeof GUEST_TRANSITIONS;
 
 export type Event =
-  /** Posts and claims offers, and sends messages. Send it after each batch of events, here or in the scheduler. */
+  /** Posts offers, bids on those of others, and sends messages. Send it after each batch of events, here or in the scheduler. */
   | { type: "dispatch" }
   | { type: "tick" }
   /** While it drains, the node takes no tasks, and returns those that it has not started. */
@@ -137,7 +139,7 @@ export type Event =
   | { type: "health"; isUp: boolean; problem: string | undefined }
   /** Answers "read". `offers` is empty if the read has failed or timed out. */
   | { type: "offers"; stream: string; offers: readonly Offer[] }
-  // From other nodes. After "received", the host replies with `sessionIdFor`.
+  // From other nodes. After "received", the host replies with `dialogIdFor`.
   | { type: "received"; node: string; batch: Batch }
   /** Answers "send". `reply` is undefined if the request has failed. */
   | { type: "sent"; node: string; batch: Batch; reply: string | undefined }

@@ -1,43 +1,43 @@
-/** Keeps a bounded window of offers in the streams for each lane that has tasks. */
+/** Keeps a bounded window of offers in the streams for each group that has tasks. */
 
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_TTL_MS } from "../../timeouts.ts";
+import { dialogWith, ping } from "./dialogs.ts";
 import { isAvailable } from "./routing.ts";
-import { ping, sessionWith } from "./sessions.ts";
-import { ANY_STREAM, type Lane, nodeStream, PLAIN_OVERFLOW, resourceStream, type State } from "./state.ts";
+import { ANY_STREAM, type Group, nodeStream, PLAIN_OVERFLOW, resourceStream, type State } from "./state.ts";
 
-/** The maximum number of open offers of a lane. */
+/** The maximum number of open offers of a group. */
 export const MAX_OFFERS = 32;
 
 export function updateOffers(state: State): void {
-  for (const lane of state.lanes.values()) {
-    updateWindow(state, lane, lane.jobs.size, lane.jobs.plainJobs().next().value);
-    if (lane.jobs.size === 0) state.lanes.delete(lane.name);
+  for (const group of state.groups.values()) {
+    updateWindow(state, group, group.jobs.size, group.jobs.plainJobs().next().value);
+    if (group.jobs.size === 0) state.groups.delete(group.name);
   }
 }
 
-export function retract(state: State, lane: Lane, id: number): void {
-  const open = lane.offers.get(id);
+export function retract(state: State, group: Group, id: number): void {
+  const open = group.offers.get(id);
   if (open === undefined) return;
-  lane.offers.delete(id);
+  group.offers.delete(id);
   state.effects.push({ type: "retract", stream: open.stream, offer: open.offer });
 }
 
 /** Keeps offers open for `count` jobs, of which `first` has the highest priority. */
-export function updateWindow(state: State, lane: Lane, count: number, first: Job | undefined): void {
-  const { offers, nodes } = lane;
-  const isOverflow = state.overflows.has(lane.name);
+export function updateWindow(state: State, group: Group, count: number, first: Job | undefined): void {
+  const { offers, nodes } = group;
+  const isOverflow = state.overflows.has(group.name);
   const size = Math.min(count, nodes.length, MAX_OFFERS);
   for (const [id, { offer, since }] of offers) {
     const hasExpired = state.now - since >= OFFER_TTL_MS;
     if (size > 0 && !hasExpired && offer.priority === first!.priority) continue;
-    retract(state, lane, id);
+    retract(state, group, id);
     // The nodes may be busy, or unable to reach this one.
-    if (hasExpired && !isOverflow) for (const node of nodes.slice(0, MAX_OFFERS)) ping(state, sessionWith(state, node));
+    if (hasExpired && !isOverflow) for (const node of nodes.slice(0, MAX_OFFERS)) ping(state, dialogWith(state, node));
   }
   if (size === 0 || offers.size >= Math.min(nodes.length, MAX_OFFERS)) return;
-  for (const stream of streamsFor(state, lane, size)) {
-    const { name, requirements } = lane;
+  for (const stream of streamsFor(state, group, size)) {
+    const { name, requirements } = group;
     const offer = {
       owner: state.config.node,
       id: ++state.lastId,
@@ -53,29 +53,29 @@ export function updateWindow(state: State, lane: Lane, count: number, first: Job
 
 // The streams that need another offer. A shared stream is used only if each of its readers may take the tasks, because
 // any other reader would swallow the offers. Otherwise each node is addressed, since it is unknown which has room.
-function streamsFor(state: State, lane: Lane, size: number): string[] {
-  const shared = sharedStreamOf(state, lane);
-  if (shared !== undefined) return Array.from({ length: size - lane.offers.size }, () => shared);
-  const open = new Set(lane.offers.values().map(({ stream }) => stream));
-  const nodes = lane.nodes.filter(node => !open.has(nodeStream(node)));
+function streamsFor(state: State, group: Group, size: number): string[] {
+  const shared = sharedStreamOf(state, group);
+  if (shared !== undefined) return Array.from({ length: size - group.offers.size }, () => shared);
+  const open = new Set(group.offers.values().map(({ stream }) => stream));
+  const nodes = group.nodes.filter(node => !open.has(nodeStream(node)));
   const first = state.lastId % nodes.length;
-  const loadOf = (node: string) => state.sessions.get(node)?.granted.size ?? 0;
+  const loadOf = (node: string) => state.dialogs.get(node)?.granted.size ?? 0;
   return [...nodes.slice(first), ...nodes.slice(0, first)]
     .sort((a, b) => loadOf(a) - loadOf(b))
-    .slice(0, MAX_OFFERS - lane.offers.size)
+    .slice(0, MAX_OFFERS - group.offers.size)
     .map(nodeStream);
 }
 
-function sharedStreamOf(state: State, lane: Lane): string | undefined {
-  const [name] = Object.keys(lane.requirements.resources ?? {});
-  const isPlain = lane.name === PLAIN_OVERFLOW;
+function sharedStreamOf(state: State, group: Group): string | undefined {
+  const [name] = Object.keys(group.requirements.resources ?? {});
+  const isPlain = group.name === PLAIN_OVERFLOW;
   // A reader that has too little of the resource left for one offer misses the next, so nodes are addressed if possible.
-  if (!isPlain && (name === undefined || lane.nodes.length <= MAX_OFFERS)) return undefined;
+  if (!isPlain && (name === undefined || group.nodes.length <= MAX_OFFERS)) return undefined;
   // This node would read its own offers. Only the overflow posts them again at a limited rate.
-  if (!state.overflows.has(lane.name) && name! in state.resources) return undefined;
+  if (!state.overflows.has(group.name) && name! in state.resources) return undefined;
   const readers = [...state.members.values()].filter(
     member => isAvailable(state, member) && (isPlain ? member.workers > 0 : name! in member.resources),
   );
-  if (readers.length !== lane.nodes.length) return undefined;
+  if (readers.length !== group.nodes.length) return undefined;
   return isPlain ? ANY_STREAM : resourceStream(name!);
 }

@@ -6,10 +6,10 @@ import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../ti
 import type { Guest, Requirements } from "./events.ts";
 import { type HeldOffer, isOverflow, type State } from "./state.ts";
 
-/** The maximum number of tasks in one claim. */
-export const MAX_CLAIM = 512;
+/** The maximum number of tasks in one bid. */
+export const MAX_BID = 512;
 
-/** No more is claimed while this many guests are here, even if all of them only wait. */
+/** A node makes no more bids while this many guests are here, even if all of them only wait. */
 export const MAX_GUESTS = 4096;
 
 /** Short tasks are prefetched up to this many times the length of the workers' queues. */
@@ -18,10 +18,10 @@ const PREFETCH_FACTOR = 16;
 /** Tasks of a few milliseconds are prefetched up to this many per worker, to cover the time of a round trip. */
 const BRIEF_TASKS_PER_WORKER = 4;
 
-/** The slots that no job here and no claim is about to use. Negative if jobs are queued. */
+/** The slots that no job here and no bid is about to use. Negative if jobs are queued. */
 export function freeSlots(state: State): number {
   const { usedSlots, ready, resources } = state.scheduler;
-  let needed = ready.plainCount + claimed(state, slotsOf);
+  let needed = ready.plainCount + reserved(state, slotsOf);
   for (const { special } of ready.levels)
     for (const { first, size } of special.values()) if (resources.fits(first!)) needed += size * first!.cpus;
   for (const guest of state.preparing) {
@@ -32,11 +32,11 @@ export function freeSlots(state: State): number {
   return state.slots - usedSlots - needed;
 }
 
-/** How much of a resource is neither in use nor needed by a guest or a claim. */
+/** How much of a resource is neither in use nor needed by a guest or a bid. */
 export function freeAmount(state: State, name: string): number {
   const { resources } = state.scheduler;
   const amountOf = (requirements: Requirements) => requirements.resources?.[name] ?? 0;
-  let needed = (resources.used.get(name) ?? 0) + claimed(state, amountOf);
+  let needed = (resources.used.get(name) ?? 0) + reserved(state, amountOf);
   for (const guest of state.guestResources.used.get(name) ? state.guests : []) {
     // A guest that has long been waiting for its arguments may depend on a task that needs the same resource.
     const isStuck = guest.job?.state === "waiting" && !state.preparing.has(guest);
@@ -47,7 +47,7 @@ export function freeAmount(state: State, name: string): number {
 
 /** How many tasks with these requirements could start now in `slots`. */
 export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirements, slots = freeSlots(state)): number {
-  let room = cpus === 0 ? MAX_CLAIM : slots / cpus;
+  let room = cpus === 0 ? MAX_BID : slots / cpus;
   for (const [name, amount] of Object.entries(resources)) room = Math.min(room, freeAmount(state, name) / amount);
   return Math.max(0, Math.floor(room));
 }
@@ -57,7 +57,7 @@ export function isIdle({ idleSince, isHelping, now }: State): boolean {
   return now - idleSince >= (isHelping ? 0 : OFFER_DELAY_MS);
 }
 
-/** The number of tasks to claim for an offer. */
+/** The number of tasks to bid for. */
 export function roomFor(state: State, { offer, since }: HeldOffer): number {
   // A throttled job shows that the byte budget is used up.
   if (state.scheduler.throttled.size > 0 || state.slots === 0) return 0;
@@ -66,14 +66,14 @@ export function roomFor(state: State, { offer, since }: HeldOffer): number {
   let slots = freeSlots(state);
   // Without a turn in the local queue, tasks that need this node would starve behind those of its own clients.
   if (slots < cpus && !isOverflow(offer) && state.now - since >= BUSY_NODE_TURN_MS) slots = slotsForTurn(state, cpus);
-  const taken = state.guests.size + claimed(state, () => 1);
+  const taken = state.guests.size + reserved(state, () => 1);
   const room = Math.max(freeRoom(state, offer, slots), prefetchRoom(state, offer, taken));
-  return Math.max(0, Math.min(room, MAX_CLAIM, MAX_GUESTS - taken));
+  return Math.max(0, Math.min(room, MAX_BID, MAX_GUESTS - taken));
 }
 
 // Generators mostly wait, so they don't count. Neither do narrower guests, behind which a wide task would starve.
 function slotsForTurn(state: State, cpus: number): number {
-  let slots = state.slots - claimed(state, slotsOf);
+  let slots = state.slots - reserved(state, slotsOf);
   for (const { grant } of state.guests) {
     const { stream, options } = grant.call;
     if (!stream && slotsOf(options) >= cpus) slots -= slotsOf(options);
@@ -81,7 +81,7 @@ function slotsForTurn(state: State, cpus: number): number {
   return slots;
 }
 
-// A round trip takes longer than many short tasks. Their claims start small and double while they are filled.
+// A round trip takes longer than many short tasks. Their bids start small and double while they are filled.
 function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requirements, taken: number): number {
   if (scheduler.ready.size > guests.size || slotsOf(offer) > 1) return 0;
   let depth = 0;
@@ -93,12 +93,11 @@ function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requir
   return 2 * taken > depth ? 0 : Math.min(depth - taken, 2 * lastGrantSize);
 }
 
-// What the unanswered claims reserve. One that its owner does not answer must not block this node for long.
-function claimed({ claiming, now }: State, amountOf: (requirements: Requirements) => number): number {
+// What the unanswered bids reserve. One that its owner does not answer must not block this node for long.
+function reserved({ bidding, now }: State, amountOf: (requirements: Requirements) => number): number {
   let sum = 0;
-  for (const { claims } of claiming)
-    for (const { held, room, since } of claims)
-      if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(held.offer);
+  for (const { bids } of bidding)
+    for (const { held, room, since } of bids) if (now - since < ARGUMENT_ARRIVAL_MS) sum += room * amountOf(held.offer);
   return sum;
 }
 

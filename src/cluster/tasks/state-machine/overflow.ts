@@ -5,16 +5,16 @@ import { OFFER_DELAY_MS } from "../../timeouts.ts";
 import { MAX_OFFERS, retract, updateWindow } from "./offers.ts";
 import { freeRoom } from "./room.ts";
 import { canRunHere, canTake, fits, giveToScheduler, isAvailable, isMovable, requirementsOf } from "./routing.ts";
-import { Lane, overflowName, PLAIN_OVERFLOW, type State } from "./state.ts";
+import { Group, overflowName, PLAIN_OVERFLOW, type State } from "./state.ts";
 
 /** How many jobs of a queue are searched for those that may move. */
 const MAX_SCANNED_JOBS = 1024;
 
-/** How many queues and lanes are searched. Each job may have other requirements, and so a queue of its own. */
+/** How many queues and groups are searched. Each job may have other requirements, and so a queue of its own. */
 const MAX_SCANNED_QUEUES = 256;
 
 /** Jobs with at most this many different requirements are offered at once. */
-const MAX_OFFERED_LANES = 16;
+const MAX_OFFERED_GROUPS = 16;
 
 /** Before a job moves, it waits as long as its arguments would take at this rate, about that of gigabit Ethernet. */
 const TRANSFER_BYTES_PER_MS = 100_000;
@@ -22,8 +22,8 @@ const TRANSFER_BYTES_PER_MS = 100_000;
 /** The waiting jobs that have the same requirements. */
 interface Backlog {
   readonly sample: Job;
-  /** The lanes of other nodes, which hold the arguments. */
-  readonly lanes: Lane[];
+  /** The groups of other nodes, which hold the arguments. */
+  readonly groups: Group[];
   /** Parts of the scheduler's queues. */
   readonly queues: (() => IteratorObject<Job>)[];
 }
@@ -32,39 +32,43 @@ export function updateOverflow(state: State): void {
   const { overflows, now } = state;
   const { ready, light, throttled } = state.scheduler;
   const isQueued = ready.size + light.size + throttled.size > 0 && state.members.size > 0;
-  if (!isQueued && !state.lanes.values().some(({ isMovable }) => isMovable)) {
-    for (const lane of overflows.values()) remove(state, lane);
+  if (!isQueued && !state.groups.values().some(({ isMovable }) => isMovable)) {
+    for (const group of overflows.values()) remove(state, group);
     return;
   }
   if (now >= state.overflowAt) {
     state.overflowAt = now + OFFER_DELAY_MS;
     const backlogs = backlogsOf(state);
-    for (const lane of overflows.values()) if (!backlogs.has(lane.name)) remove(state, lane);
+    for (const group of overflows.values()) if (!backlogs.has(group.name)) remove(state, group);
     // The room that is left shows only once the scheduler has these jobs, so the others wait for the next round.
     backlogs.values().some(backlog => takeBack(state, backlog));
     let offered = 0;
     for (const [name, backlog] of backlogs) {
-      const lane = overflows.getOrInsertComputed(name, () => new Lane(name, requirementsOf(backlog.sample), [], false));
-      lane.busySince = backlog.queues.length > 0 ? Math.min(lane.busySince, now) : Number.POSITIVE_INFINITY;
-      offer(state, lane, offered < MAX_OFFERED_LANES ? jobsOf(state, lane, backlog) : Iterator.from([]));
-      if (lane.nodes.length > 0) offered++;
+      const group = overflows.getOrInsertComputed(
+        name,
+        () => new Group(name, requirementsOf(backlog.sample), [], false),
+      );
+      group.busySince = backlog.queues.length > 0 ? Math.min(group.busySince, now) : Number.POSITIVE_INFINITY;
+      offer(state, group, offered < MAX_OFFERED_GROUPS ? jobsOf(state, group, backlog) : Iterator.from([]));
+      if (group.nodes.length > 0) offered++;
     }
   }
   state.wakeIn(state.overflowAt - now);
 }
 
 /** The jobs that one of `State.overflows` stands for: they have waited for a while, and could run elsewhere. */
-export function overflowJobs(state: State, lane: Lane): IteratorObject<Job> | undefined {
-  const backlog = backlogsOf(state).get(lane.name);
-  return backlog && jobsOf(state, lane, backlog);
+export function overflowJobs(state: State, group: Group): IteratorObject<Job> | undefined {
+  const backlog = backlogsOf(state).get(group.name);
+  return backlog && jobsOf(state, group, backlog);
 }
 
 function backlogsOf(state: State): Map<string, Backlog> {
   const { ready, light, throttled } = state.scheduler;
   const backlogs = new Map<string, Backlog>();
-  const backlogOf = (sample: Job) => backlogs.getOrInsert(overflowName(sample), { sample, lanes: [], queues: [] });
-  const movable = state.lanes.values().filter(({ isMovable, jobs }) => isMovable && jobs.size > 0);
-  for (const lane of movable.take(MAX_SCANNED_QUEUES)) backlogOf(lane.jobs.plainJobs().next().value).lanes.push(lane);
+  const backlogOf = (sample: Job) => backlogs.getOrInsert(overflowName(sample), { sample, groups: [], queues: [] });
+  const movable = state.groups.values().filter(({ isMovable, jobs }) => isMovable && jobs.size > 0);
+  for (const group of movable.take(MAX_SCANNED_QUEUES))
+    backlogOf(group.jobs.plainJobs().next().value).groups.push(group);
   if (ready.plainCount > 0) backlogOf(ready.plainJobs().next().value).queues.push(() => ready.plainJobs());
   for (const { levels } of [ready, light].filter(({ size, plainCount }) => size > plainCount)) {
     const queues = levels.values().flatMap(({ special }) => special.values());
@@ -76,7 +80,7 @@ function backlogsOf(state: State): Map<string, Backlog> {
   return backlogs;
 }
 
-function* jobsOf(state: State, { name, busySince }: Lane, backlog: Backlog): Generator<Job> {
+function* jobsOf(state: State, { name, busySince }: Group, backlog: Backlog): Generator<Job> {
   yield* preferringOthers(state, backlog);
   const { workers } = state.scheduler;
   // Forwarding a short task takes longer than running it. Only plain tasks queue up in workers.
@@ -87,8 +91,8 @@ function* jobsOf(state: State, { name, busySince }: Lane, backlog: Backlog): Gen
       if (isMovable(state, job) && !state.tasks.has(job) && !state.failedFetches.has(job)) yield job;
 }
 
-function* preferringOthers(state: State, { lanes }: Backlog): Generator<Job> {
-  for (const { busySince, jobs } of lanes) yield* overdue(jobs.plainJobs(), state.now - busySince);
+function* preferringOthers(state: State, { groups }: Backlog): Generator<Job> {
+  for (const { busySince, jobs } of groups) yield* overdue(jobs.plainJobs(), state.now - busySince);
 }
 
 // The jobs that are worth moving away from their arguments, from a queue that has not been empty for `waitedMs`.
@@ -102,7 +106,7 @@ function* overdue(jobs: IteratorObject<Job>, waitedMs: number): Generator<Job> {
 // Runs jobs here that wait for another node, if this one has room. Returns whether there were any.
 function takeBack(state: State, backlog: Backlog): boolean {
   const { throttled, bytes } = state.scheduler;
-  if (backlog.lanes.length === 0 || state.isDraining) return false;
+  if (backlog.groups.length === 0 || state.isDraining) return false;
   // Jobs that wait for space or for their arguments use no slot yet, but this node is not idle.
   if (throttled.size > 0 || bytes.holders.values().some(job => job.state === "fetching")) return false;
   const runnable = preferringOthers(state, backlog).filter(job => canRunHere(state, job));
@@ -112,8 +116,8 @@ function takeBack(state: State, backlog: Backlog): boolean {
 }
 
 // Addresses each node that can take any of the jobs, because it may be unable to take the first.
-function offer(state: State, lane: Lane, waiting: IteratorObject<Job>): void {
-  const members = [...state.members.values()].filter(one => isAvailable(state, one) && fits(one, lane.requirements));
+function offer(state: State, group: Group, waiting: IteratorObject<Job>): void {
+  const members = [...state.members.values()].filter(one => isAvailable(state, one) && fits(one, group.requirements));
   const unserved = new Set(members);
   const jobs: Job[] = [];
   for (const job of members.length > 0 ? waiting.take(MAX_SCANNED_JOBS) : []) {
@@ -123,12 +127,12 @@ function offer(state: State, lane: Lane, waiting: IteratorObject<Job>): void {
   }
   const nodes = members.filter(member => !unserved.has(member)).map(({ id }) => id);
   // The open offers may be in streams that no longer reach all of the nodes.
-  if (nodes.join() !== lane.nodes.join()) for (const id of lane.offers.keys()) retract(state, lane, id);
-  lane.nodes = nodes;
-  updateWindow(state, lane, jobs.length, jobs[0]);
+  if (nodes.join() !== group.nodes.join()) for (const id of group.offers.keys()) retract(state, group, id);
+  group.nodes = nodes;
+  updateWindow(state, group, jobs.length, jobs[0]);
 }
 
-function remove(state: State, lane: Lane): void {
-  for (const id of lane.offers.keys()) retract(state, lane, id);
-  state.overflows.delete(lane.name);
+function remove(state: State, group: Group): void {
+  for (const id of group.offers.keys()) retract(state, group, id);
+  state.overflows.delete(group.name);
 }

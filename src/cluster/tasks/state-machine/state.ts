@@ -41,7 +41,7 @@ export const isOverflow = (offer: Offer): boolean => offer.isOverflow ?? offer.l
  * The states of a task that this node owns, each with the states that may follow it.
  *
  * - `locating`: the node with its arguments is not known yet, or it waits for an earlier task of its client.
- * - `offered`: it waits in a lane until a node claims it.
+ * - `offered`: it waits in a group until a node bids for it.
  * - `parked`: it needs another node, and none that could run it is available now.
  * - `granted`: another node has it.
  * - `gone`: it has ended, or is back in the local scheduler.
@@ -70,16 +70,16 @@ export interface Task {
   readonly wasReady: boolean;
   /** See `Grant`. It doubles each time that it runs out. With a limit, the task would never outlast longer local ones. */
   holdMs: number;
-  lane: Lane | undefined;
-  session: Session | undefined;
+  group: Group | undefined;
+  dialog: Dialog | undefined;
 }
 
 /** The tasks that have the same requirements and may run on the same nodes. */
-export class Lane {
+export class Group {
   readonly jobs = new JobQueue(() => true);
   /** The open offers by ID. */
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
-  /** When a claim first left tasks behind. For an overflow, since when the scheduler has had such jobs queued. */
+  /** When a bid first left tasks behind. For an overflow, since when the scheduler has had such jobs queued. */
   busySince = Number.POSITIVE_INFINITY;
   /** When the first of its retries stops avoiding other nodes. */
   rerouteAt = Number.POSITIVE_INFINITY;
@@ -93,7 +93,7 @@ export class Lane {
   ) {}
 }
 
-/** An offer that this node has read, and will claim when it has room. */
+/** An offer that this node has read, and will bid on when it has room. */
 export interface HeldOffer {
   readonly stream: string;
   readonly offer: Offer;
@@ -104,7 +104,7 @@ export interface HeldOffer {
 }
 
 /** An ordered, exactly-once exchange of messages with another node, and all that depends on it. */
-export class Session {
+export class Dialog {
   /** The ID of the other end, once it is known. */
   peerId: string | undefined;
   /** The other end has acknowledged a batch, so it can be reached. */
@@ -117,7 +117,7 @@ export class Session {
   failures = 0;
   sentCount = 0;
   receivedCount = 0;
-  /** How long a ping has been unanswered, in heartbeats so that a pause of this process does not count. */
+  /** How long a ping has been unanswered, counted in ping intervals so that a pause of this process does not count. */
   silentMs: number | undefined;
   /** The tasks granted to the other node, by job number. */
   readonly granted = new Map<number, Task>();
@@ -126,8 +126,8 @@ export class Session {
   /** The tasks that the other node has granted, and their clients, by its numbers. */
   readonly guests = new Map<number, Guest>();
   readonly clients = new Map<number, GuestClient>();
-  /** The unanswered claims, oldest first. */
-  readonly claims: { readonly held: HeldOffer; readonly room: number; readonly since: number }[] = [];
+  /** The unanswered bids, oldest first. */
+  readonly bids: { readonly held: HeldOffer; readonly room: number; readonly since: number }[] = [];
 
   constructor(
     readonly node: string,
@@ -138,10 +138,10 @@ export class Session {
 /** Everything that a node knows about the cluster's task queue. */
 export class State {
   readonly members = new Map<string, Member>();
-  readonly sessions = new Map<string, Session>();
-  /** The sessions that have something to send or wait for an answer. */
-  readonly sending = new Set<Session>();
-  /** Nodes that left during a session. If one returns, it must learn that the session has ended. */
+  readonly dialogs = new Map<string, Dialog>();
+  /** The dialogs that have something to send or wait for an answer. */
+  readonly sending = new Set<Dialog>();
+  /** Nodes that left during a dialog. If one returns, it must learn that the dialog has ended. */
   readonly departed = new Set<string>();
   isUp = true;
   /** Until then, the list of members may be incomplete. */
@@ -152,7 +152,7 @@ export class State {
   isListing = false;
   problem: string | undefined;
   isDraining = false;
-  /** The last ID of a session or an offer. */
+  /** The last ID of a dialog or an offer. */
   lastId = 0;
 
   // As an owner.
@@ -160,9 +160,9 @@ export class State {
   /** The tasks that are being located, by client. */
   readonly locating = new Lines<number, Task>();
   readonly parked = new Set<Task>();
-  readonly lanes = new Map<string, Lane>();
-  /** By `overflowName`. These lanes hold no tasks, but stand for those that wait for a busy node and could move. */
-  readonly overflows = new Map<string, Lane>();
+  readonly groups = new Map<string, Group>();
+  /** By `overflowName`. These groups hold no tasks, but stand for those that wait for a busy node and could move. */
+  readonly overflows = new Map<string, Group>();
   /** When the overflow is next examined. */
   overflowAt = 0;
   /** Why nodes have refused a version of a module, by `codeOf` and node. */
@@ -176,10 +176,10 @@ export class State {
   // As a runner.
   /** The streams with a read in progress. */
   readonly reading = new Set<string>();
-  /** By owner and lane. */
+  /** By owner and group. */
   readonly held = new Map<string, HeldOffer>();
-  /** The sessions with unanswered claims. */
-  readonly claiming = new Set<Session>();
+  /** The dialogs with unanswered bids. */
+  readonly bidding = new Set<Dialog>();
   readonly guests = new Set<Guest>();
   readonly arriving = new Lines<GuestClient, Guest>();
   /** The recent guests that may still be waiting for their arguments, and will soon need a slot. */
@@ -187,18 +187,18 @@ export class State {
   /** The generators among the guests that have not started. */
   readonly unannounced = new Set<Guest>();
   readonly guestResources: Resources;
-  /** The size of the last grant if it filled its claim, and otherwise 0. */
+  /** The size of the last grant if it filled its bid, and otherwise 0. */
   lastGrantSize = 0;
   /** Since when a slot has been free. */
   idleSince = Number.POSITIVE_INFINITY;
-  /** The last claim was for the overflow of another node. */
+  /** The last bid was for the overflow of another node. */
   isHelping = false;
 
   /** The time and the effects of the current event. */
   now = 0;
   effects: Effect[] = [];
   tickAt = Number.POSITIVE_INFINITY;
-  heartbeatAt = 0;
+  pingAt = 0;
 
   /** The state machine only reads `scheduler`, and changes it through the effect "schedule". */
   constructor(
@@ -234,11 +234,11 @@ export class State {
   }
 
   /**
-   * The only way to change a task's state. `place` is the lane for "offered", and the session for "granted".
+   * The only way to change a task's state. `place` is the group for "offered", and the dialog for "granted".
    *
    * @throws Error if the table of transitions forbids the change, which is a bug in the state machine
    */
-  transition(task: Task, to: TaskState, place?: Lane | Session, isFirst = false): void {
+  transition(task: Task, to: TaskState, place?: Group | Dialog, isFirst = false): void {
     const { job, state: from } = task;
     if (!(TRANSITIONS[from] as readonly TaskState[]).includes(to))
       throw new Error(`The task queue cannot move task "${job.call.task}" from ${from} to ${to}. Please report this.`);
@@ -246,15 +246,15 @@ export class State {
     if (from === "new") this.tasks.set(job, task);
     if (from === "locating") this.locating.delete(job.owner, task);
     if (from === "parked") this.parked.delete(task);
-    task.lane?.jobs.remove(job);
-    task.session?.granted.delete(job.number);
+    task.group?.jobs.remove(job);
+    task.dialog?.granted.delete(job.number);
     task.state = to;
     task.since = this.now;
-    task.lane = place instanceof Lane ? place : undefined;
-    task.session = place instanceof Session ? place : undefined;
-    job.node = task.session?.node;
-    task.lane?.jobs.add(job, isFirst);
-    task.session?.granted.set(job.number, task);
+    task.group = place instanceof Group ? place : undefined;
+    task.dialog = place instanceof Dialog ? place : undefined;
+    job.node = task.dialog?.node;
+    task.group?.jobs.add(job, isFirst);
+    task.dialog?.granted.set(job.number, task);
     if (to === "locating") this.locating.add(job.owner, task, this.now + this.config.orderMs);
     if (to === "parked") this.parked.add(task);
     if (to === "gone") this.tasks.delete(job);

@@ -1,11 +1,11 @@
-/** Decides where a task waits: in the local scheduler, in a lane, or parked until a node is available. */
+/** Decides where a task waits: in the local scheduler, in a group, or parked until a node is available. */
 
 import type { JobFailure } from "../../../tasks/state-machine/events.ts";
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
+import { isSilent } from "./dialogs.ts";
 import type { Member, Requirements } from "./events.ts";
-import { isSilent } from "./sessions.ts";
-import { Lane, overflowName, type State, type Task } from "./state.ts";
+import { Group, overflowName, type State, type Task } from "./state.ts";
 
 /** An error message explains at most this many nodes. */
 const MAX_EXPLAINED_NODES = 3;
@@ -79,16 +79,16 @@ export function route(state: State, task: Task, isFirst = false): void {
   if (job.state !== "away") {
     giveToScheduler(state, task);
   } else if (canTake(state, preferred, job)) {
-    state.transition(task, "offered", laneFor(state, job, [preferred.id], isMovable(state, job)), isFirst);
+    state.transition(task, "offered", groupFor(state, job, [preferred.id], isMovable(state, job)), isFirst);
   } else if (fitsHere && !avoids(state, job, state.config.node)) {
     giveToScheduler(state, task);
   } else {
     const nodes = nodesFor(state, job);
-    if (nodes.length > 0) state.transition(task, "offered", laneFor(state, job, nodes, false), isFirst);
+    if (nodes.length > 0) state.transition(task, "offered", groupFor(state, job, nodes, false), isFirst);
     else park(state, task);
   }
-  if (task.lane !== undefined && failures !== undefined && failures.until > state.now)
-    task.lane.rerouteAt = Math.min(task.lane.rerouteAt, failures.until);
+  if (task.group !== undefined && failures !== undefined && failures.until > state.now)
+    task.group.rerouteAt = Math.min(task.group.rerouteAt, failures.until);
 }
 
 // The nodes that may be granted the job now.
@@ -98,9 +98,9 @@ function nodesFor(state: State, job: Job): string[] {
 
 /** Routes all waiting tasks again in their order, after the choice of nodes has changed. */
 export function reroute(state: State): void {
-  for (const lane of state.lanes.values()) {
-    lane.rerouteAt = Number.POSITIVE_INFINITY;
-    for (const job of [...lane.jobs.jobs()]) state.transition(state.tasks.get(job)!, "parked");
+  for (const group of state.groups.values()) {
+    group.rerouteAt = Number.POSITIVE_INFINITY;
+    for (const job of [...group.jobs.jobs()]) state.transition(state.tasks.get(job)!, "parked");
   }
   routeParked(state);
 }
@@ -119,9 +119,9 @@ export function giveToScheduler(state: State, task: Task, failure?: JobFailure):
   state.effects.push({ type: "schedule", event: { type: "returned", job, isFirst, failure } });
 }
 
-function laneFor(state: State, job: Job, nodes: readonly string[], mayMove: boolean): Lane {
+function groupFor(state: State, job: Job, nodes: readonly string[], mayMove: boolean): Group {
   const name = `${nodes.length === 1 ? nodes[0] : Bun.hash(nodes.join())} ${mayMove} ${overflowName(job)}`;
-  return state.lanes.get(name) ?? state.lanes.getOrInsert(name, new Lane(name, requirementsOf(job), nodes, mayMove));
+  return state.groups.get(name) ?? state.groups.getOrInsert(name, new Group(name, requirementsOf(job), nodes, mayMove));
 }
 
 export function requirementsOf({ call: { options } }: Job): Requirements {

@@ -1,12 +1,12 @@
-import { HEARTBEAT_MS, OFFER_DELAY_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { OFFER_DELAY_MS, PING_INTERVAL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
+import { accept, acknowledge, dialogWith, flush, isSilent, ping, send, supersedes } from "./dialogs.ts";
 import type { Effect, Event, Message } from "./events.ts";
 import { updateOffers } from "./offers.ts";
 import { updateOverflow } from "./overflow.ts";
 import * as owner from "./owner.ts";
 import { reroute, route, routeParked } from "./routing.ts";
 import * as runner from "./runner.ts";
-import { accept, acknowledge, flush, isSilent, ping, send, sessionWith, supersedes } from "./sessions.ts";
-import type { Session, State } from "./state.ts";
+import type { Dialog, State } from "./state.ts";
 
 const MAX_DEPARTED_NODES = 1000;
 
@@ -24,10 +24,10 @@ export function handle(state: State, event: Event, now: number): Effect[] {
 }
 
 /** Whether the node has no guests, and nothing to tell other nodes or to expect from them. */
-export function isQuiet({ guests, claiming, sending }: State): boolean {
+export function isQuiet({ guests, bidding, sending }: State): boolean {
   const isNews = ({ type }: Message) => type !== "ping" && type !== "pong";
-  const hasNews = ({ outbox, batch }: Session) => outbox.some(isNews) || batch?.messages.some(isNews);
-  return guests.size + claiming.size === 0 && !sending.values().some(hasNews);
+  const hasNews = ({ outbox, batch }: Dialog) => outbox.some(isNews) || batch?.messages.some(isNews);
+  return guests.size + bidding.size === 0 && !sending.values().some(hasNews);
 }
 
 const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventOf<Type>) => void } = {
@@ -54,8 +54,8 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   offers: (state, { stream, offers }) => runner.onOffers(state, stream, offers),
   received: onReceived,
   sent: (state, { node, batch, reply }) => {
-    const session = state.sessions.get(node);
-    if (session?.batch === batch && !acknowledge(state, session, reply)) restart(state, session);
+    const dialog = state.dialogs.get(node);
+    if (dialog?.batch === batch && !acknowledge(state, dialog, reply)) restart(state, dialog);
   },
   submit: (state, { job, node }) => owner.submit(state, job, node),
   located: (state, { job, node }) => owner.locate(state, job, node),
@@ -72,8 +72,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   finished: (state, { guest, hasFailed, results }) => runner.onFinished(state, guest, hasFailed, results),
   rejected: (state, { guest, reason, detail }) => runner.onRejected(state, guest, reason, detail),
   printed: (state, { client, lines }) => {
-    if (!client.hasEnded)
-      send(state, sessionWith(state, client.owner), { type: "print", client: client.number, lines });
+    if (!client.hasEnded) send(state, dialogWith(state, client.owner), { type: "print", client: client.number, lines });
   },
 };
 
@@ -89,63 +88,63 @@ function dispatch(state: State): void {
   if (!state.locating.isEmpty || !state.arriving.isEmpty) state.wakeIn(OFFER_DELAY_MS);
   const { ready, light } = state.scheduler;
   if (state.guests.size > 0 && ready.size + light.size > 0) state.wakeIn(PREFETCH_HOLD_MS);
-  const { tasks, guests, claiming, refusals, sessions } = state;
-  const isWatching = () => sessions.values().some(({ silentMs }) => silentMs !== undefined);
+  const { tasks, guests, bidding, refusals, dialogs } = state;
+  const isWatching = () => dialogs.values().some(({ silentMs }) => silentMs !== undefined);
   if (state.tickAt === Number.POSITIVE_INFINITY)
-    if (tasks.size + guests.size + claiming.size + refusals.size + state.sending.size > 0 || isWatching())
-      state.wakeIn(state.heartbeatAt > state.now ? state.heartbeatAt - state.now : HEARTBEAT_MS);
+    if (tasks.size + guests.size + bidding.size + refusals.size + state.sending.size > 0 || isWatching())
+      state.wakeIn(state.pingAt > state.now ? state.pingAt - state.now : PING_INTERVAL_MS);
 }
 
 function tick(state: State): void {
   state.tickAt = Number.POSITIVE_INFINITY;
   runner.giveBackSurplus(state);
-  if (state.now < state.heartbeatAt) return;
-  state.heartbeatAt = state.now + HEARTBEAT_MS;
-  for (const session of [...state.sessions.values()]) watch(state, session);
+  if (state.now < state.pingAt) return;
+  state.pingAt = state.now + PING_INTERVAL_MS;
+  for (const dialog of [...state.dialogs.values()]) watch(state, dialog);
   owner.expireRefusals(state);
-  if (state.lanes.values().some(({ rerouteAt }) => rerouteAt <= state.now)) reroute(state);
+  if (state.groups.values().some(({ rerouteAt }) => rerouteAt <= state.now)) reroute(state);
   else routeParked(state);
 }
 
 // Pings a node while something depends on it, and acts on its silence.
-function watch(state: State, session: Session): void {
-  const { node, granted, guests, claims, batch } = session;
-  const isInUse = granted.size + guests.size + claims.length > 0;
-  if (session.silentMs === undefined) {
-    if (isInUse || batch !== undefined) ping(state, session);
+function watch(state: State, dialog: Dialog): void {
+  const { node, granted, guests, bids, batch } = dialog;
+  const isInUse = granted.size + guests.size + bids.length > 0;
+  if (dialog.silentMs === undefined) {
+    if (isInUse || batch !== undefined) ping(state, dialog);
     return;
   }
   const wasSilent = isSilent(state, node);
   const wasLost = isSilent(state, node, state.config.lostMs);
-  session.silentMs += HEARTBEAT_MS;
-  if (isSilent(state, node)) owner.expireGrants(state, session);
+  dialog.silentMs += PING_INTERVAL_MS;
+  if (isSilent(state, node)) owner.expireGrants(state, dialog);
   if (isSilent(state, node, state.config.lostMs) && !wasLost) {
-    end(state, session, `node ${state.nameOf(node)} stopped answering`);
-    // The node stays silent until it answers in a new session.
-    if (state.members.has(node)) ping(state, sessionWith(state, node));
-    if (state.members.has(node)) sessionWith(state, node).silentMs = session.silentMs;
+    end(state, dialog, `node ${state.nameOf(node)} stopped answering`);
+    // The node stays silent until it answers in a new dialog.
+    if (state.members.has(node)) ping(state, dialogWith(state, node));
+    if (state.members.has(node)) dialogWith(state, node).silentMs = dialog.silentMs;
   }
   if (isSilent(state, node) && !wasSilent) reroute(state);
 }
 
 function onMember(state: State, { member }: EventOf<"member">): void {
   const { id, epoch } = member;
-  const session = state.sessions.get(id);
+  const dialog = state.dialogs.get(id);
   const hasRestarted = (state.members.get(id)?.epoch ?? epoch) !== epoch;
   state.members.set(id, member);
-  // The session may already be one with the new server.
-  if (hasRestarted && session?.peerId?.startsWith(epoch) === false) restart(state, session);
-  else if (hasRestarted && session?.silentMs !== undefined) session.silentMs = 0;
-  if (state.departed.delete(id)) ping(state, sessionWith(state, id));
+  // The dialog may already be one with the new server.
+  if (hasRestarted && dialog?.peerId?.startsWith(epoch) === false) restart(state, dialog);
+  else if (hasRestarted && dialog?.silentMs !== undefined) dialog.silentMs = 0;
+  if (state.departed.delete(id)) ping(state, dialogWith(state, id));
   reroute(state);
 }
 
 function onLeft(state: State, { node }: EventOf<"left">): void {
-  const session = state.sessions.get(node);
+  const dialog = state.dialogs.get(node);
   const why = `node ${state.nameOf(node)} has left`;
   state.members.delete(node);
-  if (session !== undefined) {
-    end(state, session, why);
+  if (dialog !== undefined) {
+    end(state, dialog, why);
     if (state.departed.add(node).size > MAX_DEPARTED_NODES)
       state.departed.delete(state.departed.values().next().value!);
   }
@@ -154,42 +153,42 @@ function onLeft(state: State, { node }: EventOf<"left">): void {
 }
 
 function onReceived(state: State, { node, batch }: EventOf<"received">): void {
-  if (supersedes(sessionWith(state, node), batch)) restart(state, sessionWith(state, node));
-  const session = sessionWith(state, node);
-  // If the node has already left, only its silence can end this session.
-  if (!state.members.has(node)) ping(state, session);
-  for (const message of accept(session, batch)) onMessage(state, session, message);
+  if (supersedes(dialogWith(state, node), batch)) restart(state, dialogWith(state, node));
+  const dialog = dialogWith(state, node);
+  // If the node has already left, only its silence can end this dialog.
+  if (!state.members.has(node)) ping(state, dialog);
+  for (const message of accept(dialog, batch)) onMessage(state, dialog, message);
 }
 
-function onMessage(state: State, session: Session, message: Message): void {
-  const guest = "number" in message ? session.guests.get(message.number) : undefined;
+function onMessage(state: State, dialog: Dialog, message: Message): void {
+  const guest = "number" in message ? dialog.guests.get(message.number) : undefined;
   switch (message.type) {
     case "ping":
-      send(state, session, { type: "pong" });
+      send(state, dialog, { type: "pong" });
       break;
     case "pong": {
-      const wasSilent = isSilent(state, session.node);
-      session.silentMs = undefined;
+      const wasSilent = isSilent(state, dialog.node);
+      dialog.silentMs = undefined;
       if (wasSilent) reroute(state);
       break;
     }
     case "claim":
-      owner.onClaim(state, session, message);
+      owner.onBid(state, dialog, message);
       break;
     case "streaming":
-      owner.onStreaming(state, session, message.number);
+      owner.onStreaming(state, dialog, message.number);
       break;
     case "done":
-      owner.onDone(state, session, message);
+      owner.onDone(state, dialog, message);
       break;
     case "return":
-      owner.onReturn(state, session, message);
+      owner.onReturn(state, dialog, message);
       break;
     case "print":
       state.effects.push(message);
       break;
     case "grant":
-      runner.onGrant(state, session, message.grants);
+      runner.onGrant(state, dialog, message.grants);
       break;
     case "cancel":
       if (guest !== undefined) runner.onCancel(state, guest);
@@ -198,24 +197,24 @@ function onMessage(state: State, session: Session, message: Message): void {
       if (guest !== undefined) runner.onForget(state, guest, message.isKept);
       break;
     case "disconnect":
-      if (session.clients.has(message.client)) runner.endClient(state, session, session.clients.get(message.client)!);
+      if (dialog.clients.has(message.client)) runner.endClient(state, dialog, dialog.clients.get(message.client)!);
       break;
   }
 }
 
-// Ends a session that the other node has given up or forgotten.
-function restart(state: State, session: Session): void {
-  const wasSilent = isSilent(state, session.node);
-  end(state, session, `node ${state.nameOf(session.node)} was restarted or cut off`);
+// Ends a dialog that the other node has given up or forgotten.
+function restart(state: State, dialog: Dialog): void {
+  const wasSilent = isSilent(state, dialog.node);
+  end(state, dialog, `node ${state.nameOf(dialog.node)} was restarted or cut off`);
   if (wasSilent) reroute(state);
 }
 
-// Voids all grants of a session, in both directions.
-function end(state: State, session: Session, why: string): void {
-  for (const task of [...session.granted.values()]) owner.lose(state, task, why);
-  for (const guest of [...session.guests.values()]) runner.drop(state, guest);
-  for (const client of [...session.clients.values()]) runner.endClient(state, session, client);
-  state.sessions.delete(session.node);
-  state.sending.delete(session);
-  state.claiming.delete(session);
+// Voids all grants of a dialog, in both directions.
+function end(state: State, dialog: Dialog, why: string): void {
+  for (const task of [...dialog.granted.values()]) owner.lose(state, task, why);
+  for (const guest of [...dialog.guests.values()]) runner.drop(state, guest);
+  for (const client of [...dialog.clients.values()]) runner.endClient(state, dialog, client);
+  state.dialogs.delete(dialog.node);
+  state.sending.delete(dialog);
+  state.bidding.delete(dialog);
 }

@@ -1,0 +1,76 @@
+import { now } from "../../base/clock.ts";
+import { FIRST_REQUEST_TIMEOUT_MS, LOGIN_IDLE_TIMEOUT_MS } from "../timeouts.ts";
+import { CounterWindow } from "./counter-window.ts";
+
+/** Server-side state of a client that has logged in. */
+export interface Login {
+  readonly id: string;
+  readonly node: string;
+  readonly key: string;
+  readonly counters: CounterWindow;
+}
+
+const MAX_ACTIVE = 4096;
+const MAX_NEW = 256;
+
+/** Logins in LRU order. The least recently used is evicted when the limit is exceeded. */
+class LoginList {
+  readonly #logins = new Map<string, { login: Login; usedMs: number }>();
+  readonly #limit: number;
+  readonly #timeoutMs: number;
+
+  constructor(limit: number, timeoutMs: number) {
+    this.#limit = limit;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  find(id: string, nowMs: number): Login | undefined {
+    this.#removeExpired(nowMs);
+    return this.#logins.get(id)?.login;
+  }
+
+  use(login: Login, nowMs: number): void {
+    this.#logins.delete(login.id);
+    this.#logins.set(login.id, { login, usedMs: nowMs });
+    if (this.#logins.size > this.#limit) this.#logins.delete(this.#logins.keys().next().value!);
+  }
+
+  delete(id: string): void {
+    this.#logins.delete(id);
+  }
+
+  #removeExpired(nowMs: number): void {
+    for (const [id, { usedMs }] of this.#logins) {
+      if (nowMs - usedMs <= this.#timeoutMs) break;
+      this.#logins.delete(id);
+    }
+  }
+}
+
+/** A server's logins. They are not persisted, so a captured request cannot be replayed after a restart. */
+export class Logins {
+  readonly #active = new LoginList(MAX_ACTIVE, LOGIN_IDLE_TIMEOUT_MS);
+  /** Logins that have had no request yet. They are kept apart so that they cannot evict active ones. */
+  readonly #new = new LoginList(MAX_NEW, FIRST_REQUEST_TIMEOUT_MS);
+  readonly #now: () => number;
+
+  /** `readClock` returns monotonic time in milliseconds. */
+  constructor(readClock = () => now()) {
+    this.#now = readClock;
+  }
+
+  begin(id: string, node: string, key: string): void {
+    this.#new.use({ id, node, key, counters: new CounterWindow() }, this.#now());
+  }
+
+  find(id: string): Login | undefined {
+    const now = this.#now();
+    return this.#active.find(id, now) ?? this.#new.find(id, now);
+  }
+
+  /** Records that the login has had a valid request. */
+  use(login: Login): void {
+    this.#new.delete(login.id);
+    this.#active.use(login, this.#now());
+  }
+}
