@@ -117,6 +117,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       minWorkers,
       ...idle,
       directory,
+      inlineStore: store,
       resources,
       code,
       spawned,
@@ -127,7 +128,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     attachmentOf(store).pendingReads.beforeBlocking.push(missing => {
-      if (missing.some(ref => this.#host.scheduler.isWaiting(ref))) {
+      if (missing.some(ref => this.#host.scheduler.isWaiting(store, ref))) {
         const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";
         throw new InvalidArgumentError(what, { store: store.name }, "write await pool.get(ref)");
       }
@@ -217,7 +218,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
     if (this.#isClosed || this.cancelDelayed(result)) return;
-    this.#host.cancel(result);
+    this.#host.cancel(this.store, result);
   }
 
   /**
@@ -246,7 +247,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
     const { args = [], ...rules } = options;
-    const create = async () => this.#host.createActor({ module, type }, rules, await this.putForActor(args), SELF);
+    const create = async () =>
+      this.#host.createActor(this.store, { module, type }, rules, await this.putForActor(args), SELF);
     return await this.shutdown.track(create());
   }
 

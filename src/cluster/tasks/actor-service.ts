@@ -82,7 +82,7 @@ export class ActorService {
       const call = caller!.calls.get(number);
       for (; call !== undefined && call.end === undefined && call.cancels < length; call.cancels++) {
         if (call.arrival !== undefined) call.arrival.abort();
-        else this.#host.cancel(call.result!);
+        else gateOf(this.#store).run(store => call.result && this.#host.cancel(store, call.result));
       }
     }
   }

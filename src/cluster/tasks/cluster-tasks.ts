@@ -243,7 +243,7 @@ export class ClusterTasks implements Placement {
     },
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#actorService.call(peer, calls),
     [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
-    [TaskPath.KEEP]: refs => refs.some(ref => this.#host.isInUse(ObjectRef.parse(ref))),
+    [TaskPath.KEEP]: refs => refs.some(ref => this.#host.isInUse(this.#store, ObjectRef.parse(ref))),
   };
 
   async #bundleOf(module: string, version: string): Promise<BundleReply> {

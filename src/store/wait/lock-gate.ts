@@ -20,7 +20,7 @@ interface RetryLimit {
 }
 
 /** Rules out a promise: the gate would not see the LockTimeoutError that rejects it. */
-type Synchronous<R> = R extends PromiseLike<unknown> ? never : R;
+export type Synchronous<R> = R extends PromiseLike<unknown> ? never : R;
 
 const WARNS: LockListener = {
   failed(error) {

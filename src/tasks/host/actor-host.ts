@@ -4,7 +4,7 @@ import { WaitGroup } from "../../base/wait-group.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
-import { gateOf, pendingOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import { Child, type WorkerSettings } from "../process/child.ts";
@@ -49,7 +49,7 @@ export type ActorProcess = Child | InlineActor;
 
 /** Manages one actor's process and its pending calls. */
 export class ActorHost {
-  readonly #store: Store;
+  readonly #store: GatedStore;
   readonly #workers: ActorProcesses;
   readonly #settings: ActorSettings;
   readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
@@ -81,7 +81,7 @@ export class ActorHost {
   readonly #made: ObjectRef;
 
   constructor(
-    store: Store,
+    store: GatedStore,
     workers: ActorProcesses,
     settings: ActorSettings,
     made: ObjectRef,
@@ -130,7 +130,7 @@ export class ActorHost {
 
   /** Waits for the constructor. @throws (rejects) TaskError, ActorDiedError */
   async constructed(): Promise<void> {
-    await gateOf(this.#store).retry(() => this.#store.get(this.#made));
+    await gateOf(this.#store).retry(store => store.get(this.#made));
     await this.#constructing;
   }
 
@@ -194,10 +194,10 @@ export class ActorHost {
 
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
-    const onExit = () => gateOf(this.#store).run(() => this.#onExit(child));
-    const { program, open, code } = this.#workers;
+    const onExit = () => gateOf(this.#store).run(store => this.#onExit(store, child));
+    const { program, open, code, inlineStore } = this.#workers;
     const child: ActorProcess = isInProcess()
-      ? new InlineActor(this.#store, onMessage, onExit)
+      ? new InlineActor(inlineStore!, onMessage, onExit)
       : new Child(program, { forwardsLines: open.forwardsLines, directory: open.directory }).open(
           open,
           onMessage,
@@ -215,7 +215,7 @@ export class ActorHost {
 
   async #readTraits(made: ObjectRef, signal: AbortSignal): Promise<void> {
     try {
-      this.#traits = (await gateOf(this.#store).retry(() => this.#store.get(made, { signal }))) as ActorTraits;
+      this.#traits = (await gateOf(this.#store).retry(store => store.get(made, { signal }))) as ActorTraits;
     } catch {
       // `constructed` reports a failed start, and the calls report a failed restart.
     }
@@ -262,15 +262,15 @@ export class ActorHost {
   }
 
   // Restarts the actor if allowed and resends its calls, except the oldest `concurrency`, which may have started.
-  #onExit(child: ActorProcess): void {
+  #onExit(store: Store, child: ActorProcess): void {
     this.#draining.set(0);
     this.#exit.abort();
     if (this.#store.closed) return;
     this.#unsent.length = 0;
-    const isPending = ({ result }: Pick<Call, "result">) => pendingOf(this.#store).isPending(result);
+    const isPending = ({ result }: Pick<Call, "result">) => pendingOf(store).isPending(result);
     const isConstructed = !isPending({ result: this.#made });
     // This needs the store's lock, so it comes before anything that cannot be repeated.
-    const made = isConstructed && !this.#hasEnded && this.#restarts > 0 ? pendingOf(this.#store).promise() : this.#made;
+    const made = isConstructed && !this.#hasEnded && this.#restarts > 0 ? pendingOf(store).promise() : this.#made;
     const { pending = [], settled = [] } = Object.groupBy(this.#calls.takeAll(), call =>
       isPending(call) ? "pending" : "settled",
     );

@@ -2,7 +2,7 @@ import { checkInteger } from "../../base/arguments.ts";
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { gateOf, inspectorOf, maintenanceOf, pendingOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, maintenanceOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
@@ -91,7 +91,7 @@ interface Ending {
 
 /** Creates and tracks a host's actors, and stops those that become unreachable. */
 export class Actors {
-  readonly #store: Store;
+  readonly #store: GatedStore;
   readonly #workers: ActorProcesses;
   readonly #onMessage: ActorListener;
   readonly #entries = new Map<number, Entry>();
@@ -110,7 +110,7 @@ export class Actors {
   /** Called when a call has finished. */
   onResult: (result: ObjectRef) => void = () => undefined;
 
-  constructor(store: Store, workers: ActorProcesses, onMessage: ActorListener) {
+  constructor(store: GatedStore, workers: ActorProcesses, onMessage: ActorListener) {
     this.#store = store;
     this.#workers = workers;
     this.#onMessage = onMessage;
@@ -130,7 +130,7 @@ export class Actors {
   }
 
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
-  async create(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
+  async create(store: Store, source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;
     if (name !== undefined && typeof name !== "string")
       throw this.#invalid("the name is not a string", "pass a string");
@@ -146,7 +146,7 @@ export class Actors {
     try {
       // Claim the name first, so the loser of a race never runs its constructor.
       if (name !== undefined) await this.#claim(name, creator);
-      started = this.#start({ ...source, args, restarts, concurrency, detached }, name, creator);
+      started = this.#start(store, { ...source, args, restarts, concurrency, detached }, name, creator);
     } finally {
       if (name !== undefined) this.#claims.delete(name);
       void this.#release(name);
@@ -162,18 +162,18 @@ export class Actors {
     return { ...idOf(number, host), ...(token !== undefined && { token }) };
   }
 
-  #start(settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
+  #start(store: Store, settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
     const number = ++this.#lastNumber;
-    const made = pendingOf(this.#store).promise();
+    const made = pendingOf(store).promise();
     // This can fail, so it comes before the actor's process is started.
-    const token = name === undefined ? this.#store.put({ actor: number }) : undefined;
+    const token = name === undefined ? store.put({ actor: number }) : undefined;
     const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
     host.onEnd = this.end.bind(this, number);
     host.onResult = this.onResult;
     // Use a non-owning ref, so the host can detect when the last proxy is gone.
     const held = token && weakCopyOf(token);
     const retention = { token: held, retainer: held, denials: 0, isAsking: false };
-    const withdrawName = name === undefined ? undefined : announceName(this.#store, name);
+    const withdrawName = name === undefined ? undefined : announceName(store, name);
     const entry = { host, name, withdrawName, owner: creator, isOrphan: false, ...retention };
     this.#entries.set(number, entry);
     return { number, host, token };
@@ -283,22 +283,22 @@ export class Actors {
   #watch(): void {
     const poll = () => {
       try {
-        this.#endDropped();
+        gateOf(this.#store).unlessStuck(store => this.#endDropped(store));
       } catch (error) {
-        if (!(error instanceof StoreDestroyedError || gateOf(this.#store).catches(error))) throw error;
+        if (!(error instanceof StoreDestroyedError)) throw error;
       }
     };
     this.#timer ??= startInterval(poll, UNREACHABLE_ACTOR_POLL_MS).unref();
   }
 
-  #endDropped(): void {
+  #endDropped(store: Store): void {
     // Reap dead processes first, because their refs would still keep actors alive.
-    maintenanceOf(this.#store).reap();
+    maintenanceOf(store).reap();
     for (const [number, entry] of this.#entries) {
       const { token } = entry;
-      if (token === undefined || isRetainedByCall(entry) || this.#isRetained(entry.retainer)) continue;
+      if (token === undefined || isRetainedByCall(entry) || this.#isRetained(store, entry.retainer)) continue;
       const needed: ObjectRef[] = [];
-      entry.retainer = this.#findRetainer(token, needed);
+      entry.retainer = this.#findRetainer(store, token, needed);
       if (entry.retainer !== undefined) entry.denials = 0;
       else if (needed.length === 0) void this.end(number);
       else if (!entry.isAsking) void this.#askOthers(number, entry, needed);
@@ -314,11 +314,11 @@ export class Actors {
   }
 
   /** Whether this node still uses another node's object. Refs to it from evictable objects don't count as a use. */
-  isInUse(ref: ObjectRef): boolean {
-    maintenanceOf(this.#store).reap();
-    const here = refsOf(this.#store).localRef(ref);
+  isInUse(store: Store, ref: ObjectRef): boolean {
+    maintenanceOf(store).reap();
+    const here = refsOf(store).localRef(ref);
     const needed: ObjectRef[] = [];
-    return here !== undefined && (this.#findRetainer(here, needed) !== undefined || needed.length > 0);
+    return here !== undefined && (this.#findRetainer(store, here, needed) !== undefined || needed.length > 0);
   }
 
   #isNeededElsewhere(ref: ObjectRef): boolean {
@@ -326,8 +326,8 @@ export class Actors {
   }
 
   /** Whether a process, a pin or a name keeps an object alive. */
-  #isRetained(ref: ObjectRef | undefined): boolean {
-    const info = ref && inspectorOf(this.#store).objectInfo(ref);
+  #isRetained(store: Store, ref: ObjectRef | undefined): boolean {
+    const info = ref && inspectorOf(store).objectInfo(ref);
     if (info === undefined || info.state === "freed" || info.state === "gone") return false;
     // Don't count the pin held on behalf of other nodes: `#askOthers` checks whether they still use the object.
     const pins = info.pins - Number(this.#isNeededElsewhere(ref!));
@@ -338,13 +338,13 @@ export class Actors {
    * Returns the object that keeps `ref` alive: `ref` itself, or an object that contains it. Evictable objects, such as
    * old arguments and results, don't count. Visited objects that other nodes hold are added to `needed`.
    */
-  #findRetainer(ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
-    if (this.#isRetained(ref) || depth === MAX_DEPTH) return ref;
+  #findRetainer(store: Store, ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
+    if (this.#isRetained(store, ref) || depth === MAX_DEPTH) return ref;
     if (this.#isNeededElsewhere(ref)) needed.push(ref);
-    if (!inspectorOf(this.#store).objectInfo(ref)?.contained) return undefined;
-    for (const steps = inspectorOf(this.#store).containerSteps(ref); ; ) {
+    if (!inspectorOf(store).objectInfo(ref)?.contained) return undefined;
+    for (const steps = inspectorOf(store).containerSteps(ref); ; ) {
       const { done, value } = steps.next();
-      if (done) return value.map(container => this.#findRetainer(container, needed, depth + 1)).find(Boolean);
+      if (done) return value.map(container => this.#findRetainer(store, container, needed, depth + 1)).find(Boolean);
     }
   }
 

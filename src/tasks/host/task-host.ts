@@ -1,9 +1,10 @@
 import { now } from "../../base/clock.ts";
+import { LockTimeoutError } from "../../base/errors.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
-import { attachmentOf, gateOf, pendingOf, refsOf } from "../../store/access.ts";
+import { attachmentOf, type GatedStore, gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import "../client/names.ts";
 import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
-import { dispatcher } from "../../rpc/dispatch.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { FoundActor } from "../client/actor.ts";
@@ -20,6 +21,7 @@ import {
   type ActorRules,
   type ActorSource,
   type ClientRequests,
+  type FromClient,
   type Printed,
   type RefWords,
   receivedOptions,
@@ -42,6 +44,8 @@ export interface HostOptions extends SchedulerOptions {
   readonly workers: number;
   /** The store's directory. */
   readonly directory: string;
+  /** For tasks and actors that run in this process. They may time out on its lock, because a result reports that. */
+  readonly inlineStore?: Store;
   /** On a server, the code that clients may run. Default: any, in workers like this process, and edits are ignored. */
   readonly served?: ServedCode;
   /** Whether workers forward their console output to clients. Default: false. */
@@ -114,11 +118,20 @@ export interface CallObserver {
   onActorCall(method: string, result: ObjectRef): void;
 }
 
+/** Where a request came from, and how far it has got. */
+interface Sender {
+  readonly client: Client;
+  readonly owner: number;
+  readonly bundle: string | undefined;
+  /** The number of its calls that have been taken. It goes on from there if the store's lock was stuck. */
+  taken: number;
+}
+
 /** Runs its clients' tasks and actors in child processes. */
 export class TaskHost {
   readonly welcome: Welcome;
-  readonly #store: Store;
-  readonly #lock: LockGate;
+  readonly #store: GatedStore;
+  readonly #gate: LockGate<Store>;
   readonly #served: ServedCode | undefined;
   readonly scheduler: Scheduler;
   #placement: Placement | undefined;
@@ -135,10 +148,11 @@ export class TaskHost {
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
 
-  constructor(store: Store, options: HostOptions) {
+  constructor(store: GatedStore, options: HostOptions) {
     const {
       workers,
       directory,
+      inlineStore,
       served,
       isNode = false,
       code = false,
@@ -147,7 +161,7 @@ export class TaskHost {
       ...limits
     } = options;
     this.#store = store;
-    this.#lock = gateOf(store);
+    this.#gate = gateOf(store);
     this.#served = served;
     this.welcome = { workers, isNode };
     const settings: ActorProcesses = {
@@ -163,6 +177,7 @@ export class TaskHost {
         takesBack: true,
         ...this.welcome,
       },
+      inlineStore,
       code: served,
       get program() {
         return served?.program;
@@ -171,12 +186,14 @@ export class TaskHost {
 
     this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
       // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
-      this.receive(message, child, "createActor" in message || "printed" in message ? owner : 0, file);
+      if ("printed" in message) this.#onPrinted(message, owner);
+      else this.receive(message, child, "createActor" in message ? owner : 0, file);
     });
     this.#released = ownsResults ? [] : undefined;
     this.#actors.onResult = result => this.release(result);
     this.scheduler = new Scheduler(store, settings, limits, {
-      onRequest: (message, worker) => this.receive(message, worker, 0),
+      onRequest: (message, worker) =>
+        "printed" in message ? this.#onPrinted(message) : this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
       isLeftToOwner: job =>
         this.#draining !== undefined &&
@@ -285,7 +302,7 @@ export class TaskHost {
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
   disconnect(owner: number): void {
     // Its postponed requests go first.
-    this.#lock.run(() => {
+    this.#gate.run(() => {
       this.#clients.delete(owner);
       this.scheduler.cancelAll(owner);
       void this.#actors.endAllOf(owner);
@@ -310,13 +327,19 @@ export class TaskHost {
     this.#clients.send(owner, lines);
   }
 
-  cancel(result: ObjectRef): void {
-    if (!this.scheduler.cancel(result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
+  cancel(store: Store, result: ObjectRef): void {
+    if (!this.scheduler.cancel(store, result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
   }
 
   /** Starts an actor with the stored constructor arguments `args`. @throws (rejects) TaskError, InvalidArgumentError */
-  async createActor(source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
-    return this.#withNode(await this.#actors.create(source, rules, args, owner));
+  async createActor(
+    store: Store,
+    source: ActorSource,
+    rules: ActorRules,
+    args: ObjectRef,
+    owner: number,
+  ): Promise<ActorId> {
+    return this.#withNode(await this.#actors.create(store, source, rules, args, owner));
   }
 
   async findActor(name: string): Promise<FoundActor | undefined> {
@@ -337,8 +360,8 @@ export class TaskHost {
   }
 
   /** See `Actors.isInUse`. */
-  isInUse(ref: ObjectRef): boolean {
-    return this.#actors.isInUse(ref);
+  isInUse(store: Store, ref: ObjectRef): boolean {
+    return this.#actors.isInUse(store, ref);
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
@@ -374,55 +397,56 @@ export class TaskHost {
   }
 
   /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */
-  readonly receive = dispatcher<ClientRequests, [from: Client, owner: number, bundle?: string]>({
-    submit: ({ submit, hasNewCode }, from, owner, bundle) => {
+  receive(message: FromClient, client: Client, owner: number, bundle?: string): void {
+    const sender = { client, owner, bundle, taken: 0 };
+    this.#gate.run(store => this.#handle(message, store, sender));
+  }
+
+  readonly #handle = dispatcher<Omit<ClientRequests, "printed">, [store: Store, sender: Sender], FromClient>({
+    submit: ({ submit, hasNewCode }, store, sender) => {
       if (hasNewCode) this.#served?.expire();
-      for (const call of submit) this.#lock.run(() => this.#accept(call, owner, bundle));
-      this.#lock.run(() => {
-        const otherWorkers = this.#placement?.otherWorkers;
-        from.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
-        this.#clients.watch();
-      });
+      for (; sender.taken < submit.length; sender.taken++) this.#accept(store, submit[sender.taken]!, sender);
+      const otherWorkers = this.#placement?.otherWorkers;
+      sender.client.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
+      this.#clients.watch();
     },
-    cancel: ({ cancel }) => this.#lock.run(() => this.cancel(refAt(cancel))),
-    gate: ({ gate, goesOn }) => this.#lock.run(() => this.#openGate(gate, goesOn)),
-    callActor: ({ callActor: { actor, method, args, result } }, from) =>
-      this.#lock.run(() => {
-        this.#attempt(method, [result], false, ([promised]) =>
-          this.callActor(actor, method, refsOf(this.#store).bind(refAt(args)), promised!),
-        );
-        from.send({ taken: 1 });
-      }),
-    createActor: ({ createActor }, _, owner, bundle) =>
-      this.#answer(createActor.answer, () => this.#createFor(createActor, owner, bundle)),
-    printed: ({ job: number = 0, ...lines }, _, owner) => {
-      const job = this.scheduler.jobs.get(number);
-      if (job !== undefined) this.scheduler.history.journal?.onPrinted(job, this.scheduler.pidOf(job.worker), lines);
-      this.print(job?.owner ?? owner, lines);
+    cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
+    gate: ({ gate, goesOn }, store) => this.#openGate(store, gate, goesOn),
+    callActor: ({ callActor: { actor, method, args, result } }, store, { client }) => {
+      this.#attempt(store, method, [result], false, ([promised]) =>
+        this.callActor(actor, method, refsOf(store).bind(refAt(args)), promised!),
+      );
+      client.send({ taken: 1 });
     },
-    trace: ({ answer }) => this.#answer(answer, () => traceOf(this.history)),
-    findActor: ({ findActor, answer }) => this.#answer(answer, () => this.findActor(findActor)),
-    listActors: ({ answer }) => this.#answer(answer, () => this.listActors()),
-    hasTasks: ({ answer }, _, owner) =>
-      this.#answer(answer, () => this.scheduler.jobs.values().some(job => job.owner === owner)),
-    endActor: ({ endActor, answer }) => this.#answer(answer, () => this.endActor(endActor)),
+    createActor: ({ createActor }, store, { owner, bundle }) =>
+      this.#answer(store, createActor.answer, store => this.#createFor(store, createActor, owner, bundle)),
+    trace: ({ answer }, store) => this.#answer(store, answer, () => traceOf(this.history)),
+    findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
+    listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
+    hasTasks: ({ answer }, store, { owner }) =>
+      this.#answer(store, answer, () => this.scheduler.jobs.values().some(job => job.owner === owner)),
+    endActor: ({ endActor, answer }, store) => this.#answer(store, answer, () => this.endActor(endActor)),
   });
 
-  #accept(
-    { args, results, options: sent, parent, needs, near, ...named }: SubmitMessage,
-    owner: number,
-    bundle?: string,
-  ): void {
+  // Output is never postponed: it needs no lock, and its job may have ended by the time the lock is free.
+  #onPrinted({ job: number = 0, ...lines }: ClientRequests["printed"], owner = 0): void {
+    const job = this.scheduler.jobs.get(number);
+    if (job !== undefined) this.scheduler.history.journal?.onPrinted(job, this.scheduler.pidOf(job.worker), lines);
+    this.print(job?.owner ?? owner, lines);
+  }
+
+  #accept(store: Store, message: SubmitMessage, { owner, bundle }: Sender): void {
+    const { args, results, options: sent, parent, needs, near, ...named } = message;
     const options = receivedOptions(sent);
     const isResubmitted = this.#clients.resubmits(owner, options);
-    const isTaken = this.#attempt(named.task, results, isResubmitted, promised => {
-      const bind = (words: RefWords) => refsOf(this.#store).bind(refAt(words));
+    const isTaken = this.#attempt(store, named.task, results, isResubmitted, promised => {
+      const bind = (words: RefWords) => refsOf(store).bind(refAt(words));
       const call = {
         ...named,
         args: bind(args),
-        results: named.stream ? withoutValues(this.#store, promised) : promised,
+        results: named.stream ? withoutValues(store, promised) : promised,
         options,
-        ...(needs !== undefined && { needs: needs.map(words => refsOf(this.#store).borrowAt(words)) }),
+        ...(needs !== undefined && { needs: needs.map(words => refsOf(store).borrowAt(words)) }),
         ...(near !== undefined && { near: bind(near) }),
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
@@ -438,11 +462,11 @@ export class TaskHost {
     return this.#clients.resubmits(owner, call.options) && !hasYielded(this.#store, call);
   }
 
-  #openGate(text: string, goesOn: boolean): void {
+  #openGate(store: Store, text: string, goesOn: boolean): void {
     const gate = ObjectRef.parse(text);
     const node = parsedOriginOf(gate)?.node;
     if (this.placement === undefined || node === undefined || node === this.placement.node)
-      openGate(this.#store, gate, goesOn);
+      openGate(store, gate, goesOn);
     else this.placement.openGate(node, text, goesOn);
   }
 
@@ -485,6 +509,7 @@ export class TaskHost {
   }
 
   async #createFor(
+    store: Store,
     { module, type, rules, args, parent }: ActorRequest,
     owner: number,
     bundle?: string,
@@ -493,7 +518,7 @@ export class TaskHost {
     // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
     const file = job?.call.file ?? bundle;
     const source = file === undefined ? { module: this.#actorModule(module, owner), type } : { module, type, file };
-    return await this.createActor(source, rules, refsOf(this.#store).bind(refAt(args)), job?.owner ?? owner);
+    return await this.createActor(store, source, rules, refsOf(store).bind(refAt(args)), job?.owner ?? owner);
   }
 
   #actorModule(module: string, owner: number): string {
@@ -517,6 +542,7 @@ export class TaskHost {
   // Takes ownership of a client's promised results and runs `work`. If `work` throws, rejects them and returns false.
   // With `isShared`, the client remains their owner, so that they stay pending if this process exits.
   #attempt(
+    store: Store,
     task: string,
     results: readonly RefWords[],
     isShared: boolean,
@@ -524,43 +550,34 @@ export class TaskHost {
   ): boolean {
     let promised: ObjectRef[] = [];
     try {
-      const take = (ref: ObjectRef) =>
-        (isShared && refsOf(this.#store).tryHold(ref)) || pendingOf(this.#store).promise(ref);
+      const take = (ref: ObjectRef) => (isShared && refsOf(store).tryHold(ref)) || pendingOf(store).promise(ref);
       promised = results.map(words => take(refAt(words)));
       work(promised);
       return true;
     } catch (error) {
-      if (this.#lock.catches(error)) throw error;
+      // The gate repeats the request.
+      if (error instanceof LockTimeoutError) throw error;
       // `promised` is empty if taking ownership failed. The results are then gone, so there is nothing to reject.
-      rejectResults(this.#store, promised, failureOf(error, { task, pid: 0 }));
+      rejectResults(store, promised, failureOf(error, { task, pid: 0 }));
       return false;
     }
   }
 
-  #answer(words: RefWords, work: () => unknown): void {
-    this.#lock.run(() => {
-      let answer: ObjectRef;
-      try {
-        answer = pendingOf(this.#store).promise(refAt(words));
-      } catch (error) {
-        if (this.#lock.catches(error)) throw error;
-        // The client has exited.
-        return void Promise.try(work).catch(() => undefined);
-      }
-      void this.#reply(answer, work);
-    });
+  #answer(store: Store, words: RefWords, work: (store: Store) => unknown): void {
+    const isAwaited = this.#attempt(store, "actor", [words], false, ([answer]) => void this.#reply(answer!, work));
+    // The client has exited, but its request still takes effect.
+    if (!isAwaited) this.#gate.retry(work).catch(ignore);
   }
 
-  async #reply(answer: ObjectRef, work: () => unknown): Promise<void> {
+  async #reply(answer: ObjectRef, work: (store: Store) => unknown): Promise<void> {
     let value: unknown;
     try {
-      value = (await this.#lock.retry(work)) ?? null;
+      value = (await this.#gate.retry(work)) ?? null;
     } catch (error) {
       value = requestFailure(error, { task: "actor", pid: process.pid });
     }
     if (value instanceof Failure) rejectResults(this.#store, [answer], value);
-    else if (!this.#store.closed)
-      await this.#lock.retry(() => fulfilWhenFits(this.#store, answer, value)).catch(() => undefined);
+    else if (!this.#store.closed) await this.#gate.retry(store => fulfilWhenFits(store, answer, value)).catch(ignore);
     // If the reply is a new actor, also release the ref that keeps it alive, or it would live until our next GC.
     const token = (value as Partial<ActorId> | null)?.token;
     if (!this.#store.closed) refsOf(this.#store).release(token === undefined ? [answer] : [answer, token]);

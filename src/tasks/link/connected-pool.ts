@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Duration, parseWholeMs } from "../../base/duration.ts";
-import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
+import { LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { isTerminal, STDERR } from "../../base/write-all.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
@@ -9,6 +9,7 @@ import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
+import { type Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ActorOptions } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
@@ -71,7 +72,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   readonly #bar: ProgressBar | undefined;
   readonly #closing = new AbortController();
   readonly #held: HeldRequests;
-  #resubmissions: Resubmissions;
+  readonly #resubmissions = new Resubmissions();
   readonly #actorCalls = new PendingResults();
   /** Undefined while the pool is disconnected or closed. */
   #connection: Connection | undefined;
@@ -88,7 +89,6 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     super(link.store, link.welcome, message => this.#connection?.write(jsonLineOf(message)));
     this.#settings = settings;
     this.#held = new HeldRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
-    this.#resubmissions = new Resubmissions(link.store);
     if (settings.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     this.#flushBeforeBlocking();
     this.#leave = enterPool(this);
@@ -139,7 +139,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     taken: message => this.onTaken(message),
     ended: ({ ended, failed = 0 }) => {
       this.#countFinished(ended, failed);
-      this.#resubmissions.onEnded(ended, this.#jobCount === 0);
+      this.#resubmissions.onEnded(this.store, ended, this.#jobCount === 0);
     },
     stopping: () => (this.#isServerStopping = true),
     running: ({ running, allowance }) => {
@@ -221,7 +221,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       const ask = () => this.ask(answer => ({ hasTasks: true, findActor: "", answer }));
       return !this.isConnected || (await ask()) !== true;
     } catch (error) {
-      return !gateOf(this.store).catches(error);
+      return !(error instanceof LockTimeoutError);
     }
   }
 
@@ -236,8 +236,13 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#leave();
     this.#connection?.close();
     this.#connection = undefined;
+    // Closing must succeed even if the store's lock is stuck.
+    const sent = gateOf(this.store).orElse<Request[]>(
+      store => this.#resubmissions.takeAll(store, false),
+      () => [],
+    );
     // Other processes may be waiting for these results, for which no server is responsible.
-    for (const request of [...unanswered, ...this.#resubmissions.takeAll(false), ...this.#held.takeAll()])
+    for (const request of [...unanswered, ...sent, ...this.#held.takeAll()])
       rejectRequest(request, "cancelled", what => `the pool of ${what} was closed`);
     this.wake(Infinity);
   }
@@ -348,7 +353,12 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
           "died",
           what => `the pool's server stopped before it confirmed ${what}, which may have run`,
         );
-    const held = [...this.#resubmissions.takeAll(hasCrashed), ...this.#held.takeAll()];
+    gateOf(this.store).run(store => this.#reconnect(store, hasCrashed));
+  }
+
+  #reconnect(store: Store, hasCrashed: boolean): void {
+    if (this.#closing.signal.aborted) return;
+    const held = [...this.#resubmissions.takeAll(store, hasCrashed), ...this.#held.takeAll()];
     for (const request of held) this.#held.add(request);
     // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
     const lost = this.#jobCount - held.filter(({ call }) => call !== undefined).length;
@@ -368,7 +378,6 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     } else {
       // The old store is not closed, because the application may still be reading from it.
       this.setHost(link.store, link.welcome);
-      this.#resubmissions = new Resubmissions(link.store);
       this.#flushBeforeBlocking();
       const text = `The server has recreated the store "${link.store.name}". pool.store is now the new store, and refs to objects of the old one are invalid in it.`;
       process.emitWarning(text, "PlasmidWarning");

@@ -10,6 +10,7 @@ import { launchOf } from "../../runtime/launch.ts";
 import { isExecutable, sleepSync } from "../../runtime/process.ts";
 import { type Subprocess, spawnWithIpc } from "../../runtime/subprocess.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
+import { type Store } from "../../store/store.ts";
 import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
 import {
   type FromWorker,
@@ -45,6 +46,8 @@ export interface WorkerProgram {
 /** How a host starts its workers. */
 export interface WorkerSettings {
   readonly open: OpenMessage;
+  /** Set if tasks or actors may run in this process. */
+  readonly inlineStore?: Store | undefined;
   /** Default: this package's worker script or bundle, with the command-line arguments of this process. */
   readonly program?: WorkerProgram | undefined;
 }

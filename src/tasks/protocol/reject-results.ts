@@ -1,5 +1,5 @@
 import { now, sleep } from "../../base/clock.ts";
-import { StoreFullError } from "../../base/errors.ts";
+import { LockTimeoutError, StoreFullError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
@@ -33,7 +33,8 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
     if (!store.closed) pendingOf(store).fulfil(result, failure);
     return "done";
   } catch (error) {
-    if (gateOf(store).catches(error)) throw error;
+    // The gate repeats the attempt.
+    if (error instanceof LockTimeoutError) throw error;
     return error instanceof StoreFullError ? "full" : "refused";
   }
 }

@@ -1,5 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
-import type { Store } from "../../store/store.ts";
+import { type GatedStore } from "../../store/access.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { type OwnedCall, PackedCalls, type PackedSummary } from "./packed-calls.ts";
 
@@ -14,7 +14,7 @@ export class Backlog {
   readonly #packed: PackedCalls;
   readonly #lists = new Map<number, Rows>();
 
-  constructor(store: Store) {
+  constructor(store: GatedStore) {
     this.#packed = new PackedCalls(store);
   }
 

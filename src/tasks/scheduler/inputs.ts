@@ -1,6 +1,6 @@
 import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { attachmentOf, refsOf } from "../../store/access.ts";
+import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
 import { wordsOf } from "../protocol/ref-words.ts";
@@ -9,6 +9,8 @@ import { type Input, isOnWorker, type Job, NO_INPUTS } from "../state-machine/jo
 
 /** The part of the store that the inputs of admitted jobs may take. Their results need the rest. */
 const INPUT_SHARE = 1 / 2;
+
+export const UNLIMITED = { inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY };
 
 export interface InputsHost {
   readonly emit: (event: Event) => void;
@@ -19,7 +21,7 @@ export interface InputsHost {
 
 /** Waits for the `needs` of jobs, measures them, and fetches those that are on other nodes. */
 export class Inputs {
-  readonly #store: Store;
+  readonly #store: GatedStore;
   readonly #host: InputsHost;
   readonly #isNode: boolean;
   readonly #waits = new Map<Job, AbortController>();
@@ -28,7 +30,7 @@ export class Inputs {
   /** The `needs` that were complete on another node, and have been lost there. */
   readonly #lost = new WeakSet<ObjectRef>();
 
-  constructor(store: Store, isNode: boolean, host: InputsHost) {
+  constructor(store: GatedStore, isNode: boolean, host: InputsHost) {
     this.#store = store;
     this.#isNode = isNode;
     this.#host = host;
@@ -94,26 +96,25 @@ export class Inputs {
   #report(job: Job): void {
     this.#waits.delete(job);
     job.queuedAt ??= now();
-    this.#host.emit({ type: "resolved", job, ...this.#measure(job) });
+    // The job goes on unmeasured if the store's lock is stuck, or the store has been destroyed.
+    const measured = gateOf(this.#store).orElse(
+      store => this.#measure(store, job),
+      () => UNLIMITED,
+    );
+    this.#host.emit({ type: "resolved", job, ...measured });
   }
 
   // Arguments count unless all of them stay in memory. Copies of remote objects do not: a full store drops them first.
-  #measure({ call: { needs = [], sizes = [] } }: Job): { inputs: readonly Input[]; byteLimit: number } {
-    const store = this.#store;
-    const unlimited = { inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY };
-    try {
-      const hasRemote = this.#isNode && needs.some(ref => !refsOf(store).originOf(ref)?.isHere);
-      if (!hasRemote && !attachmentOf(store).segment.spills) return unlimited;
-      const { capacity, spilled } = store.stats();
-      if (!hasRemote && spilled === 0) return unlimited;
-      const inputs = new Map<string, Input>();
-      for (const [i, ref] of needs.entries()) {
-        const key = wordsOf(ref).slice(1).join();
-        inputs.set(key, { key, bytes: bytesHere(store, ref) || (sizes[i] ?? 0), isRemote: isPending(store, ref) });
-      }
-      return { inputs: [...inputs.values()], byteLimit: capacity * INPUT_SHARE };
-    } catch {
-      return unlimited; // The store has been destroyed.
+  #measure(store: Store, { call: { needs = [], sizes = [] } }: Job): { inputs: readonly Input[]; byteLimit: number } {
+    const hasRemote = this.#isNode && needs.some(ref => !refsOf(store).originOf(ref)?.isHere);
+    if (!hasRemote && !attachmentOf(store).segment.spills) return UNLIMITED;
+    const { capacity, spilled } = store.stats();
+    if (!hasRemote && spilled === 0) return UNLIMITED;
+    const inputs = new Map<string, Input>();
+    for (const [i, ref] of needs.entries()) {
+      const key = wordsOf(ref).slice(1).join();
+      inputs.set(key, { key, bytes: bytesHere(store, ref) || (sizes[i] ?? 0), isRemote: isPending(store, ref) });
     }
+    return { inputs: [...inputs.values()], byteLimit: capacity * INPUT_SHARE };
   }
 }

@@ -3,8 +3,7 @@ import { isRefAt, REF_WORDS, writeRef } from "../../native/ref-id.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { deepEquals } from "../../runtime/values.ts";
-import { refsOf } from "../../store/access.ts";
-import type { Store } from "../../store/store.ts";
+import { type GatedStore, refsOf } from "../../store/access.ts";
 import type { JobOptions, NamedTask } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
@@ -53,7 +52,7 @@ export interface PackedSummary {
  * Raw handles keep the arguments and the result alive.
  */
 export class PackedCalls {
-  readonly #store: Store;
+  readonly #store: GatedStore;
   readonly #targets: Target[] = [];
   #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
   /** The `onEnd` of the rows that have one. */
@@ -67,7 +66,7 @@ export class PackedCalls {
   /** The row of the last match, where the next search starts. Calls are usually cancelled in submission order. */
   #found = 0;
 
-  constructor(store: Store) {
+  constructor(store: GatedStore) {
     this.#store = store;
   }
 

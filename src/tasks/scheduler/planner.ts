@@ -4,7 +4,7 @@ import { backoffDelay } from "../../base/backoff.ts";
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import type { Store } from "../../store/store.ts";
+import { type GatedStore } from "../../store/access.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import type { Event } from "../state-machine/events.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
@@ -105,7 +105,7 @@ export class Planner {
   #latestBytes = 0;
   #timer: Timeout | undefined;
 
-  constructor(store: Store, host: PlannerHost) {
+  constructor(store: GatedStore, host: PlannerHost) {
     this.#host = host;
     this.#stored = new StoredResults(store);
   }

@@ -2,7 +2,7 @@ import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from 
 import { timeouts } from "../../base/timeouts.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { gateOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
 import type { WorkerSettings } from "../process/child.ts";
@@ -14,7 +14,7 @@ import { Failure } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
-import { isAway, isOnWorker, isPlain, Job, NO_INPUTS } from "../state-machine/job.ts";
+import { isAway, isOnWorker, isPlain, Job } from "../state-machine/job.ts";
 import { handle } from "../state-machine/machine.ts";
 import { State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
@@ -23,7 +23,7 @@ import { Backlog } from "./backlog.ts";
 import type { ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, stallWarning } from "./explain.ts";
 import { InlineWorker } from "./inline-worker.ts";
-import { Inputs, type InputsHost } from "./inputs.ts";
+import { Inputs, type InputsHost, UNLIMITED } from "./inputs.ts";
 import type { OwnedCall } from "./packed-calls.ts";
 import type { Planner } from "./planner.ts";
 import { inlineCallOf, shortageOf } from "./requirements.ts";
@@ -66,7 +66,7 @@ export class Scheduler {
   readonly history = new TaskHistory();
   /** Set in a cluster. */
   queue: ClusterQueue | undefined;
-  readonly #store: Store;
+  readonly #store: GatedStore;
   readonly #settings: WorkerSettings;
   readonly #events: SchedulerEvents;
   readonly #state: State;
@@ -91,7 +91,7 @@ export class Scheduler {
   #lastNumber = 0;
   #isDispatchDue = false;
 
-  constructor(store: Store, settings: WorkerSettings, options: SchedulerOptions, events: SchedulerEvents) {
+  constructor(store: GatedStore, settings: WorkerSettings, options: SchedulerOptions, events: SchedulerEvents) {
     this.#store = store;
     this.#settings = settings;
     this.#events = events;
@@ -174,19 +174,19 @@ export class Scheduler {
   }
 
   /** Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. */
-  isWaiting(result: ObjectRef): boolean {
+  isWaiting(store: Store, result: ObjectRef): boolean {
     if (this.#inline === undefined) {
       this.#planner?.abandon();
       // Workers can wait for arguments themselves.
       for (const job of this.jobs.values())
         if (job.state === "waiting" && job.call.options.resources === undefined)
-          this.emit({ type: "resolved", job, inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY });
+          this.emit({ type: "resolved", job, ...UNLIMITED });
       this.emit({ type: "dispatch", isUrgent: true });
       this.dispatch();
       this.#setHostBlocked(true);
       queueMicrotask(() => this.#setHostBlocked(false));
     }
-    const job = this.#jobOf(result);
+    const job = this.#jobOf(store, result);
     return job === undefined ? this.#backlog.has(result) : this.#inline !== undefined || !isOnWorker(job.state);
   }
 
@@ -196,16 +196,16 @@ export class Scheduler {
 
   /** Resolves when the job with this result has ended. */
   async ended(result: ObjectRef): Promise<void> {
-    await gateOf(this.#store).retry(() => {
-      const job = this.#jobOf(result);
+    await gateOf(this.#store).retry(store => {
+      const job = this.#jobOf(store, result);
       return job && new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
     });
   }
 
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
-  cancel(result: ObjectRef): boolean {
+  cancel(store: Store, result: ObjectRef): boolean {
     const packed = this.producerOf(result) === undefined ? this.#backlog.take(result) : undefined;
-    const job = packed === undefined ? this.#jobOf(result) : this.#submitPacked(packed);
+    const job = packed === undefined ? this.#jobOf(store, result) : this.#submitPacked(packed);
     if (job !== undefined) this.emit({ type: "cancel", job, isEnforced: false });
     return job !== undefined;
   }
@@ -374,9 +374,9 @@ export class Scheduler {
     return job?.call.results.some(ref => ref.equals(result)) ? job : undefined;
   }
 
-  #jobOf(result: ObjectRef): Job | undefined {
+  #jobOf(store: Store, result: ObjectRef): Job | undefined {
     // A ref that was parsed but never used may have the slot of another store or node.
-    const local = this.producerOf(result) || this.#store.closed ? result : refsOf(this.#store).localRef(result);
+    const local = this.producerOf(result) || store.closed ? result : refsOf(store).localRef(result);
     return local && this.producerOf(local);
   }
 
@@ -476,12 +476,12 @@ export class Scheduler {
   }
 
   #spawn(worker: Worker): void {
-    const { open, program } = this.#settings;
+    const { open, program, inlineStore } = this.#settings;
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults, versions };
     if (this.#state.config.isInline) {
-      this.#inline = new InlineWorker(this.#store, open.origin, worker, host);
+      this.#inline = new InlineWorker(inlineStore!, open.origin, worker, host);
       this.#executors.set(worker, this.#inline);
       return;
     }

@@ -1,8 +1,9 @@
 import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { attachmentOf, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
+import { attachmentOf, type GatedStore, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
+import { type Synchronous } from "../../store/wait/lock-gate.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
 import { PLAN_POLL_MS } from "../timeouts.ts";
 import { Step } from "./plan.ts";
@@ -24,7 +25,7 @@ interface Result {
 
 /** The planner's view of the store: the large results that no known call consumes, and the room for more. */
 export class StoredResults {
-  readonly #store: Store;
+  readonly #store: GatedStore;
   /** By slot, oldest first. Some may have left the store. */
   readonly #results = new Map<number, Result>();
   #bytes = 0;
@@ -33,7 +34,7 @@ export class StoredResults {
   #room = Infinity;
   #measuredAt = -Infinity;
 
-  constructor(store: Store) {
+  constructor(store: GatedStore) {
     this.#store = store;
   }
 
@@ -45,7 +46,7 @@ export class StoredResults {
   get room(): number {
     if (now() - this.#measuredAt < PLAN_POLL_MS) return this.#room;
     this.#measuredAt = now();
-    this.#stats = this.#tryTo(() => this.#store.stats()) ?? this.#stats;
+    this.#stats = this.#tryTo(store => store.stats()) ?? this.#stats;
     const { capacity = Infinity, used = 0 } = this.#stats ?? {};
     this.#room = Math.max(capacity / 4, capacity - Math.max(0, used - this.#bytes));
     return this.#room;
@@ -74,9 +75,9 @@ export class StoredResults {
     const limit = share * this.room - moreBytes;
     const start = now();
     if (limit >= 0 && this.#bytes > limit && start >= this.#nextScanAt) {
-      this.#tryTo(() => {
+      this.#tryTo(store => {
         for (const [slot, { ref }] of this.#results)
-          if (!isPending(this.#store, ref) && !isStored(this.#store, ref)) this.#delete(slot);
+          if (!isPending(store, ref) && !isStored(store, ref)) this.#delete(slot);
       });
       this.#nextScanAt = now() + SCAN_PAUSE * (now() - start);
     }
@@ -85,7 +86,7 @@ export class StoredResults {
 
   /** The refs at any depth of an argument list, or undefined if it cannot be read now. They retain nothing. */
   refsIn(args: ObjectRef): readonly ObjectRef[] | undefined {
-    return this.#tryTo(() => inspectorOf(this.#store).referencesOf(args));
+    return this.#tryTo(store => inspectorOf(store).referencesOf(args));
   }
 
   /** How many more calls with arguments like these take only a small part of the store and of its object table. */
@@ -102,12 +103,10 @@ export class StoredResults {
   }
 
   // The order of jobs is not worth a wait or a failure, if the store's lock is stuck or the store is gone.
-  #tryTo<T>(read: () => T): T | undefined {
-    const lock = gateOf(this.#store);
+  #tryTo<T>(read: (store: Store) => Synchronous<T>): T | undefined {
     try {
-      return lock.error === undefined ? read() : undefined;
-    } catch (error) {
-      lock.catches(error);
+      return gateOf(this.#store).unlessStuck(read);
+    } catch {
       return undefined;
     }
   }

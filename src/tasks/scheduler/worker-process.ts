@@ -1,7 +1,6 @@
 import { writeRef } from "../../native/ref-id.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
-import { attachmentOf } from "../../store/access.ts";
-import type { Store } from "../../store/store.ts";
+import { attachmentOf, type GatedStore } from "../../store/access.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { Child } from "../process/child.ts";
 import type { SpawnedWorker } from "../process/spawn-worker.ts";
@@ -46,7 +45,7 @@ const staleCounts = new WeakMap<Job, number>();
 
 /** Runs jobs in a child process. */
 export class WorkerProcess implements Executor {
-  readonly #store: Store;
+  readonly #store: GatedStore;
   readonly #worker: Worker;
   readonly #host: ProcessHost;
   readonly #child: Child;
@@ -61,7 +60,13 @@ export class WorkerProcess implements Executor {
   /** On a server, the version of each module that the process was sent a task of. */
   readonly #versions = new Map<string, string>();
 
-  constructor(store: Store, { child, state }: SpawnedWorker, open: OpenMessage, worker: Worker, host: ProcessHost) {
+  constructor(
+    store: GatedStore,
+    { child, state }: SpawnedWorker,
+    open: OpenMessage,
+    worker: Worker,
+    host: ProcessHost,
+  ) {
     this.#store = store;
     this.#worker = worker;
     this.#host = host;
