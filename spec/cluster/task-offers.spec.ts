@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { ActorService } from "../../src/cluster/tasks/actor-service.ts";
 import type { Guest } from "../../src/cluster/tasks/state-machine/events.ts";
-import { Lines } from "../../src/cluster/tasks/state-machine/lines.ts";
+import { Sequencer } from "../../src/cluster/tasks/state-machine/sequencer.ts";
 import { OFFER_TTL_MS, PARKED_TASK_TIMEOUT_MS } from "../../src/cluster/timeouts.ts";
 import type { TaskCall } from "../../src/tasks/protocol/task-call.ts";
 import { Job } from "../../src/tasks/state-machine/job.ts";
@@ -252,7 +252,7 @@ test("a grant whose reply is lost starts its task once", () => {
 });
 
 test("items of a line are released in order, unless one is a second late", () => {
-  const lines = new Lines<string, number>();
+  const lines = new Sequencer<string, number>();
   for (const item of [1, 2, 3]) lines.add("a", item, 1000);
   expect([lines.complete("a", 3, 0), lines.complete("a", 2, 0), lines.expire(999)]).toEqual([[], [], []]);
   expect([lines.expire(1000), lines.complete("a", 1, 1001)]).toEqual([[2, 3], [1]]);

@@ -64,7 +64,7 @@ export const MAX_CLOCK_LAG_MS = 1000;
 /** Delay before a command is retried while the nodes are still rewriting entries that the directory lost. */
 export const SETTLING_RETRY_MS = 50;
 
-/** Limit of those retries, which go on while a node that the directory has lost is paused or restarting. */
+/** How long such a command is retried. It keeps failing while a node whose entries were lost is paused or restarting. */
 export const SETTLING_TIMEOUT_MS = 8000;
 
 /** How often a wait for a name polls the directory, because a notification can be lost. */
@@ -175,7 +175,7 @@ export const REFERENCE_BACKOFF_MS = { initial: 100, max: 1000 };
 /** Timeout for notifying a node that objects were freed. */
 export const FREED_NOTICE_TIMEOUT_MS = 5000;
 
-/** How often a node whose store is locked by a stopped process says so, and how long the others believe it. */
+/** How often a node announces that a stopped process holds its store's lock, and how long such a notice is valid. */
 export const LOCKED_NOTICE_INTERVAL_MS = 1000;
 export const LOCKED_NOTICE_TTL_MS = 3000;
 
@@ -222,7 +222,7 @@ export const OFFER_TTL_MS = 2000;
 /** A job may move to another node once it has waited this long, and a worker there has been idle this long. */
 export const OFFER_DELAY_MS = 10;
 
-/** A node that is busy with its own clients' tasks lets others into its queue after they have waited this long. */
+/** A node that is busy with its own clients' tasks still bids on an offer that it has held for this long. */
 export const BUSY_NODE_TURN_MS = 50;
 
 /** A prefetched task goes back to its owner if it has not started after this long. */
@@ -249,7 +249,7 @@ export const PEER_RETRY_MS = 50;
 /** Delay before an actor is looked up again because its node did not answer. */
 export const ACTOR_NODE_BACKOFF_MS = { initial: 50, max: 500 };
 
-/** How long a retry waits for a node where its task has not failed, if enough retries are left to risk one. */
+/** How long a retry waits for a node where its task has not failed, if enough retries remain to try those later. */
 export const SPARE_RETRY_WAIT_MS = 10_000;
 
 /** How long a module is not offered to a node that refused it. The node's files or options may change meanwhile. */
@@ -284,7 +284,7 @@ export const RECOVERY_BACKOFF_MS = { initial: 5, max: 100 };
 /** How long a recomputed result is kept for other nodes and other recomputations, until they refer to it. */
 export const RECOMPUTED_HOLD_MS = 3000;
 
-/** How long the reason why a result cannot be recomputed stands in for it. Later reads ask its node again. */
+/** How long the error for a result that cannot be recomputed is cached. Later reads ask its node again. */
 export const REFUSAL_TTL_MS = 1000;
 
 /** While objects are being recomputed, how often a node checks which of its jobs wait for them. */

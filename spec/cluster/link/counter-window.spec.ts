@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { CounterWindow } from "../../../src/cluster/link/counter-window.ts";
+import { CounterWindow } from "../../../src/cluster/link/logins.ts";
 import fc from "../../support/fast-check.ts";
 
 test("a window of 1,024 counters accepts each counter exactly once", () => {

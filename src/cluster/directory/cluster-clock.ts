@@ -1,17 +1,17 @@
 import { now } from "../../base/clock.ts";
 
 /**
- * The clock's resolution. Redis runs fewer scripts than this, so versions don't get ahead of the clock. Lua prints 14
- * digits of a number, which last for 158 years.
+ * The clock's resolution. Redis runs fewer scripts per millisecond than this, so versions don't get ahead of the clock.
+ * Lua prints 14 digits of a number, which last for 158 years.
  */
 export const TICKS_PER_MS = 20;
 
 const EPOCH_MS = Date.UTC(2020, 0);
 
-/** Leaves half of the range, however wrong the time of day is. */
+/** Half of that range, so that a wrong system clock cannot use it up. */
 const MAX_INITIAL_TIME = 5e13;
 
-/** Where the clock of a directory starts if no running node knows better. */
+/** The time at which the clock of an empty directory starts, unless a running node supplies one. */
 export function initialTime(): number {
   return Math.min(Math.max(0, Date.now() - EPOCH_MS) * TICKS_PER_MS, MAX_INITIAL_TIME);
 }

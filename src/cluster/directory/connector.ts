@@ -58,7 +58,7 @@ export class Connector {
     }
   }
 
-  /** Finds the primary. While a connection works, it outweighs a failed lookup and an outdated sentinel. */
+  /** Finds the primary. If the lookup fails or a sentinel is outdated, returns the address of a working connection. */
   async #locate(): Promise<Location> {
     try {
       const primary = await this.#source.primary();

@@ -25,7 +25,7 @@ export interface DirectoryOptions extends DirectoryAddress {
   readonly timeoutMs?: number | undefined;
   /** The `publishedNames` of the node's previous server. Without them, those in the directory are taken over. */
   readonly names?: readonly PublishedName[] | undefined;
-  /** Its `nameHistory`. */
+  /** The `nameHistory` of that server. */
   readonly history?: NameHistory | undefined;
   readonly onMembership?: ((event: MembershipEvent) => void) | undefined;
   readonly onContact?: ((event: ContactEvent) => void) | undefined;
@@ -243,7 +243,7 @@ export class Directory {
     return reply === null ? undefined : (reply as [string])[0];
   }
 
-  /** After a failover, the node with a newer binding gets time to reconnect before a reader goes back to an older one. */
+  /** Rejects a version older than one already read, until the newer binding's node has had time to reconnect. */
   #acceptVersion(field: string, version: number): boolean {
     const versions = this.#readVersions;
     if (version < (versions.get(field) ?? 0) && now() - this.steadySince < SETTLING_TIMEOUT_MS) return false;

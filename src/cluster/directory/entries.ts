@@ -22,7 +22,7 @@ export interface PublishedName extends Published {
 export interface NameHistory {
   /** Its latest withdrawals, oldest first. */
   readonly withdrawn: readonly (readonly [field: string, version: number])[];
-  /** The highest version that it has seen. Up to this one, only the names that it passes on are current. */
+  /** The highest version that it has seen. A name with a version up to this one has ended unless it is passed on. */
   readonly version: number;
 }
 
@@ -51,11 +51,11 @@ export class Entries {
   readonly #names = new Map<string, Published>();
   readonly #copies = new Set<string>();
   /**
-   * The last version of names that this node no longer has, oldest first. After a rollback, these end the bindings that
-   * it had replaced, whose nodes may never have heard of that.
+   * The last version of each name that this node no longer has, oldest first. After a rollback of Redis, they are written
+   * again, so that older bindings of other nodes, which this node had replaced, don't come back.
    */
   readonly #withdrawn: Map<string, number>;
-  /** Names up to this version are not taken over from the directory, because the previous server has passed on its own. */
+  /** Only later names are adopted from the directory. The previous server has passed on the others that still exist. */
   readonly #passedOnVersion: number;
   /** Number of `publish` calls in progress for each name. `settle` does not write these names meanwhile. */
   readonly #busy = new Map<string, number>();
@@ -90,8 +90,8 @@ export class Entries {
   }
 
   /**
-   * Marks for writing whatever the directory may have wrong: it may lack entries, or have ones that have ended. A new
-   * server first takes over the names that its predecessor has not passed on, as after a crash.
+   * Marks all fields as dirty, because the directory may lack some, or have others that have ended. A new
+   * server first adopts the names that its predecessor has not passed on, for example because it crashed.
    */
   async reconcile(send: Send, isNewServer: boolean): Promise<void> {
     for (const name of this.#names.keys()) this.#dirty.add(name);

@@ -15,7 +15,7 @@ export class Members {
   readonly #self: string;
   readonly #listener: (event: MembershipEvent) => void;
   readonly #known = new Map<string, MemberEntry & { readonly node: ClusterNode }>();
-  /** Known nodes that the directory has lost with its data, and has not been told to wait for. */
+  /** Known nodes that the directory has lost with its data. The next renewal tells it to wait for them. */
   readonly #lost = new Set<string>();
 
   constructor(self: string, listener: (event: MembershipEvent) => void) {

@@ -59,30 +59,10 @@ export function checkNode(node: ClusterNode): ClusterNode {
 }
 
 /** Copies the known fields of a record. */
-function fieldsOf({
-  id,
-  epoch,
-  name,
-  address,
-  version,
-  capacity,
-  used,
-  state,
-  place,
-  tasks,
-}: ClusterNode): ClusterNode {
-  return {
-    id,
-    epoch,
-    name,
-    address,
-    version,
-    capacity,
-    used,
-    state,
-    ...(place !== undefined && { place }),
-    ...(tasks !== undefined && { tasks }),
-  };
+function fieldsOf(node: ClusterNode): ClusterNode {
+  const { id, epoch, name, address, version, capacity, used, state, place, tasks } = node;
+  const optional = { ...(place !== undefined && { place }), ...(tasks !== undefined && { tasks }) };
+  return { id, epoch, name, address, version, capacity, used, state, ...optional };
 }
 
 export function writeNode(node: ClusterNode): string {

@@ -19,7 +19,7 @@ import { type ClusterNode, writeNode } from "./node.ts";
 import { type Head, originOf, type Report, readReport } from "./report.ts";
 import { ADD, BATCH, LEAVE, PURGE, REGISTER, RENEW, RESTORE } from "./scripts.ts";
 
-/** Every node reads every changed record, so the whole cluster publishes about this many routine changes per renewal. */
+/** Limits the non-urgent record changes of the whole cluster per renewal interval, because every node reads each. */
 const ROUTINE_CHANGES = 10;
 
 /** How many times in a row a node registers, only to find its entry gone, before it reports a failure. */
@@ -86,7 +86,7 @@ export class Registration {
   #idleVersion = 0;
   /** Numbers the calls of scripts. The directory records that of each write, which reveals a rollback. */
   #sequence = 0;
-  /** The number of the last call whose effect or report this node relies on. */
+  /** The last call that has changed or reported something. If the directory has forgotten it, it was rolled back. */
   #reliedOn = 0;
   readonly #clock = new ClusterClock();
   readonly #startedAt = Date.now();
@@ -95,7 +95,7 @@ export class Registration {
   #isPurging = false;
   /** Set, with the reason, once this node has left the cluster. */
   #closeReason: Error | undefined;
-  /** Whether it has left of its own accord. */
+  /** Whether it has left through `close`, rather than by failing or being replaced. */
   #hasLeft = false;
   /** Why the directory is unreachable, if it is. Thrown to callers that time out. */
   #failure: Error | undefined;
@@ -205,7 +205,7 @@ export class Registration {
   }
 
   async close(restartGraceMs: number): Promise<void> {
-    // Without the announcement, the others would only wait for the node timeout. So outlast a restart of the directory.
+    // Wait out a brief outage. If the restart is not announced, the others wait only for the node timeout.
     if (restartGraceMs > 0 && !this.isAvailable)
       await race(this.#registered?.promise, { timeoutMs: this.#repliedAt + DIRECTORY_OUTAGE_MS - now() });
     if (restartGraceMs > 0) {
@@ -234,7 +234,7 @@ export class Registration {
     return reply;
   }
 
-  /** Notes a version of the directory, and the number of a call that it must not forget. */
+  /** Records a version that the directory has reported, and optionally raises `#reliedOn`. */
   #observe(version: number, sequence = 0): void {
     this.#version = Math.max(this.#version, version);
     this.#reliedOn = Math.max(this.#reliedOn, sequence);
@@ -296,7 +296,7 @@ export class Registration {
     return report?.sweepInMs;
   }
 
-  /** Deletes the fields of former members. After a failure, the node that sweeps next goes on. */
+  /** Deletes the fields of former members. After a failure, the node that sweeps next deletes the rest. */
   async #purge(): Promise<void> {
     if (this.#isPurging) return;
     this.#isPurging = true;

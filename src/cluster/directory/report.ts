@@ -27,7 +27,7 @@ export interface Head {
 
 export const originOf = (head: Head): string => head.origin ?? head.generation;
 
-/** A member of the cluster, or the news that it is gone. */
+/** A member of the cluster, or a notice that it is gone. */
 export interface MemberEntry {
   readonly id: string;
   /** Undefined if the member is gone, or its record is invalid. */
@@ -45,7 +45,7 @@ export interface MemberEntry {
 export interface Report {
   readonly head: Head;
   readonly changes: readonly MemberEntry[];
-  /** All members, if the changes do not suffice. */
+  /** All members. Sent only at a registration, or if the node has missed too many changes. */
   readonly members: readonly MemberEntry[] | undefined;
   /** The first batch of the names that other nodes have taken over, as "VERSION NAME". */
   readonly lost: readonly string[];
@@ -62,15 +62,11 @@ function readEntry(text: string): MemberEntry {
   return { id, node: node?.id === id ? node : undefined, timeoutMs, gone, isPlaceholder, text };
 }
 
+/** What `report` in membership.lua returns. */
+type Reply = [head: string, changes: string[], members: string[], lost: string[], sweepInMs: number, time: number];
+
 export function readReport(reply: unknown): Report {
-  const [head, changes, members, lost, sweepInMs, time] = reply as [
-    string,
-    string[],
-    string[],
-    string[],
-    number,
-    number,
-  ];
+  const [head, changes, members, lost, sweepInMs, time] = reply as Reply;
   return {
     head: JSON.parse(head),
     changes: changes.map(readEntry),

@@ -8,13 +8,13 @@ import { connect } from "../../rpc/connect.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { LOGIN_REUSE_MS, PEER_REQUEST_TIMEOUT_MS, TUNNEL_CONNECT_TIMEOUT_MS, TUNNEL_RETRY_MS } from "../timeouts.ts";
-import { newNonce } from "./link-server.ts";
 import {
   ANSWER_HEADER,
   areCompatible,
   HELLO_PATH,
   type LinkIdentity,
   loginKey,
+  newNonce,
   PROTOCOL_VERSION,
   proveHello,
   proveWelcome,
@@ -26,7 +26,7 @@ import {
   tunnelKey,
   type Welcome,
 } from "./protocol.ts";
-import { TunnelClient, TunnelLost } from "./tunnel-client.ts";
+import { LOST, TunnelClient } from "./tunnel-client.ts";
 
 const NO_BODY = new Uint8Array(0);
 
@@ -113,12 +113,8 @@ export class LinkClient implements Disposable {
       });
       await this.#opening;
     }
-    try {
-      if (this.#tunnel?.isOpen) return await this.#tunnel.send(path, message);
-    } catch (error) {
-      if (!(error instanceof TunnelLost)) throw error;
-    }
-    return await this.request("POST", path, message);
+    const reply = this.#tunnel?.isOpen ? await this.#tunnel.send(path, message) : LOST;
+    return reply === LOST ? await this.request("POST", path, message) : reply;
   }
 
   close(): void {
@@ -132,11 +128,8 @@ export class LinkClient implements Disposable {
 
   /** Sends a request with no body and returns the response with its unread body. @throws (rejects) as `request` */
   async open(method: string, path: string, signal: AbortSignal): Promise<Response> {
-    return await this.#mapErrors(
-      signal,
-      signal,
-      async () => (await this.#send(method, path, NO_BODY, signal)).response,
-    );
+    const { response } = await this.#mapErrors(signal, signal, () => this.#send(method, path, NO_BODY, signal));
+    return response;
   }
 
   /** Returns the signature headers for one request with no body. @throws (rejects) NodeUnavailableError */
@@ -233,7 +226,7 @@ export class LinkClient implements Disposable {
       headers,
       signal,
       redirect: "error",
-      // Only downloads reuse their connections, until the other node closes them. Messages have the tunnel.
+      // Only downloads keep their connections alive. Messages normally use the tunnel.
       keepalive: method === "GET",
       // Cluster traffic ignores proxy settings, as the core's download threads do.
       proxy: false,

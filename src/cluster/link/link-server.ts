@@ -1,4 +1,3 @@
-import { randomBytes } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { decodeMessage, encodeMessage } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
@@ -9,6 +8,7 @@ import {
   type Hello,
   type LinkIdentity,
   loginKey,
+  newNonce,
   PROTOCOL_VERSION,
   proveHello,
   proveWelcome,
@@ -110,8 +110,6 @@ export class LinkServer {
     return { login, counter: Number(counter), signature };
   }
 }
-
-export const newNonce = () => randomBytes(16).toString("hex");
 
 function readHello(body: Uint8Array): Hello | undefined {
   let hello: Partial<Hello> | null;

@@ -1,6 +1,27 @@
 import { now } from "../../base/clock.ts";
 import { FIRST_REQUEST_TIMEOUT_MS, LOGIN_IDLE_TIMEOUT_MS } from "../timeouts.ts";
-import { CounterWindow } from "./counter-window.ts";
+
+/** Number of recent request counters remembered, which limits how far out of order a request may arrive. */
+const WINDOW = 1024;
+
+/** Prevents replays: accepts each request counter once, and rejects those more than 1,023 below the highest seen. */
+export class CounterWindow {
+  readonly #seen = new Uint8Array(WINDOW);
+  #highest = 0;
+
+  accept(counter: number): boolean {
+    if (!Number.isSafeInteger(counter) || counter < 1 || counter <= this.#highest - WINDOW) return false;
+    if (counter > this.#highest) {
+      if (counter - this.#highest >= WINDOW) this.#seen.fill(0);
+      else for (let skipped = this.#highest + 1; skipped < counter; skipped++) this.#seen[skipped % WINDOW] = 0;
+      this.#highest = counter;
+    } else if (this.#seen[counter % WINDOW] === 1) {
+      return false;
+    }
+    this.#seen[counter % WINDOW] = 1;
+    return true;
+  }
+}
 
 /** Server-side state of a client that has logged in. */
 export interface Login {

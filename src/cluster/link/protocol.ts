@@ -1,4 +1,4 @@
-import { timingSafeEqual } from "node:crypto";
+import { randomBytes, timingSafeEqual } from "node:crypto";
 
 /** Nodes interoperate if their protocol versions differ by at most one. */
 export const PROTOCOL_VERSION = 1;
@@ -41,6 +41,8 @@ type Part = string | number;
 function sign(key: string, purpose: string, ...parts: readonly Part[]): string {
   return new Bun.CryptoHasher("sha256", key).update(JSON.stringify([purpose, ...parts])).digest("hex");
 }
+
+export const newNonce = () => randomBytes(16).toString("hex");
 
 export const proveHello = (secret: string, { version, node, nonce }: Omit<Hello, "proof">) =>
   sign(secret, "hello", version, node, nonce);

@@ -7,8 +7,8 @@ import { LinkError } from "../../rpc/link-error.ts";
 import { TUNNEL_POLL_MS, TUNNEL_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { type Frame, FrameKind, FrameReader, frameOf } from "./signed-frames.ts";
 
-/** The tunnel closed before the reply arrived. The message can be resent as an HTTP request. */
-export class TunnelLost extends Error {}
+/** Replaces the reply if the tunnel has closed before it arrived. The message can be resent as an HTTP request. */
+export const LOST: unique symbol = Symbol("lost");
 
 interface Pending {
   readonly sentMs: number;
@@ -16,7 +16,7 @@ interface Pending {
   reject(error: Error): void;
 }
 
-/** A connection to another node that lasts until it is idle. HTTP headers would dominate the cost of short messages. */
+/** A persistent connection to another node. With one HTTP request each, headers would dominate short messages. */
 export class TunnelClient {
   readonly #connection: Connection;
   readonly #key: string;
@@ -42,9 +42,9 @@ export class TunnelClient {
     return this.#isOpen;
   }
 
-  /** Sends a message to a path and returns the reply. @throws (rejects) TunnelLost; NodeUnavailableError; LinkError */
+  /** Sends a message to a path and returns the reply, or `LOST`. @throws (rejects) NodeUnavailableError; LinkError */
   send(path: string, message: unknown): Promise<unknown> {
-    if (!this.#isOpen) return Promise.reject(new TunnelLost());
+    if (!this.#isOpen) return Promise.resolve(LOST);
     const number = ++this.#sent;
     const frame = frameOf(this.#key, { kind: FrameKind.REQUEST, number, body: encodeToScratch([path, message]) });
     return new Promise((resolve, reject) => {
@@ -58,7 +58,7 @@ export class TunnelClient {
     this.#isOpen = false;
     this.#timer.cancel();
     this.#connection.close();
-    for (const { reject } of this.#pending.values()) reject(new TunnelLost());
+    for (const { resolve } of this.#pending.values()) resolve(LOST);
     this.#pending.clear();
   }
 

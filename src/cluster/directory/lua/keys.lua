@@ -53,7 +53,7 @@ end
 -- The cluster time. `head.time` is that of the last sweep, which also set the TTL of `nodes`.
 local function clock(margin_ms)
   local elapsed = maybe_legacy and 0 or math.max(0, head.ttl - nodes_ttl)
-  -- TTLs are rounded. Without a margin, nodes that hand the time back would push it ahead.
+  -- TTLs are rounded, and nodes send this time back. Without a margin, the error would accumulate.
   return math.max(time, head.version, (head.time or 0) + (elapsed - (margin_ms or 1)) * TICKS_PER_MS)
 end
 
@@ -118,7 +118,7 @@ local function lacks_calls()
   return last_call and last_call < relied_on
 end
 
--- A call that was sent again after NOSCRIPT may run behind a later one.
+-- A call that was sent again after NOSCRIPT may run after a later one, so never lower the number.
 local function record_call() redis.call('HSET', own, 'sequence', math.max(sequence, last_call or 0)) end
 
 local function is_current()
@@ -175,7 +175,7 @@ local function discard_fields(node)
   head.garbage = head.garbage and head.garbage .. ' ' .. node or node
 end
 
--- Deletes about a batch of discarded fields. A node that has returned deals with its own.
+-- Deletes about a batch of discarded fields. A node that has rejoined removes its old fields itself.
 local function purge()
   local queue, budget = words(head.garbage), BATCH
   while #queue > 0 and budget > 0 do

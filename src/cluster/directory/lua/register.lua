@@ -3,7 +3,7 @@
 -- node's server was restarted elsewhere. Otherwise returns EXPELLED or OK, and a report with all members.
 --
 -- Redis may restart from older data, such as a replica or a snapshot, which would bring back removed names and former
--- holders. The first node that misses something clears the directory, and every node rewrites its entry.
+-- holders. The first node that finds one of its writes missing clears the directory, and all nodes rewrite theirs.
 local record, timeout, is_first, seen_origin = ARGV[5], tonumber(ARGV[6]), ARGV[7] == '1', ARGV[8]
 local seen_changes, started, initial_time = tonumber(ARGV[9]), tonumber(ARGV[10]), tonumber(ARGV[11])
 ignore_maxmemory()
@@ -49,7 +49,7 @@ head = head or { generation = fence, new = true, version = 0, changes = 0, notic
 head.origin = head.origin or head.generation
 head.version = math.max(head.version, seen_version)
 if is_first and not head.time then time = initial_time end
--- This server's time of day may be ahead of that of the one that set the TTL.
+-- After a failover, this Redis server's clock may be ahead of the one that set the TTL. Then ignore the elapsed time.
 if not is_first and clock() > time + MAX_CLOCK_LAG_MS * TICKS_PER_MS then nodes_ttl = head.ttl end
 
 local outcome, entry = 'OK', { id = id, record = record, fence = fence, timeout = timeout, life = timeout }

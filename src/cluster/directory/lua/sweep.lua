@@ -48,7 +48,7 @@ local function check(node)
     redis.call('DEL', heartbeat_key(node))
   end
   if entry.deadline > head.clock then return entry.deadline - head.clock end
-  -- What interrupted the caller's contact with the directory may still keep the suspect away.
+  -- If the caller has only just reconnected, the same outage may still affect the suspect.
   local needed = entry.timeout + SUSPECT_MS
   if steady < needed then
     head.steady = math.min(head.steady or needed, needed)
@@ -79,7 +79,7 @@ local function is_sweep_due()
   return maybe_legacy or nodes_ttl <= head.due or nodes_ttl > head.ttl or (head.steady and steady >= head.steady)
 end
 
--- Returns the milliseconds until the next sweep. Without PTTL, the caller's share of its renewal interval is the clock.
+-- Returns the milliseconds until the next sweep. Without PTTL, the elapsed time is estimated from `interval`.
 local function sweep(interval)
   local ttl = tonumber(redis.pcall('PTTL', cluster))
   local elapsed = ttl and head.ttl - ttl or math.floor(interval / #member_ids())

@@ -17,7 +17,7 @@ export function dialogWith(state: State, node: string): Dialog {
   return dialogs.get(node) ?? dialogs.getOrInsert(node, new Dialog(node, `${config.epoch}.${++state.lastId}`));
 }
 
-/** The reply to a batch from `node`. */
+/** This end's ID in the dialog with `node`, which is the reply to each batch. */
 export function dialogIdFor(state: State, node: string): string {
   return dialogWith(state, node).id;
 }

@@ -24,7 +24,7 @@ export interface Member {
   readonly isForeign?: boolean;
 }
 
-/** A stream entry. It says that tasks wait in one of the owner's groups. Which of them are granted is decided at a bid. */
+/** A stream entry, which says that one of the owner's groups has tasks. The owner picks them when a bid arrives. */
 export interface Offer extends Requirements {
   readonly owner: string;
   readonly id: number;
@@ -32,7 +32,7 @@ export interface Offer extends Requirements {
   readonly lane: string;
   /** The highest priority in the group. */
   readonly priority: number;
-  /** The tasks wait for a busy node, so only an idle one should bid for them. Release 0.3 omits it. */
+  /** The tasks are queued for a busy node, so only an idle one should bid. Release 0.3 omits it. */
   readonly isOverflow?: boolean | undefined;
 }
 
@@ -46,16 +46,16 @@ export interface Grant {
   readonly call: Pick<TaskCall, "options" | "stream">;
   /** How many of the call's retries are used up. The host subtracts them, so that nodes of 0.3 respect the total too. */
   readonly usedRetries?: number | undefined;
-  /** After an attempt that may be retried, the runner returns the task instead. Release 0.3 neither sets nor reads it. */
+  /** After a failed attempt, the runner returns the task instead of retrying it. Release 0.3 ignores this. */
   readonly returnsOnFailure?: boolean | undefined;
-  /** The runner returns the task if it has no slot by then, because another node may have one. 0.3 omits it. */
+  /** The runner returns the task if it gets no slot in this time, because another node may have one. 0.3 omits it. */
   readonly holdMs?: number | undefined;
 }
 
 /**
  * Why a runner gives a task back.
  *
- * - `unstarted`: the runner is stopping or has too many, or the task was cancelled.
+ * - `unstarted`: the runner is stopping or has taken too many tasks, or the task was cancelled.
  * - `refused`: it cannot load the task's module.
  * - `interrupted`: it stopped while the task was running.
  * - `unfetched`: it cannot fetch the task's arguments.
@@ -83,7 +83,9 @@ export type Message =
   | { type: "forget"; number: number; isKept: boolean }
   | { type: "disconnect"; client: number };
 
-/** Messages from one end of a dialog to the other. Without `to`, it is empty and opens the dialog. */
+export type MessageOf<Type extends Message["type"]> = Extract<Message, { type: Type }>;
+
+/** Messages between the two ends of a dialog, which `from` and `to` identify. The first has no `to` and is empty. */
 export interface Batch {
   readonly from: string;
   readonly to: string | undefined;
@@ -143,12 +145,12 @@ export type Event =
   | { type: "received"; node: string; batch: Batch }
   /** Answers "send". `reply` is undefined if the request has failed. */
   | { type: "sent"; node: string; batch: Batch; reply: string | undefined }
-  // About this node's jobs, which are "away" in the scheduler. `node` holds the arguments; if unknown, "located" follows.
+  // About this node's jobs, which are "away" in the scheduler. `node` has the arguments, or "located" follows.
   | { type: "submit"; job: Job; node: string | undefined }
   | { type: "located"; job: Job; node: string }
   /** The scheduler's effect "withdraw". */
   | { type: "cancel"; job: Job }
-  /** The scheduler's effect of this name. It also concerns guests. */
+  /** The scheduler's effect "retry", for one of this node's jobs or a guest. */
   | { type: "retry"; job: Job }
   /** The scheduler has ended the job by itself, because it is closing. See the message "forget". */
   | { type: "closed"; job: Job; isKept: boolean }
@@ -178,7 +180,7 @@ export type Effect =
   // About this node's jobs.
   /** A generator has started on `node`, where its values appear from now on. */
   | { type: "streaming"; job: Job; node: string }
-  /** Stores the results, or records that they are on `node`. Without `results`, they are not ready yet. */
+  /** Stores the results, or records that they are on `node`. `results` is undefined if the task is still running. */
   | { type: "collect"; job: Job; node: string; results: unknown }
   /** The scheduler's event "lost". If the job is still away afterwards, submit it again. */
   | { type: "lose"; job: Job; failure: JobFailure }
@@ -192,7 +194,7 @@ export type Effect =
   | { type: "recall"; jobs: readonly Job[] }
   /** Makes sure that this attempt stores no result, because another one may follow. */
   | { type: "discard"; guest: Guest; hasStarted: boolean }
-  /** The owner of a generator is being told that it has started. */
+  /** The message "streaming" has been queued for the generator's owner. */
   | { type: "announced"; guest: Guest }
   /** Stops the named actors that the client's tasks have created here. */
   | { type: "disconnect"; client: GuestClient };

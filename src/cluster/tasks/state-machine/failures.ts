@@ -10,9 +10,9 @@ export class Failures {
   #maxCount = 0;
   /** When the current retry became due. */
   #since = 0;
-  /** Until when nodes are avoided. The others may stay busy, or even be waiting for this job. */
+  /** When the avoidance ends. It needs a limit, because the better nodes may stay busy, or even wait for this job. */
   until = 0;
-  /** The other node that has reported the failure of the last attempt, until that is counted. */
+  /** The node on which the last attempt failed, until `count` records it. Undefined for this node. */
   reportedBy: string | undefined;
 
   /** Counts the last attempt, once the next one is due. */
@@ -23,12 +23,12 @@ export class Failures {
     this.#since = now;
   }
 
-  /** Avoids all but those of the `nodes` that can run the job where it has failed least often. */
+  /** Of the `nodes` that can run the job, prefers those where it has failed least often, and avoids the rest. */
   choose(job: Job, nodes: readonly string[]): void {
     const counts = nodes.map(node => this.#countOf(node));
     this.#maxCount = Math.min(...counts);
     const best = counts.filter(count => count === this.#maxCount).length;
-    // This attempt is spare if each of the better nodes could still get one of the later ones.
+    // If enough retries remain to try each of the better nodes later, this one need not wait long for them.
     const waitMs = job.retriesLeft >= best ? SPARE_RETRY_WAIT_MS : PARKED_TASK_TIMEOUT_MS;
     this.until = best === nodes.length ? 0 : this.#since + waitMs;
   }

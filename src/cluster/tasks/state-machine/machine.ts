@@ -1,6 +1,6 @@
 import { OFFER_DELAY_MS, PING_INTERVAL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { accept, acknowledge, dialogWith, flush, isSilent, ping, send, supersedes } from "./dialogs.ts";
-import type { Effect, Event, Message } from "./events.ts";
+import { type Effect, type Event, type Message, type MessageOf } from "./events.ts";
 import { updateOffers } from "./offers.ts";
 import { updateOverflow } from "./overflow.ts";
 import * as owner from "./owner.ts";
@@ -121,8 +121,10 @@ function watch(state: State, dialog: Dialog): void {
   if (isSilent(state, node, state.config.lostMs) && !wasLost) {
     end(state, dialog, `node ${state.nameOf(node)} stopped answering`);
     // The node stays silent until it answers in a new dialog.
-    if (state.members.has(node)) ping(state, dialogWith(state, node));
-    if (state.members.has(node)) dialogWith(state, node).silentMs = dialog.silentMs;
+    if (state.members.has(node)) {
+      ping(state, dialogWith(state, node));
+      dialogWith(state, node).silentMs = dialog.silentMs;
+    }
   }
   if (isSilent(state, node) && !wasSilent) reroute(state);
 }
@@ -132,7 +134,7 @@ function onMember(state: State, { member }: EventOf<"member">): void {
   const dialog = state.dialogs.get(id);
   const hasRestarted = (state.members.get(id)?.epoch ?? epoch) !== epoch;
   state.members.set(id, member);
-  // The dialog may already be one with the new server.
+  // Keep the dialog if its other end is already the new server.
   if (hasRestarted && dialog?.peerId?.startsWith(epoch) === false) restart(state, dialog);
   else if (hasRestarted && dialog?.silentMs !== undefined) dialog.silentMs = 0;
   if (state.departed.delete(id)) ping(state, dialogWith(state, id));
@@ -155,52 +157,30 @@ function onLeft(state: State, { node }: EventOf<"left">): void {
 function onReceived(state: State, { node, batch }: EventOf<"received">): void {
   if (supersedes(dialogWith(state, node), batch)) restart(state, dialogWith(state, node));
   const dialog = dialogWith(state, node);
-  // If the node has already left, only its silence can end this dialog.
+  // No "left" event will come for a node that is not listed, so only an unanswered ping can end this dialog.
   if (!state.members.has(node)) ping(state, dialog);
-  for (const message of accept(dialog, batch)) onMessage(state, dialog, message);
+  for (const message of accept(dialog, batch)) MESSAGE_HANDLERS[message.type](state, dialog, message as never);
 }
 
-function onMessage(state: State, dialog: Dialog, message: Message): void {
-  const guest = "number" in message ? dialog.guests.get(message.number) : undefined;
-  switch (message.type) {
-    case "ping":
-      send(state, dialog, { type: "pong" });
-      break;
-    case "pong": {
-      const wasSilent = isSilent(state, dialog.node);
-      dialog.silentMs = undefined;
-      if (wasSilent) reroute(state);
-      break;
-    }
-    case "claim":
-      owner.onBid(state, dialog, message);
-      break;
-    case "streaming":
-      owner.onStreaming(state, dialog, message.number);
-      break;
-    case "done":
-      owner.onDone(state, dialog, message);
-      break;
-    case "return":
-      owner.onReturn(state, dialog, message);
-      break;
-    case "print":
-      state.effects.push(message);
-      break;
-    case "grant":
-      runner.onGrant(state, dialog, message.grants);
-      break;
-    case "cancel":
-      if (guest !== undefined) runner.onCancel(state, guest);
-      break;
-    case "forget":
-      if (guest !== undefined) runner.onForget(state, guest, message.isKept);
-      break;
-    case "disconnect":
-      if (dialog.clients.has(message.client)) runner.endClient(state, dialog, dialog.clients.get(message.client)!);
-      break;
-  }
-}
+const MESSAGE_HANDLERS: {
+  [Type in Message["type"]]: (state: State, dialog: Dialog, message: MessageOf<Type>) => void;
+} = {
+  ping: (state, dialog) => send(state, dialog, { type: "pong" }),
+  pong: (state, dialog) => {
+    const wasSilent = isSilent(state, dialog.node);
+    dialog.silentMs = undefined;
+    if (wasSilent) reroute(state);
+  },
+  claim: owner.onBid,
+  streaming: owner.onStreaming,
+  done: owner.onDone,
+  return: owner.onReturn,
+  print: (state, _, message) => state.effects.push(message),
+  grant: runner.onGrant,
+  cancel: runner.onCancel,
+  forget: runner.onForget,
+  disconnect: (state, dialog, { client }) => runner.endClient(state, dialog, client),
+};
 
 // Ends a dialog that the other node has given up or forgotten.
 function restart(state: State, dialog: Dialog): void {
@@ -213,7 +193,7 @@ function restart(state: State, dialog: Dialog): void {
 function end(state: State, dialog: Dialog, why: string): void {
   for (const task of [...dialog.granted.values()]) owner.lose(state, task, why);
   for (const guest of [...dialog.guests.values()]) runner.drop(state, guest);
-  for (const client of [...dialog.clients.values()]) runner.endClient(state, dialog, client);
+  for (const client of [...dialog.clients.keys()]) runner.endClient(state, dialog, client);
   state.dialogs.delete(dialog.node);
   state.sending.delete(dialog);
   state.bidding.delete(dialog);

@@ -32,7 +32,7 @@ export function updateWindow(state: State, group: Group, count: number, first: J
     const hasExpired = state.now - since >= OFFER_TTL_MS;
     if (size > 0 && !hasExpired && offer.priority === first!.priority) continue;
     retract(state, group, id);
-    // The nodes may be busy, or unable to reach this one.
+    // Nobody has bid. A ping shows whether the nodes are only busy, or cannot reach this one.
     if (hasExpired && !isOverflow) for (const node of nodes.slice(0, MAX_OFFERS)) ping(state, dialogWith(state, node));
   }
   if (size === 0 || offers.size >= Math.min(nodes.length, MAX_OFFERS)) return;
@@ -69,9 +69,9 @@ function streamsFor(state: State, group: Group, size: number): string[] {
 function sharedStreamOf(state: State, group: Group): string | undefined {
   const [name] = Object.keys(group.requirements.resources ?? {});
   const isPlain = group.name === PLAIN_OVERFLOW;
-  // A reader that has too little of the resource left for one offer misses the next, so nodes are addressed if possible.
+  // A reader that holds an offer too large for it stops reading that shared stream, so prefer the nodes' own streams.
   if (!isPlain && (name === undefined || group.nodes.length <= MAX_OFFERS)) return undefined;
-  // This node would read its own offers. Only the overflow posts them again at a limited rate.
+  // If this node has the resource, it would read and repost its own offers in a loop. Only overflows limit that rate.
   if (!state.overflows.has(group.name) && name! in state.resources) return undefined;
   const readers = [...state.members.values()].filter(
     member => isAvailable(state, member) && (isPlain ? member.workers > 0 : name! in member.resources),

@@ -13,7 +13,7 @@ const MAX_SCANNED_JOBS = 1024;
 /** How many queues and groups are searched. Each job may have other requirements, and so a queue of its own. */
 const MAX_SCANNED_QUEUES = 256;
 
-/** Jobs with at most this many different requirements are offered at once. */
+/** How many overflows, each with its own requirements, are offered at a time. */
 const MAX_OFFERED_GROUPS = 16;
 
 /** Before a job moves, it waits as long as its arguments would take at this rate, about that of gigabit Ethernet. */
@@ -22,9 +22,9 @@ const TRANSFER_BYTES_PER_MS = 100_000;
 /** The waiting jobs that have the same requirements. */
 interface Backlog {
   readonly sample: Job;
-  /** The groups of other nodes, which hold the arguments. */
+  /** The groups that wait for other nodes, because those have the arguments. */
   readonly groups: Group[];
-  /** Parts of the scheduler's queues. */
+  /** Iterators over the matching jobs in the local scheduler's queues. */
   readonly queues: (() => IteratorObject<Job>)[];
 }
 
@@ -40,7 +40,7 @@ export function updateOverflow(state: State): void {
     state.overflowAt = now + OFFER_DELAY_MS;
     const backlogs = backlogsOf(state);
     for (const group of overflows.values()) if (!backlogs.has(group.name)) remove(state, group);
-    // The room that is left shows only once the scheduler has these jobs, so the others wait for the next round.
+    // Take back from only one backlog per round, because `freeRoom` is outdated until the scheduler has those jobs.
     backlogs.values().some(backlog => takeBack(state, backlog));
     let offered = 0;
     for (const [name, backlog] of backlogs) {
@@ -115,7 +115,7 @@ function takeBack(state: State, backlog: Backlog): boolean {
   return jobs.length > 0;
 }
 
-// Addresses each node that can take any of the jobs, because it may be unable to take the first.
+// Offers the group to each node that can take at least one of the waiting jobs, even if it cannot take the first.
 function offer(state: State, group: Group, waiting: IteratorObject<Job>): void {
   const members = [...state.members.values()].filter(one => isAvailable(state, one) && fits(one, group.requirements));
   const unserved = new Set(members);

@@ -3,7 +3,7 @@
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { send } from "./dialogs.ts";
-import type { Grant, Message } from "./events.ts";
+import { type Grant, type MessageOf } from "./events.ts";
 import { Failures } from "./failures.ts";
 import { MAX_OFFERS, retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";
@@ -13,8 +13,6 @@ import { type Dialog, nodeStream, type State, type Task } from "./state.ts";
 
 /** A task that cannot run on its own node fails once others have been unable to fetch its arguments this often. */
 const MAX_FAILED_FETCHES = 3;
-
-type MessageOf<Type extends Message["type"]> = Extract<Message, { type: Type }>;
 
 function newTask(state: State, job: Job, preferred: string): Task {
   const wasReady = job.state === "ready";
@@ -57,7 +55,7 @@ export function cancel(state: State, job: Job): void {
   else send(state, task.dialog, { type: "cancel", number: job.number });
 }
 
-/** Drops a job that the scheduler has ended. With `isKept`, a node that has it goes on. */
+/** Drops a job that the scheduler has ended. With `isKept`, the node that it was granted to keeps running it. */
 export function close(state: State, job: Job, isKept: boolean): void {
   const task = state.tasks.get(job);
   if (task === undefined) return;
@@ -79,16 +77,16 @@ export function onBid(state: State, dialog: Dialog, { lane: name, offer, room }:
   const member = state.members.get(dialog.node);
   const waiting = overflow === undefined ? group?.jobs.plainJobs() : overflowJobs(state, overflow);
   const jobs: Job[] = [];
-  // A grant that cannot be delivered would count as a lost attempt, so the first one is empty and tests the way.
+  // A grant that cannot be delivered would count as a lost attempt, so the first one is an empty probe.
   const count = dialog.isConfirmed ? Math.min(room, MAX_BID) : 0;
   for (const job of waiting?.take(2 * MAX_BID) ?? []) {
     if (jobs.length === count) break;
     if (canTake(state, member, job)) jobs.push(job);
   }
   const grants = jobs.map(job => grant(state, dialog, job));
-  // A node that has no room left keeps the offer. One from a shared stream is also posted again for the others.
+  // A node whose bid is filled keeps its offer for later. One from a shared stream is replaced, for the other readers.
   const isKept = jobs.length === room && group?.offers.get(offer)?.stream === nodeStream(dialog.node);
-  // If there are too few offers for all nodes, one that has been served passes its own on. It bids again without.
+  // With more nodes than offers, a served node's offer is retracted so that another gets one. It can bid without it.
   if (group !== undefined && (!isKept || (room > 0 && group.nodes.length > MAX_OFFERS))) retract(state, group, offer);
   if (group !== undefined && overflow === undefined && (dialog.isConfirmed || room === 0)) {
     group.busySince = Math.min(group.busySince, state.now);
@@ -111,14 +109,14 @@ function grant(state: State, dialog: Dialog, job: Job): Grant {
 }
 
 function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {
-  // A wide task stays, or it would lose the slots that are being kept free for it.
+  // A task that needs several slots is not returned, or it would lose those that are being kept free for it.
   const ms = job.cpus === 1 && isMovable(state, job) ? holdMs : undefined;
-  // Any retry comes back in time to run on the nodes that it has avoided.
+  // A retry is returned by the time that it stops avoiding nodes, so that those can run it.
   const leftMs = Math.ceil((state.failures.get(job)?.until ?? 0) - state.now);
   return leftMs > 0 ? Math.min(leftMs, ms ?? leftMs) : ms;
 }
 
-export function onStreaming(state: State, { granted, node }: Dialog, number: number): void {
+export function onStreaming(state: State, { granted, node }: Dialog, { number }: MessageOf<"streaming">): void {
   const job = granted.get(number)?.job;
   if (job?.call.stream) state.effects.push({ type: "streaming", job, node });
 }
@@ -171,7 +169,7 @@ function onFailed(state: State, task: Task, node: string): void {
   state.effects.push({ type: "schedule", event: { type: "failedAway", job } });
 }
 
-// The task has not started, so it needs no retry. It runs here if it can, where its worker reports a lost argument.
+// The task has not started, so it uses no retry. It prefers this node, whose worker can report a lost argument.
 function onUnfetched(state: State, task: Task, message: string): void {
   const count = (state.failedFetches.get(task.job) ?? 0) + 1;
   state.failedFetches.set(task.job, count);

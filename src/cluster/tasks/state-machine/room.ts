@@ -52,7 +52,7 @@ export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirement
   return Math.max(0, Math.floor(room));
 }
 
-/** Whether this node may take the overflow of others. A slot that has just become free may get a task of its own. */
+/** Whether this node may take the overflow of others. It waits briefly, since a local task may need the free slot. */
 export function isIdle({ idleSince, isHelping, now }: State): boolean {
   return now - idleSince >= (isHelping ? 0 : OFFER_DELAY_MS);
 }
@@ -71,7 +71,8 @@ export function roomFor(state: State, { offer, since }: HeldOffer): number {
   return Math.max(0, Math.min(room, MAX_BID, MAX_GUESTS - taken));
 }
 
-// Generators mostly wait, so they don't count. Neither do narrower guests, behind which a wide task would starve.
+// The slots that guests don't use yet. Generators mostly wait, so they don't count. Neither do guests with fewer
+// `cpus`, which would starve a task that needs many.
 function slotsForTurn(state: State, cpus: number): number {
   let slots = state.slots - reserved(state, slotsOf);
   for (const { grant } of state.guests) {
@@ -81,7 +82,7 @@ function slotsForTurn(state: State, cpus: number): number {
   return slots;
 }
 
-// A round trip takes longer than many short tasks. Their bids start small and double while they are filled.
+// A round trip takes longer than many short tasks. Bids for them start small, and double while they are filled.
 function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requirements, taken: number): number {
   if (scheduler.ready.size > guests.size || slotsOf(offer) > 1) return 0;
   let depth = 0;
@@ -93,7 +94,7 @@ function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requir
   return 2 * taken > depth ? 0 : Math.min(depth - taken, 2 * lastGrantSize);
 }
 
-// What the unanswered bids reserve. One that its owner does not answer must not block this node for long.
+// What the unanswered bids reserve. Old bids don't count, so that a silent owner cannot block this node for long.
 function reserved({ bidding, now }: State, amountOf: (requirements: Requirements) => number): number {
   let sum = 0;
   for (const { bids } of bidding)

@@ -8,8 +8,8 @@ import {
   type Grant,
   GUEST_TRANSITIONS,
   type Guest,
-  type GuestClient,
   type GuestState,
+  type MessageOf,
   type Offer,
   type ReturnReason,
 } from "./events.ts";
@@ -48,7 +48,7 @@ function keyOf({ owner, lane: group }: Offer): string {
 /** Bids on the offers that this node has room for, and reads more. */
 export function pull(state: State): void {
   if (state.isDraining || !state.isOnline) {
-    // A read that began earlier may still bring an offer, which the other nodes would miss until it expires.
+    // Decline offers from reads that began earlier. Otherwise no other node would get them until they expire.
     for (const { offer, isReported } of state.held.values())
       if (!isReported && state.members.has(offer.owner))
         send(state, dialogWith(state, offer.owner), { type: "claim", lane: offer.lane, offer: offer.id, room: 0 });
@@ -78,7 +78,7 @@ function placeBids(state: State): void {
     const isKnown = state.members.has(owner);
     const room = isKnown ? roomFor(state, held) : 0;
     if (room > 0 || state.now >= held.expiresAt) state.held.delete(key);
-    // The room that an unanswered bid reserves may not be used.
+    // Don't report being busy while a recent bid is unanswered: the room that it reserves may turn out to be free.
     const isWaiting = state.dialogs.get(owner)?.bids.some(({ since }) => since > state.now - OFFER_TTL_MS);
     if (room === 0 && (held.isReported || !isKnown || isWaiting)) continue;
     held.isReported = true;
@@ -102,7 +102,7 @@ function read(state: State, stream: string): void {
   state.effects.push({ type: "read", stream });
 }
 
-export function onGrant(state: State, dialog: Dialog, grants: readonly Grant[]): void {
+export function onGrant(state: State, dialog: Dialog, { grants }: MessageOf<"grant">): void {
   const bid = dialog.bids.shift();
   const isFilled = bid?.room === grants.length;
   state.lastGrantSize = isFilled ? grants.length : 0;
@@ -114,15 +114,9 @@ export function onGrant(state: State, dialog: Dialog, grants: readonly Grant[]):
     sendReturn(state, dialog, numbers, "unstarted", "");
     return;
   }
+  const newClient = (number: number) => ({ owner: dialog.node, number, guestCount: 0, hasEnded: false });
   for (const grant of grants) {
-    const client =
-      dialog.clients.get(grant.client) ??
-      dialog.clients.getOrInsert(grant.client, {
-        owner: dialog.node,
-        number: grant.client,
-        guestCount: 0,
-        hasEnded: false,
-      });
+    const client = dialog.clients.getOrInsertComputed(grant.client, newClient);
     const guest: Guest = { grant, client, since: state.now, state: "arriving", job: undefined };
     client.guestCount++;
     dialog.guests.set(grant.number, guest);
@@ -167,7 +161,7 @@ export function start(state: State, guests: readonly Guest[]): void {
   }
 }
 
-/** Whether a guest is a generator with retries. Its owner can retry it only until it has been told to read from here. */
+/** A generator with retries is announced only at its first value, because its owner cannot retry it afterwards. */
 export function isAnnouncedOnYield({ call, usedRetries }: Grant): boolean {
   return call.stream === true && usedRetries !== undefined;
 }
@@ -228,7 +222,7 @@ export function recall(state: State): void {
  */
 export function giveBackSurplus(state: State): void {
   const { resources, usedSlots } = state.scheduler;
-  // With a free slot, a guest only waits for a worker to start. And no node idles while all could take jobs from here.
+  // Moving is pointless if a slot is free here, or if this node's own overflow is already on offer to all others.
   const mayMove = usedSlots >= state.slots && state.overflows.get(PLAIN_OVERFLOW)?.nodes.length !== state.members.size;
   const isStale = ({ job, since, grant }: Guest, index: number) => {
     if (job?.state !== "ready") return false;
@@ -236,10 +230,10 @@ export function giveBackSurplus(state: State): void {
     return mayMove && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
   for (const { node, guests, bids } of state.dialogs.values()) {
-    // The answer to a bid would overtake the returned tasks.
+    // The tasks granted for an unanswered bid would overtake the returned ones.
     if (bids.length > 0 && !state.isDraining) continue;
     const all = [...guests.values()];
-    // Later guests go too, or they would overtake.
+    // All guests after the first stale one are returned too, to keep their order.
     const first = state.isDraining ? 0 : all.findIndex(isStale);
     const surplus = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
     if (surplus.length === 0) continue;
@@ -250,13 +244,17 @@ export function giveBackSurplus(state: State): void {
   }
 }
 
-export function onCancel(state: State, guest: Guest): void {
+export function onCancel(state: State, { guests }: Dialog, { number }: MessageOf<"cancel">): void {
+  const guest = guests.get(number);
+  if (guest === undefined) return;
   const { job } = guest;
   if (job === undefined) giveBack(state, [guest], "unstarted");
   else state.effects.push({ type: "schedule", event: { type: "cancel", job, isEnforced: false } });
 }
 
-export function onForget(state: State, guest: Guest, isKept: boolean): void {
+export function onForget(state: State, { guests }: Dialog, { number, isKept }: MessageOf<"forget">): void {
+  const guest = guests.get(number);
+  if (guest === undefined) return;
   if (!isKept) {
     drop(state, guest);
     return;
@@ -266,8 +264,10 @@ export function onForget(state: State, guest: Guest, isKept: boolean): void {
   moveGuest(state, guest, "detached");
 }
 
-export function endClient(state: State, dialog: Dialog, client: GuestClient): void {
-  dialog.clients.delete(client.number);
+export function endClient(state: State, { clients }: Dialog, number: number): void {
+  const client = clients.get(number);
+  if (client === undefined) return;
+  clients.delete(number);
   client.hasEnded = true;
   if (client.guestCount === 0) state.effects.push({ type: "disconnect", client });
 }

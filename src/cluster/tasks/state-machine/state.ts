@@ -4,7 +4,7 @@ import { JobQueue } from "../../../tasks/state-machine/job-queue.ts";
 import type { State as Scheduler } from "../../../tasks/state-machine/state.ts";
 import type { Batch, Effect, Guest, GuestClient, Member, Message, Offer, Requirements } from "./events.ts";
 import type { Failures } from "./failures.ts";
-import { Lines } from "./lines.ts";
+import { Sequencer } from "./sequencer.ts";
 
 export interface Config {
   readonly node: string;
@@ -68,7 +68,7 @@ export interface Task {
   preferred: string;
   /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
   readonly wasReady: boolean;
-  /** See `Grant`. It doubles each time that it runs out. With a limit, the task would never outlast longer local ones. */
+  /** See `Grant`. It doubles without limit each time it runs out, so the task eventually gets a slot behind long ones. */
   holdMs: number;
   group: Group | undefined;
   dialog: Dialog | undefined;
@@ -84,7 +84,7 @@ export class Group {
   /** When the first of its retries stops avoiding other nodes. */
   rerouteAt = Number.POSITIVE_INFINITY;
 
-  /** With `isMovable`, its node is only preferred, and others may help out once that node is busy. */
+  /** With `isMovable`, the one node in `nodes` is only preferred, and others may take the tasks once it is busy. */
   constructor(
     readonly name: string,
     readonly requirements: Requirements,
@@ -121,9 +121,9 @@ export class Dialog {
   silentMs: number | undefined;
   /** The tasks granted to the other node, by job number. */
   readonly granted = new Map<number, Task>();
-  /** The local clients whose tasks it has been granted. */
+  /** The local clients whose tasks have been granted to the other node. */
   readonly servedClients = new Set<number>();
-  /** The tasks that the other node has granted, and their clients, by its numbers. */
+  /** The tasks that the other node has granted, and their clients, by the numbers that they have there. */
   readonly guests = new Map<number, Guest>();
   readonly clients = new Map<number, GuestClient>();
   /** The unanswered bids, oldest first. */
@@ -158,10 +158,10 @@ export class State {
   // As an owner.
   readonly tasks = new Map<Job, Task>();
   /** The tasks that are being located, by client. */
-  readonly locating = new Lines<number, Task>();
+  readonly locating = new Sequencer<number, Task>();
   readonly parked = new Set<Task>();
   readonly groups = new Map<string, Group>();
-  /** By `overflowName`. These groups hold no tasks, but stand for those that wait for a busy node and could move. */
+  /** By `overflowName`. These groups hold no tasks. They represent the jobs that wait for a busy node and could move. */
   readonly overflows = new Map<string, Group>();
   /** When the overflow is next examined. */
   overflowAt = 0;
@@ -181,10 +181,10 @@ export class State {
   /** The dialogs with unanswered bids. */
   readonly bidding = new Set<Dialog>();
   readonly guests = new Set<Guest>();
-  readonly arriving = new Lines<GuestClient, Guest>();
+  readonly arriving = new Sequencer<GuestClient, Guest>();
   /** The recent guests that may still be waiting for their arguments, and will soon need a slot. */
   readonly preparing = new Set<Guest>();
-  /** The generators among the guests that have not started. */
+  /** The generator guests whose owner must get the message "streaming" once they have started. */
   readonly unannounced = new Set<Guest>();
   readonly guestResources: Resources;
   /** The size of the last grant if it filled its bid, and otherwise 0. */
