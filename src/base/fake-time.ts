@@ -7,35 +7,35 @@ import { areClocksStopped } from "./stopped-clocks.ts";
 /** A margin added when switching between real and fake time, so that rounding never makes time go backwards. */
 const RESOLUTION_MS = 1;
 
-/** The period from one installation of fake timers to their removal. */
-interface FakeSession {
+/** The time from one installation of fake timers to their removal. */
+interface FakePeriod {
   /** Identifies the fake timers. */
   readonly source: unknown;
-  /** The fake clock's time at the start of the session, in milliseconds. */
+  /** The fake clock's time at the start of the period, in milliseconds. */
   readonly start: number;
   /** Milliseconds by which the test has advanced the fake clock. */
   elapsed: number;
-  /** What each `SharedClock` read at the start of the session, keyed by the clock's id. */
+  /** What each `SharedClock` read at the start of the period, keyed by the clock's id. */
   readonly origins: Map<string, number>;
 }
 
-let session: FakeSession | undefined;
+let period: FakePeriod | undefined;
 
 /** The values of `performance.timeOrigin` and the real Unix time at the previous call of `wasReinstalled`. */
 let lastOrigin = 0;
 let lastReadAt = 0;
 
-/** Returns the current `FakeSession`, or undefined unless fake timers that also fake a clock are installed. */
-function fakeSession(): FakeSession | undefined {
+/** Returns the current `FakePeriod`, or undefined unless fake timers that also fake a clock are installed. */
+function fakePeriod(): FakePeriod | undefined {
   if (areTimersReplaced()) return readFakeClock();
-  session = undefined;
+  period = undefined;
   return undefined;
 }
 
-function readFakeClock(): FakeSession | undefined {
+function readFakeClock(): FakePeriod | undefined {
   const { performance, setTimeout } = globalThis;
   if (areClocksStopped()) {
-    if (wasReinstalled()) session = undefined;
+    if (wasReinstalled()) period = undefined;
     return advance(areClocksStopped, performance.now(), 0);
   }
   // Handle @sinonjs/fake-timers, which Jest and Vitest use. It does not always fake `performance`.
@@ -45,7 +45,7 @@ function readFakeClock(): FakeSession | undefined {
     return advance(clock, seconds * 1000 + nanoseconds / 1e6, 0);
   }
   if (isNative(performance.now)) {
-    session = undefined;
+    period = undefined;
     return undefined;
   }
   // Other fake timer libraries start their clock at zero or at the real time.
@@ -64,20 +64,20 @@ function wasReinstalled(): boolean {
   return isNew;
 }
 
-function advance(source: unknown, reading: number, start: number): FakeSession {
-  if (session === undefined || session.source !== source || reading - session.start < session.elapsed) {
-    session = { source, start, elapsed: 0, origins: new Map() };
+function advance(source: unknown, reading: number, start: number): FakePeriod {
+  if (period === undefined || period.source !== source || reading - period.start < period.elapsed) {
+    period = { source, start, elapsed: 0, origins: new Map() };
   }
-  session.elapsed = reading - session.start;
-  return session;
+  period.elapsed = reading - period.start;
+  return period;
 }
 
 /** Returns a function that reports the ms elapsed since this call: real or fake time, whichever is greater. */
 export function startStopwatch(): () => number {
   const start = now();
-  const first = fakeSession();
+  const first = fakePeriod();
   const fakeStart = first?.elapsed ?? 0;
-  return () => Math.max(now() - start, first !== undefined && first === fakeSession() ? first.elapsed - fakeStart : 0);
+  return () => Math.max(now() - start, first !== undefined && first === fakePeriod() ? first.elapsed - fakeStart : 0);
 }
 
 /**
@@ -95,7 +95,7 @@ export class SharedClock {
     this.#realTime = realTime;
     this.#lead = lead;
     // Start from the current time, ignoring how far the test advanced its fake timers before this clock existed.
-    const fake = fakeSession();
+    const fake = fakePeriod();
     if (fake !== undefined) fake.origins.getOrInsert(id, this.#origin() - fake.elapsed);
   }
 
@@ -110,7 +110,7 @@ export class SharedClock {
 
   /** Returns the time under fake timers, or undefined if none are installed. */
   fakeTime(): number | undefined {
-    const fake = fakeSession();
+    const fake = fakePeriod();
     if (fake === undefined) return undefined;
     const time = fake.origins.getOrInsert(this.#id, this.#origin()) + fake.elapsed;
     const lead = Math.ceil(time - this.#realTime()) + RESOLUTION_MS;

@@ -2,7 +2,7 @@
 export const DEFAULT_TIMEOUTS = {
   /** The default of `--node-timeout`: the longest pause of a node that does not count as its death. */
   nodeLifeMs: 10_000,
-  /** Interval between two renewals of a node's lease in the cluster directory (Redis). */
+  /** Interval between two renewals of a node's registration in the cluster directory (Redis). */
   renewalMs: 1000,
   /** How long a node may be missing from the cluster directory before others give up its objects and release its refs. */
   nodeGoneMs: 1000,

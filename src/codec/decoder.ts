@@ -285,7 +285,7 @@ export class Decoder extends CompositeReader {
   private readShaped(shape: ReadShape, depth: number): unknown {
     if (depth >= this.recursion) return readIteratively(this, openFrame.shaped(this, shape), depth);
     const { keys, type } = shape;
-    this.claim(keys.length);
+    this.chargeElements(keys.length);
     if (type !== null) return this.readShapedComposite(shape, type, depth + 1);
     const code = shape.code!;
     const reader = this.objects === null ? code.reader : code.graphReader;
@@ -303,7 +303,7 @@ export class Decoder extends CompositeReader {
 
   private readArray(count: number, depth: number): unknown[] {
     if (depth >= this.recursion) return readIteratively(this, openFrame.array(this, count), depth) as unknown[];
-    this.claim(count);
+    this.chargeElements(count);
     const array: unknown[] = count === 0 ? [] : new Array(count);
     if (this.objects !== null) this.objects.push(array);
     for (let i = 0; i < count; i++) {
@@ -325,7 +325,7 @@ export class Decoder extends CompositeReader {
 
   private readObject(count: number, depth: number): unknown {
     if (depth >= this.recursion) return readIteratively(this, openFrame.object(this, count), depth);
-    this.claim(count * 2);
+    this.chargeElements(count * 2);
     const object: Record<string, unknown> = {};
     if (this.objects !== null) {
       // Number the object before reading properties that may refer back to it. Generated readers can't do that.

@@ -84,7 +84,7 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
     else if (lead === lead16 + 1) count = this.readU32();
     else this.fail(`extension type ${type.code} must contain ${type.pairs ? "a map" : "an array"}`, start);
     const parts = type.pairs ? count * 2 : count;
-    this.claim(parts);
+    this.chargeElements(parts);
     type.guard?.(this);
     return parts;
   }

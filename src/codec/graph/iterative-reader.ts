@@ -166,18 +166,18 @@ class CompositeFrame implements Frame {
 /** Creates the frame for a container whose header has been read. */
 export const openFrame = {
   array(decoder: IterativeDecoder, count: number): Frame {
-    decoder.claim(count);
+    decoder.chargeElements(count);
     return new ArrayFrame(decoder.track(new Array<unknown>(count)), count);
   },
 
   object(decoder: IterativeDecoder, count: number): Frame {
-    decoder.claim(count * 2);
+    decoder.chargeElements(count * 2);
     return new ObjectFrame(decoder.track({}), count);
   },
 
   shaped(decoder: IterativeDecoder, shape: ReadShape): Frame {
     const { keys, type, head } = shape;
-    decoder.claim(keys.length);
+    decoder.chargeElements(keys.length);
     const object = type === null ? decoder.track({}) : decoder.create(type, head, decoder.reserve(), decoder.p);
     return new ShapedFrame(shape, object, decoder.p);
   },

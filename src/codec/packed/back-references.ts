@@ -65,7 +65,7 @@ export function readBackReferences(decoder: ValueDecoder, size: number): unknown
   const width = ELEMENT_BYTES[kind]!;
   const count = (size - 1) / width;
   if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of back references`, start);
-  decoder.claim(count);
+  decoder.chargeElements(count);
   decoder.p = start + size;
   const view = decoder.dataView();
   const values: unknown[] = new Array(count);

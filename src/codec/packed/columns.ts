@@ -38,7 +38,7 @@ export function readColumns(
   const count = decoder.readUint();
   // The objects are allocated before their columns are read, so charge the element budget now and refund it column by
   // column. Otherwise nested records with false counts could exhaust memory.
-  decoder.claim(count * width);
+  decoder.chargeElements(count * width);
   const objects = decoder.isGraph ? builder.shells(count) : null;
   if (objects !== null) {
     decoder.trackAll(objects);
@@ -47,7 +47,7 @@ export function readColumns(
   const columns: Column[] = [];
   for (let k = 0; k < width; k++) {
     const at = decoder.p;
-    decoder.unclaim(count);
+    decoder.refundElements(count);
     const column = decoder.readList(depth + 1);
     if (column.length !== count) decoder.fail(`a list of ${column.length} values for ${count} records`, at);
     columns.push(column);

@@ -61,7 +61,7 @@ export function readDates(decoder: ValueDecoder, size: number): Date[] {
   if (kind !== KIND_FLOAT64 && kind !== KIND_UINT32) decoder.fail(`a list of dates of kind ${kind}`, start);
   const count = (size - 1) / (kind === KIND_UINT32 ? 4 : 8);
   if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of dates`, start);
-  decoder.claim(count);
+  decoder.chargeElements(count);
   decoder.p = start + size;
   const dates = kind === KIND_UINT32 ? readSeconds(decoder, start + 1, count) : readTimes(decoder, start + 1, count);
   decoder.trackAll(dates);

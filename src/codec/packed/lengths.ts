@@ -28,7 +28,7 @@ export function readLengths(decoder: ValueDecoder): Lengths {
   const kind = decoder.readByte();
   if (kind !== KIND_UINT8 && kind !== KIND_UINT16) decoder.fail(`invalid length kind ${kind} in a packed list`, start);
   const count = decoder.readUint();
-  decoder.claim(count);
+  decoder.chargeElements(count);
   return kind === KIND_UINT8 ? readBytes(decoder, count) : readWords(decoder, count);
 }
 

@@ -200,7 +200,7 @@ export function readNumbers(decoder: ValueDecoder, size: number): number[] {
   const width = ELEMENT_BYTES[kind];
   const count = (size - 1) / (width ?? 1);
   if (!Number.isInteger(count)) decoder.fail(`${size - 1} bytes is not a whole number of elements`, start);
-  decoder.claim(count);
+  decoder.chargeElements(count);
   decoder.p = start + size;
   const p = start + 1;
   if (kind === KIND_FLOAT64) return readDoubles(decoder.dataView(), p, count);

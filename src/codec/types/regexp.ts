@@ -61,7 +61,7 @@ export const regexp: Composite<RegExp> = {
     if (typeof source !== "string" || typeof flags !== "string") return null;
     const names = countOf(source, "(?<");
     if (names > MAX_FREE_NAMES)
-      decoder.claimWork((names + countOf(source, "\\k<")) * names * MS_PER_PAIR, "named groups");
+      decoder.chargeWork((names + countOf(source, "\\k<")) * names * MS_PER_PAIR, "named groups");
     return new RegExp(source, flags);
   },
 

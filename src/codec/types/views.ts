@@ -265,7 +265,7 @@ function readResizable(decoder: DecodeContext, size: number): ArrayBuffer {
   const bytes = end - decoder.p;
   if (bytes < 0 || bytes > maxByteLength)
     decoder.fail(`a buffer of ${bytes} bytes that may grow to ${maxByteLength}`, start);
-  decoder.claimReserve(maxByteLength);
+  decoder.chargeResizable(maxByteLength);
   let buffer: ArrayBuffer;
   try {
     buffer = new ArrayBuffer(bytes, { maxByteLength });

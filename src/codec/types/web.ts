@@ -51,7 +51,7 @@ export const url: Composite<URL> = {
       // The URL parser strips tabs and newlines.
       const authority = AUTHORITY.exec(href.replace(/[\t\n\r]/g, ""))?.[1] ?? "";
       const host = authority.slice(authority.lastIndexOf("@") + 1);
-      if (WIDE.test(host)) decoder.claimWork(host.length ** 2 * MS_PER_MARK_PAIR, "long hosts");
+      if (WIDE.test(host)) decoder.chargeWork(host.length ** 2 * MS_PER_MARK_PAIR, "long hosts");
     }
     return new (currentClass(EngineURL, "toJSON"))(href);
   },
@@ -145,7 +145,7 @@ function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): O
 
     fill(object, parts, decoder) {
       if (parts.length % 2 === 1) return false;
-      if (code === c.EXT_HEADERS) decoder.claimWork((parts.length / 2) ** 2 * MS_PER_NAME_PAIR, "many headers");
+      if (code === c.EXT_HEADERS) decoder.chargeWork((parts.length / 2) ** 2 * MS_PER_NAME_PAIR, "many headers");
       for (let i = 0; i < parts.length; i += 2) {
         const name = parts[i];
         const value = parts[i + 1];

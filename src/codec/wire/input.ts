@@ -109,15 +109,15 @@ export abstract class Input {
   }
 
   /** @internal Charges `count` elements to the budget, for a container whose header was just read. */
-  claim(count: number): void {
+  chargeElements(count: number): void {
     this.budget -= count;
     if (this.budget < 0) this.fail(`${count} elements exceed the message size or maxElements`, this.p - 1);
     if (count > MAX_ARRAY_LENGTH)
       this.fail(`${count} elements exceed this runtime's limit for a container`, this.p - 1);
   }
 
-  /** @internal Undoes an advance `claim` just before a nested container claims the same elements again. */
-  unclaim(count: number): void {
+  /** @internal Refunds elements that were charged in advance, just before a nested container charges them again. */
+  refundElements(count: number): void {
     this.budget += count;
   }
 
@@ -129,19 +129,19 @@ export abstract class Input {
     if (lead === c.ARRAY16) count = this.readU16();
     else if (lead === c.ARRAY32) count = this.readU32();
     else if (lead < c.FIXARRAY || lead >= c.FIXSTR) this.fail("expected an array", start);
-    this.claim(count);
+    this.chargeElements(count);
     return count;
   }
 
   /** Charges superlinear work to the time budget. `ms` is an estimate, so the outcome is the same on every machine. */
-  claimWork(ms: number, what: string): void {
+  chargeWork(ms: number, what: string): void {
     this.workMs -= ms;
     if (this.workMs < 0)
       this.fail(`${what} would take too long; if this is intended, decode with a higher \`maxWorkMs\``);
   }
 
   /** Counts a resizable buffer that may grow to `bytes`. Throws if the message has too many, or they are too large. */
-  claimReserve(bytes: number): void {
+  chargeResizable(bytes: number): void {
     if (++this.resizable > this.maxResizable) {
       this.fail(
         `more than ${this.maxResizable} resizable buffers; if this is intended, decode with a higher \`maxResizable\``,
