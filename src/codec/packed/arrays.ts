@@ -4,13 +4,13 @@ import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { undefinedOrHole } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
 import { isWorthDeferring } from "./distinct.ts";
-import { NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
+import { NULL_8, NULL_16, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 import { OpenRows } from "./open-rows.ts";
 import { type List, type Packer, selectWhere } from "./packer.ts";
 
 /** Arrays of scalars are flattened only up to this mean length. Longer ones are packed one by one, without a copy. */
 const MAX_MEAN_LENGTH = c.PACKED_MIN;
-/** Long arrays of objects are flattened up to this many elements in all, which bounds the temporary columns. */
+/** Long arrays of objects are flattened up to this many elements in total, which bounds the temporary lists. */
 const MAX_ELEMENTS = 1 << 22;
 /**
  * Without identity, arrays are still checked for repeats if they hold more elements than this. Otherwise each level of
@@ -25,13 +25,13 @@ export function isPackableArray(value: unknown): value is List {
 
 /** Packs arrays and nulls as their lengths, then one flattened list of elements. */
 export const arrayPacker: Packer = {
-  isChecked: false,
+  validates: false,
   select: (values, count, missed) =>
-    selectWhere(values, count, missed, value => value === null || (isPackableArray(value) && value.length < NO_WORD)),
+    selectWhere(values, count, missed, value => value === null || (isPackableArray(value) && value.length < NULL_16)),
   write: writeArrays,
 };
 
-/** Each element is read before any is written. */
+/** Reads all elements before it writes anything, so that it can return -1 without side effects. */
 function writeArrays(encoder: ValueEncoder, values: List, count: number, p: number, depth: number): number {
   const arrays: List[] = [];
   const lengths: number[] = new Array(count);
@@ -44,11 +44,11 @@ function writeArrays(encoder: ValueEncoder, values: List, count: number, p: numb
     arrays.push(array);
   }
   if (total > count * MAX_MEAN_LENGTH && (encoder.format === 1 || !holdObjects(arrays, total))) return -1;
-  // A Set costs half as much as the memo's table.
-  const isChecked = encoder.identity ? isWorthDeferring(encoder, arrays.length) : total > MAX_UNCHECKED_ELEMENTS;
-  if (isChecked && new Set(arrays).size !== arrays.length) return -1;
+  // Checking for repeats with a temporary Set costs half as much as adding the arrays to the memo's hash table.
+  const checksRepeats = encoder.identity ? isWorthDeferring(encoder, arrays.length) : total > MAX_UNCHECKED_ELEMENTS;
+  if (checksRepeats && new Set(arrays).size !== arrays.length) return -1;
   const elements = flatten(values, lengths, total);
-  if (elements === null || !encoder.numberAll(arrays, Array.prototype, null, isChecked)) return -1;
+  if (elements === null || !encoder.numberAll(arrays, Array.prototype, null, checksRepeats)) return -1;
   const kindAt = encoder.writeOpenExtHeader(c.EXT_ARRAYS, 0, p);
   const q = writeLengths(encoder, lengths, kindAt, encoder.writeUint(count, encoder.writeByte(KIND_UINT8, kindAt)));
   const end = OpenRows.around(encoder, arrays.length, () => encoder.writeList(elements, total, q, depth + 1));
@@ -56,7 +56,7 @@ function writeArrays(encoder: ValueEncoder, values: List, count: number, p: numb
   return end;
 }
 
-/** Whether long arrays hold objects, which are cheaper to pack in one list. Judges by one element. */
+/** Whether long arrays hold objects, which are cheaper to pack as one list. Samples only the first element. */
 function holdObjects(arrays: readonly List[], total: number): boolean {
   return total <= MAX_ELEMENTS && typeof arrays.find(array => array.length > 0)![0] === "object";
 }
@@ -83,7 +83,7 @@ function writeLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt:
   const { bytes } = encoder;
   for (let i = 0; i < count; i++) {
     const length = lengths[i]!;
-    if (length >= NO_BYTE) return writeLongLengths(encoder, lengths, kindAt, p);
+    if (length >= NULL_8) return writeLongLengths(encoder, lengths, kindAt, p);
     bytes[p + i] = length;
   }
   return p + count;
@@ -97,8 +97,8 @@ export function readArrays(decoder: ValueDecoder, end: number, depth: number, sl
   const { of, none } = lengths;
   const count = of.length;
   const total = sumLengths(lengths, 0, count);
-  // A graph needs the arrays before their elements. They start empty, because nested lists with false lengths could
-  // otherwise exhaust memory.
+  // Elements may refer back to their arrays, so in a graph the arrays are created first. They are not preallocated,
+  // because nested lists with forged lengths could then exhaust memory.
   const { isGraph } = decoder;
   const arrays: (unknown[] | null)[] = new Array(count);
   if (isGraph) for (let i = 0; i < count; i++) arrays[i] = of[i] === none ? null : decoder.track<unknown[]>([]);

@@ -15,7 +15,7 @@ const NULLS: Readonly<Record<number, number>> = {
 
 /** Packs objects that were already written, and nulls, as back-reference numbers. */
 export class BackReferencePacker implements Packer {
-  readonly isChecked = true;
+  readonly validates = true;
   readonly write = writeBackReferences;
 
   constructor(private readonly encoder: ValueEncoder) {}
@@ -29,7 +29,7 @@ export class BackReferencePacker implements Packer {
 function numberOf(encoder: ValueEncoder, value: unknown, list: List): number {
   // The decoder creates the list only after it has read the numbers, so the list can't contain itself.
   if (typeof value !== "object" || value === list) return -1;
-  // Only part of an ArrayBuffer may have been written, and only the unpacked path can fix that.
+  // An earlier view may have written only part of this ArrayBuffer. Only the unpacked path can extend that range.
   if (value instanceof ArrayBuffer || (encoder.usedRanges.any && isArrayBuffer(value!))) return -1;
   return encoder.memo.find(value!);
 }

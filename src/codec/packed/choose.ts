@@ -13,31 +13,35 @@ import { type List, type Packer, sampleIndex } from "./packer.ts";
 import { areRecordKeys, RecordPacker } from "./records.ts";
 import { TuplePacker } from "./tuples.ts";
 
-/** In format 1, the maximum number of leading nulls skipped to find the value that determines a list's form. */
+/** In format 1, the maximum number of leading nulls skipped to find the value that determines a list's encoding. */
 const MAX_LEADING_NULLS = 1000;
-/** One in `SAMPLE_SPACING` elements is sampled, within these limits. */
+/** One in `SAMPLE_SPACING` elements is sampled, but at least `MIN_SAMPLES` and at most `MAX_SAMPLES`. */
 const SAMPLE_SPACING = 8;
 const MIN_SAMPLES = 4;
 const MAX_SAMPLES = 32;
 /** A kind of element is packed if at least one in this many elements has it. Each kind costs a pass over the list. */
 export const MAX_KIND_SPACING = 6;
-/** Fewer scalars or records than this don't make up for the headers of a packed list. */
+/** Minimum number of scalars, and of records, for which packing saves more than its headers cost. */
 export const MIN_ELEMENTS = 16;
 const MIN_RECORDS = 64;
+/** Minimum length for packing records that are mixed with other values; see `suitsShapes`. */
 const MIN_MIXED_RECORDS = 512;
 const MAX_TUPLE_LENGTH = 32;
-/** Without identity, a cycle shows only as excessive depth, and each packed level holds all its columns until then. */
+/**
+ * Maximum depth of packed lists with `identity: false`. A cycle is then detected only by its depth, and until then each
+ * level keeps its columns in memory.
+ */
 const MAX_DEPTH_WITHOUT_IDENTITY = 32;
 
-/** What determines the form of an element: its type or, for a plain object, its keys. */
+/** What determines how an element is packed: its type or, for a plain object, its keys. */
 type Kind = "number" | "string" | "date" | "array" | "other" | readonly string[];
 
-/** Chooses the form for most of a list's elements. Returns null if the list is better left plain. */
+/** Chooses the packer for the most common kind of element. Returns null if the list should not be packed. */
 export function choosePacker(encoder: ValueEncoder, values: List, count: number, depth: number): Packer | null {
   const sample =
     encoder.format === 1 ? [firstValue(values, Math.min(count, MAX_LEADING_NULLS))] : sampleOf(values, count);
   const example = mostCommon(sample);
-  // Two samples decide, because one element of a list is often referred to from before it.
+  // Check two samples, because a list of new objects often has one that the message already contains.
   if (isWritten(encoder, example) && isWritten(encoder, sample.findLast(isObject)))
     return new BackReferencePacker(encoder);
   const kind = kindOf(example);
@@ -54,8 +58,8 @@ export function choosePacker(encoder: ValueEncoder, values: List, count: number,
 }
 
 /**
- * Whether records are better left to shapes. Splitting a mixed list makes its columns short, and in a tree they are split
- * again at each level, so that the fixed costs of the lists outweigh their gain.
+ * Whether records should be written one by one, with shapes. Splitting a mixed list shortens its columns, and in a tree
+ * they are split again at each level, until the overhead per list exceeds the savings.
  */
 function suitsShapes(sample: List, keys: readonly string[], count: number): boolean {
   return count < MIN_MIXED_RECORDS && sample.some(value => value !== null && !isSameKind(kindOf(value), keys));
@@ -69,7 +73,7 @@ function isWritten(encoder: ValueEncoder, value: unknown): boolean {
   return isObject(value) && encoder.memo.find(value) >= 0;
 }
 
-/** Whether a list may be packed in a form that contains lists. */
+/** Whether a list may be packed as records, tuples or arrays, which contain further lists. */
 function mayNest(encoder: ValueEncoder, depth: number): boolean {
   if (depth >= (encoder.identity ? c.MAX_RECURSION : MAX_DEPTH_WITHOUT_IDENTITY)) return false;
   return !encoder.stateOf(OpenRows).needsSecondPass;
@@ -129,8 +133,8 @@ function isSameKind(a: Kind, b: Kind): boolean {
 }
 
 /**
- * Returns a packer if the sampled arrays look like tuples: short, and of one length. Lists of tuples may be among them,
- * as in a mix of polygons and groups of polygons.
+ * Returns a packer if the sampled arrays look like tuples: short, and of equal length. Up to half of them may be
+ * arrays of arrays instead, as in GeoJSON that mixes polygons and multipolygons.
  */
 function tuplePackerFor(sample: List, count: number): Packer | null {
   if (count < MIN_ELEMENTS) return null;

@@ -3,13 +3,13 @@ import type { Column } from "../jit/shape.ts";
 import { OpenRows } from "./open-rows.ts";
 
 /**
- * Minimum number of columns. A record or tuple takes no bytes except for its values, so with one column, a short
- * message could create more objects than it has bytes by nesting them.
+ * Minimum number of columns. A record or tuple takes no bytes except for its values. If one column were allowed, a
+ * short message could nest such rows, and create more objects than it has bytes.
  */
 export const MIN_COLUMNS = 2;
 
 /** Creates records or tuples from columns. */
-export interface Builder {
+export interface RowBuilder {
   build(columns: readonly Column[], count: number): object[];
   /** Creates the objects without their values, so that the columns can refer to them. */
   shells(count: number): object[];
@@ -29,7 +29,7 @@ export function writeColumns(encoder: ValueEncoder, columns: readonly Column[], 
 /** Reads `width` columns and returns their rows. `slot` is the back-reference number reserved for the list. */
 export function readColumns(
   decoder: ValueDecoder,
-  builder: Builder,
+  builder: RowBuilder,
   width: number,
   depth: number,
   slot: number,
@@ -37,7 +37,7 @@ export function readColumns(
   if (depth >= decoder.recursion) decoder.failDepth();
   const count = decoder.readUint();
   // The objects are allocated before their columns are read, so charge the element budget now and refund it column by
-  // column. Otherwise nested records with false counts could exhaust memory.
+  // column. Otherwise nested records with forged counts could exhaust memory.
   decoder.chargeElements(count * width);
   const objects = decoder.isGraph ? builder.shells(count) : null;
   if (objects !== null) {

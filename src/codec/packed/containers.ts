@@ -7,7 +7,7 @@ import { MIN_COLUMNS } from "./columns.ts";
 import { readList, readPacked, writeList, writePacked } from "./list.ts";
 import { writePlain } from "./plain.ts";
 
-/** Whether to try packing an array. Format 2 also packs short lists of coordinates, because each is an object. */
+/** Whether to try packing an array. Format 2 also packs short lists of coordinates, which are slow one by one. */
 export function mayPackArray(encoder: ValueEncoder, array: readonly unknown[], length: number): boolean {
   if (length >= c.PACKED_MIN) return true;
   if (length < MIN_ELEMENTS || encoder.format === 1) return false;
@@ -40,7 +40,7 @@ export function writePackedMap(encoder: ValueEncoder, map: Map<unknown, unknown>
   let q = writePacked(encoder, keys, count, start, depth);
   if (q < 0) {
     if (encoder.format === 1) return -1;
-    // Plain keys let the values be packed whatever the keys are.
+    // Write the keys unpacked, so that the values can still be packed.
     q = writePlain(encoder, keys, count, start, depth);
     encoder.noteFormat2();
   }
@@ -91,7 +91,7 @@ function readPackedMap(decoder: ValueDecoder, depth: number): Map<unknown, unkno
   if (values.length !== count) decoder.fail(`a Map of ${count} keys and ${values.length} values`, start);
   if (count > MAX_HASHED) decoder.fail(`a Map of ${count} keys exceeds this runtime's limit`, start);
   for (let i = 0; i < count; i++) map.set(keys[i], values[i]);
-  // In format 2, keys may be objects that decode to one and the same, such as two refs.
+  // In format 2, distinct keys may decode to the same object, as two refs can.
   if (map.size !== count && decoder.format === 1) decoder.fail("a Map with a repeated key", start);
   return map;
 }

@@ -12,7 +12,7 @@ const TWO_32 = 0x100000000;
 
 /** Packs Dates as Unix times: uint32 seconds if all fit, otherwise float64 milliseconds, with NaN for an invalid Date. */
 export const datePacker: Packer = {
-  isChecked: false,
+  validates: false,
   select: (values, count, missed) => selectWhere(values, count, missed, isBareDate),
   write: writeDates,
 };

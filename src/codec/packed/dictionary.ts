@@ -1,23 +1,23 @@
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
-import { NO_BYTE } from "./lengths.ts";
+import { NULL_8 } from "./lengths.ts";
 import { narrowest, writeIntegers } from "./numbers.ts";
 import { type List, type Packer, sampleIndex, selectWhere } from "./packer.ts";
 import { writePlain } from "./plain.ts";
 import { isShortString, writeStrings } from "./strings.ts";
 
-/** A dictionary is tried if each string seems to occur this often on average, and abandoned below `MIN_USES`. */
+/** Average occurrences per string: the estimate at which a dictionary is tried, and the minimum for keeping it. */
 const EXPECTED_USES = 4;
 const MIN_USES = 2;
 /** Shorter strings are copied faster than they are looked up, and an index saves little. */
 const MIN_MEAN_LENGTH = 4;
-/** The mean length is judged by this many strings. */
+/** Number of strings from which the mean length is estimated. With fewer samples, no dictionary is used. */
 const EARLY_SAMPLES = 8;
 const MAX_SLOT_BITS = 12;
 
 /** Packs short strings and nulls, with a dictionary if they repeat. */
 export const stringPacker: Packer = {
-  isChecked: true,
+  validates: true,
   select: (values, count, missed) => selectWhere(values, count, missed, isPackable),
   write(encoder, values, count, p, depth) {
     const q =
@@ -30,13 +30,14 @@ function isPackable(value: unknown): boolean {
   return value === null || (isShortString(value) && value.isWellFormed());
 }
 
-/** Numbers distinct strings. A hash of three characters finds most of them, which is several times faster than a Map. */
-class Entries {
+/** Assigns indexes to distinct strings. Hashing only three characters is several times faster than a Map. */
+class StringIndex {
   readonly values: (string | null)[] = [];
   /** By hash: the index of the first entry with that hash, plus 1. Slot 0 is for null. */
   private readonly slots: Int32Array;
   private readonly shift: number;
-  private readonly others = new Map<string | null, number>();
+  /** The entries whose slot was already taken. */
+  private readonly collided = new Map<string | null, number>();
 
   constructor(expected: number) {
     this.shift = Math.max(Math.clz32(expected), 32 - MAX_SLOT_BITS);
@@ -52,7 +53,7 @@ class Entries {
       return this.values.length - 1;
     }
     if (this.values[first] === value) return first;
-    const index = this.others.getOrInsert(value, this.values.length);
+    const index = this.collided.getOrInsert(value, this.values.length);
     if (index === this.values.length) this.values.push(value);
     return index;
   }
@@ -66,13 +67,13 @@ function hashOf(text: string): number {
 }
 
 /**
- * Estimates from a sample whether a list has few distinct values. By the birthday paradox, the square root of the
- * length is enough: the more values are sampled once and the fewer twice, the more are unseen (Chao's estimator).
+ * Estimates whether a list has few distinct values. About sqrt(count) samples are enough to see repeats (the birthday
+ * paradox). Chao's estimator then derives the number of unseen values from those that were sampled once and twice.
  */
 function seemToRepeat(values: List, count: number): boolean {
   const samples = Math.min(Math.ceil(Math.sqrt(count) * 2), count - 1);
-  const seen = new Entries(samples * 4);
-  const times = new Uint32Array(samples);
+  const seen = new StringIndex(samples * 4);
+  const occurrences = new Uint32Array(samples);
   let strings = 0;
   let units = 0;
   let runs = 0;
@@ -84,27 +85,27 @@ function seemToRepeat(values: List, count: number): boolean {
     strings++;
     units += value.length;
     if (strings === EARLY_SAMPLES && units < strings * MIN_MEAN_LENGTH) return false;
-    // In sorted data, equal values are neighbors, which samples from different stretches would miss.
+    // In sorted data, equal values are adjacent. Samples are far apart and would miss that, so check the neighbor.
     if (value === values[at + 1]) runs++;
-    times[seen.indexOf(value)]!++;
-    // Half of the samples nearly always show a repeat in a list that is worth a dictionary.
+    occurrences[seen.indexOf(value)]!++;
+    // Stop early: if a dictionary pays off, the first half of the samples almost always contains a repeat.
     if (strings > Math.max(samples / 2, EARLY_SAMPLES) && runs === 0 && seen.values.length === strings) return false;
   }
   if (strings < EARLY_SAMPLES) return false;
   let once = 0;
   let twice = 0;
   for (let i = 0; i < seen.values.length; i++) {
-    if (times[i] === 1) once++;
-    else if (times[i] === 2) twice++;
+    if (occurrences[i] === 1) once++;
+    else if (occurrences[i] === 2) twice++;
   }
   const total = (count * strings) / samples;
   const distinct = Math.min(seen.values.length + (once * (once - 1)) / (2 * twice + 2), total * (1 - runs / strings));
   return distinct * EXPECTED_USES <= total;
 }
 
-/** Writes the distinct values, then an index per element. Returns -1 if there are too many, or one is no string. */
+/** Writes the distinct values, then an index per element. Returns -1 if too few repeat, or one is not a string. */
 function writeDictionary(encoder: ValueEncoder, values: List, count: number, p: number, depth: number): number {
-  const known = new Entries(count);
+  const known = new StringIndex(count);
   const entries = known.values;
   const indexes = new Int32Array(count);
   for (let i = 0; i < count; i++) {
@@ -113,7 +114,7 @@ function writeDictionary(encoder: ValueEncoder, values: List, count: number, p: 
     indexes[i] = known.indexOf(value);
   }
   const first = encoder.writeOpenExtHeader(c.EXT_DICTIONARY, 0, p);
-  // A few entries are written as plain strings, which the rest of the message can share.
+  // A small dictionary is written as plain strings, so that the rest of the message can refer to them.
   let second = entries.length < c.PACKED_MIN ? -1 : writeStrings(encoder, entries, entries.length, first);
   if (second < 0) second = writePlain(encoder, entries, entries.length, first, depth);
   const end = writeIntegers(encoder, indexes, count, narrowest(0, entries.length - 1), second);
@@ -129,8 +130,8 @@ export function readDictionary(decoder: ValueDecoder, end: number, readPart: () 
   for (const entry of entries) {
     if (entry === null) continue;
     if (typeof entry !== "string") decoder.fail("a dictionary entry is not a string or null", start);
-    // An index of one byte must not stand for a huge string, which a Set or Map would compare each time.
-    if (!isShortString(entry)) decoder.fail(`a dictionary entry has ${NO_BYTE} or more UTF-16 units`, start);
+    // Otherwise a small message could repeat a huge string, which a Set or Map would compare for each index.
+    if (!isShortString(entry)) decoder.fail(`a dictionary entry has ${NULL_8} or more UTF-16 units`, start);
   }
   const indexes = readPart();
   if (decoder.p !== end) decoder.fail("a dictionary list doesn't match the declared size", start);

@@ -1,22 +1,23 @@
 import type { ValueEncoder } from "../context.ts";
 import type { Layout } from "../tables/pending-list.ts";
 
-/** A list with fewer than one in this many of the objects so far is probably one of many, which get hashed anyway. */
-const MIN_SHARE_SPACING = 16;
-/** Maximum number of columns hashed for a short list, and for a long list (`SAMPLED_OBJECTS` objects or more). */
+/** A list with under 1/16 as many objects as the memo is probably one of many, which the memo will hash anyway. */
+const MAX_MEMO_RATIO = 16;
+/** Maximum number of columns hashed for a short list, and for a long list (`LONG_LIST_OBJECTS` objects or more). */
 const HASHED_COLUMNS = 2;
 const HASHED_IN_LONG_LISTS = 4;
-/** `probe` gives up after this many collisions per object so far, plus the spare ones. */
+/** `probe` gives up after this many collisions per object so far, plus `SPARE_COLLISIONS`. */
 const MAX_COLLISIONS = 2;
 const SPARE_COLLISIONS = 16;
-/** `areDistinct` gives up if it needs more comparisons per object than this, which cost as much as a hash table. */
+/** `compareInBuckets` gives up above this many comparisons per object, where hashing by identity is as fast. */
 const MAX_COMPARISONS = 64;
-/** Objects are compared in buckets of 2^`BUCKET_BITS` on average, or half that. */
+/** log2 of the target bucket size. On average, a bucket has between half that many objects and that many. */
 const BUCKET_BITS = 4;
+/** Scratch arrays for more objects than this are released after use. */
 const MAX_RETAINED_LENGTH = 1 << 17;
-/** `areVaried` compares `SAMPLES` hashes, and only in lists of at least `SAMPLED_OBJECTS` objects. */
+/** `areVaried` compares `SAMPLES` hashes, and only in lists of at least `LONG_LIST_OBJECTS` objects. */
 const SAMPLES = 32;
-const SAMPLED_OBJECTS = 500;
+const LONG_LIST_OBJECTS = 500;
 
 type Column = readonly unknown[];
 
@@ -27,7 +28,7 @@ let hashes = new Int32Array(0);
 let slots = new Int32Array(0);
 
 /**
- * Gives back-reference numbers to objects that have the prototype `kind` and the contents `columns`. Returns false
+ * Assigns back-reference numbers to objects with the prototype `kind`, whose values are in `columns`. Returns false
  * without side effects if one was written before or occurs twice.
  */
 export function addObjects(
@@ -41,9 +42,9 @@ export function addObjects(
   return distinct !== false && encoder.numberAll(objects, kind, layout, distinct === true);
 }
 
-/** Whether to check a list of `count` objects for repeats by itself, so that the memo need not hash them. */
+/** Whether to check a list of `count` objects for repeats up front, so that the memo can defer hashing them. */
 export function isWorthDeferring(encoder: ValueEncoder, count: number): boolean {
-  return encoder.identity && count * MIN_SHARE_SPACING > encoder.memo.count;
+  return encoder.identity && count * MAX_MEMO_RATIO > encoder.memo.count;
 }
 
 /**
@@ -55,12 +56,12 @@ export function isWorthDeferring(encoder: ValueEncoder, count: number): boolean 
 export function areDistinct(objects: readonly object[], columns: readonly Column[]): boolean | null {
   const count = objects.length;
   if (columns.some(isIncreasing)) return true;
-  const hashed = hashedColumns(columns, count < SAMPLED_OBJECTS ? HASHED_COLUMNS : HASHED_IN_LONG_LISTS);
+  const hashed = hashedColumns(columns, count < LONG_LIST_OBJECTS ? HASHED_COLUMNS : HASHED_IN_LONG_LISTS);
   if (hashed.length === 0) return null;
   if (hashes.length < count) allocate(count);
   hashes.fill(0, 0, count);
   let result: boolean | null = null;
-  // One column is never enough: a sample can't show that it repeats a few times in a long list.
+  // Probe only after two columns, if there are two: a sample can miss that the first has repeated values.
   for (let k = 0; k < hashed.length && result === null; k++) {
     hashColumn(hashed[k]!, count);
     if (k === hashed.length - 1) result = probe(objects) ?? compareInBuckets(objects);
@@ -86,7 +87,7 @@ function isIncreasing(column: Column): boolean {
   return true;
 }
 
-/** The fastest way for varied contents: a hash table of indexes. Returns null once many objects have equal hashes. */
+/** Finds repeats with a hash table of indexes, which is fastest for varied contents. Null after too many collisions. */
 function probe(objects: readonly object[]): boolean | null {
   const shift = Math.clz32(objects.length) - 1;
   const mask = -1 >>> shift;
@@ -106,8 +107,8 @@ function probe(objects: readonly object[]): boolean | null {
 }
 
 /**
- * Sorts the objects into buckets by hash, and searches each one's bucket as it arrives. `indexOf` compares addresses,
- * without loading the other objects. Returns null if the buckets are too full.
+ * Finds repeats by sorting the objects into buckets by hash, and searching for each object in its bucket. `indexOf`
+ * compares only addresses, so it doesn't load the other objects. Returns null if the buckets are too large.
  */
 function compareInBuckets(objects: readonly object[]): boolean | null {
   const count = objects.length;
@@ -144,7 +145,7 @@ function hashedColumns(columns: readonly Column[], limit: number): readonly Colu
 
 /** Whether a sample of the hashes has no repetition, so that another column is probably not needed. */
 function areVaried(count: number): boolean {
-  if (count < SAMPLED_OBJECTS) return false;
+  if (count < LONG_LIST_OBJECTS) return false;
   const step = Math.floor(count / SAMPLES);
   for (let i = 1; i < SAMPLES; i++) {
     const hash = hashes[i * step]!;

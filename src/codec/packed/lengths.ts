@@ -8,8 +8,8 @@ export interface Lengths {
 }
 
 /** The one-byte and two-byte lengths that represent null. */
-export const NO_BYTE = 0xff;
-export const NO_WORD = 0xffff;
+export const NULL_8 = 0xff;
+export const NULL_16 = 0xffff;
 
 /** Rewrites one-byte lengths as two-byte lengths, and updates the kind byte at `kindAt`. -1 represents null. */
 export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number[], kindAt: number, p: number): number {
@@ -17,7 +17,7 @@ export function writeLongLengths(encoder: ValueEncoder, lengths: readonly number
   encoder.ensure(p, count * 2);
   const { view } = encoder;
   encoder.bytes[kindAt] = KIND_UINT16;
-  // `setUint16` stores a null's length, -1, as 0xffff, which is `NO_WORD`.
+  // `setUint16` stores a null's length, -1, as 0xffff, which is `NULL_16`.
   for (let i = 0; i < count; i++) view.setUint16(p + i * 2, lengths[i]!, true);
   return p + count * 2;
 }
@@ -36,7 +36,7 @@ function readBytes(decoder: ValueDecoder, count: number): Lengths {
   const { bytes, end, p } = decoder;
   if (end - p < count) decoder.truncated();
   decoder.p = p + count;
-  return { of: new Uint8Array(bytes.buffer, bytes.byteOffset + p, count), none: NO_BYTE };
+  return { of: new Uint8Array(bytes.buffer, bytes.byteOffset + p, count), none: NULL_8 };
 }
 
 function readWords(decoder: ValueDecoder, count: number): Lengths {
@@ -46,7 +46,7 @@ function readWords(decoder: ValueDecoder, count: number): Lengths {
   const view = decoder.dataView();
   const of = new Uint16Array(count);
   for (let i = 0; i < count; i++) of[i] = view.getUint16(p + i * 2, true);
-  return { of, none: NO_WORD };
+  return { of, none: NULL_16 };
 }
 
 /** Sums the lengths in `[start, end)`, skipping nulls. */

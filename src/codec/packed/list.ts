@@ -15,8 +15,8 @@ import { readStrings } from "./strings.ts";
 import { readTuples } from "./tuples.ts";
 
 /**
- * Maximum number of split and dictionary lists that are nested directly in each other. They add nothing to the depth of
- * the value, so this bounds the decoder's stack.
+ * Maximum number of split and dictionary lists that are nested directly in each other. They don't count towards the
+ * depth of the value, so they need their own limit to bound the decoder's stack.
  */
 const MAX_NESTING = 8;
 
@@ -36,13 +36,13 @@ export function writePacked(
   if (packer === null) return -1;
   // Leave one level for a dictionary, or for the split in `writeSelected`.
   const maySplit = encoder.format > 1 && nesting + 1 < MAX_NESTING;
-  if (packer.isChecked) {
+  if (packer.validates) {
     const q = packer.write(encoder, values, count, p, depth);
     if (q >= 0 || !maySplit) return q;
   }
   const missed: number[] = [];
   const selected = packer.select(values, count, missed);
-  if (missed.length === 0) return packer.isChecked ? -1 : writeSelected(encoder, packer, selected, p, depth, nesting);
+  if (missed.length === 0) return packer.validates ? -1 : writeSelected(encoder, packer, selected, p, depth, nesting);
   if (!maySplit || selected.length < MIN_ELEMENTS || selected.length * MAX_KIND_SPACING < count) return -1;
   return writeSplit(encoder, values, count, missed, p, depth, nesting, q =>
     writeSelected(encoder, packer, selected, q, depth, nesting + 1),
@@ -74,12 +74,12 @@ function writeSelected(
   depth: number,
   nesting: number,
 ): number {
-  // Without identity, a repeated object may close a cycle, as a column of parents does. Packing would write its columns
-  // once per occurrence before it finds the cycle.
-  if (!packer.isChecked && !encoder.identity && (isRepeated(values, 0) || isRepeated(values, values.length >> 1)))
+  // Without identity, a repeated object may be part of a cycle, as in a column of parent pointers. Packing would write
+  // its contents once per occurrence before the cycle is detected, so don't pack if a sample finds one.
+  if (!packer.validates && !encoder.identity && (isRepeated(values, 0) || isRepeated(values, values.length >> 1)))
     return -1;
-  if (packer.isChecked || encoder.format === 1) return packer.write(encoder, values, values.length, p, depth);
-  // One scan finds most lists of a few shared objects, before their getters run for each occurrence.
+  if (packer.validates || encoder.format === 1) return packer.write(encoder, values, values.length, p, depth);
+  // If the first object repeats, the packer would fail anyway, after running the getters of every occurrence.
   const isRepetitive = encoder.identity && isRepeated(values, 0);
   const end = isRepetitive ? -1 : packer.write(encoder, values, values.length, p, depth);
   if (end >= 0) return end;

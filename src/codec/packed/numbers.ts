@@ -16,13 +16,13 @@ let scratch: Int32Array | null = null;
 const MIN_SCRATCH_LENGTH = 1024;
 const MAX_RETAINED_LENGTH = 1 << 17;
 
-/** What splitting costs, in bytes: a bit per element, and for each outlier as much as its time is worth. */
+/** The cost of splitting off outliers, in bytes: a bit per element, and a penalty for the time each outlier takes. */
 const SPLIT_COST = 1 / 8;
 const OUTLIER_COST = 3;
 
 /** Packs the numbers that fit in `width` bytes: the integers from `min` to `max`, or all numbers for a width of 8. */
 class NumberPacker implements Packer {
-  readonly isChecked = true;
+  readonly validates = true;
 
   constructor(
     readonly width: number,
@@ -36,7 +36,7 @@ class NumberPacker implements Packer {
   }
 
   select(values: List, count: number, missed: number[]): List {
-    // Not `selectWhere`, whose call per element would cost more than packing does.
+    // `selectWhere` is inlined here, because its callback would cost more per element than packing does.
     const selected: unknown[] = new Array(count);
     let length = 0;
     for (let i = 0; i < count; i++) {
@@ -64,7 +64,7 @@ const PACKERS = [
   anyNumbers,
 ];
 
-/** Returns the packer that is shortest for a sample, with its outliers split off. Null if plain MessagePack is. */
+/** Returns the most compact packer for a sample, counting outliers. Null if plain MessagePack is smaller. */
 export function numberPackerFor(sample: List): Packer | null {
   // A shortcut for coordinates, which often come in many short lists.
   if (sample.every(value => typeof value === "number" && !Number.isInteger(value))) return anyNumbers;
@@ -86,7 +86,7 @@ export function numberPackerFor(sample: List): Packer | null {
   return best;
 }
 
-/** Returns the size of a number in plain MessagePack. Other values count as one byte: they cost the same anywhere. */
+/** Returns the size of a number in plain MessagePack. Other values count as 1; packing does not affect them. */
 function plainSize(value: unknown): number {
   if (typeof value !== "number") return 1;
   if (!isInt32(value)) return value > 0 && value >>> 0 === value ? 5 : 9;
@@ -106,8 +106,8 @@ function isInt32(value: number): boolean {
  * It reads each element only once, because an accessor may return another value the next time.
  */
 export function writeNumbers(encoder: ValueEncoder, values: List, count: number, p: number, maxWidth = 8): number {
-  return withIntegers(values, count, (integers, known, min, max) => {
-    if (known < count) return maxWidth < 8 ? -1 : writeDoubles(encoder, values, count, integers, known, p);
+  return withIntegers(values, count, (integers, leading, min, max) => {
+    if (leading < count) return maxWidth < 8 ? -1 : writeDoubles(encoder, values, count, integers, leading, p);
     // Don't pack integers from -32 to 127: plain MessagePack already stores each in one byte.
     if (min >= -0x20 && max < 0x80) return -1;
     const kind = narrowest(min, max);
@@ -115,11 +115,11 @@ export function writeNumbers(encoder: ValueEncoder, values: List, count: number,
   });
 }
 
-/** Copies the leading 32-bit integers of a list, and passes them to `use` with their number and range. */
+/** Copies the leading 32-bit integers of a list, and passes them to `use` with their count and range. */
 export function withIntegers(
   values: List,
   count: number,
-  use: (integers: Int32Array, known: number, min: number, max: number) => number,
+  use: (integers: Int32Array, leading: number, min: number, max: number) => number,
 ): number {
   let integers = scratch;
   if (integers === null || integers.length < count) integers = new Int32Array(Math.max(count, MIN_SCRATCH_LENGTH));
@@ -130,7 +130,7 @@ export function withIntegers(
   let i = 0;
   for (; i < count; i++) {
     const value = values[i];
-    // Not a call to `isInt32`, whose type profile includes doubles.
+    // `isInt32` is inlined here, because the JIT has also seen it called with doubles, and would emit slower code.
     if (typeof value !== "number" || (value | 0) !== value || (value === 0 && Object.is(value, -0))) break;
     integers[i] = value;
     if (value > max) max = value;
@@ -164,20 +164,20 @@ export function narrowest(min: number, max: number): number {
   return KIND_INT32;
 }
 
-/** Writes the list as doubles. The first `known` elements were already read into `from`. */
+/** Writes the list as doubles. The first `leading` elements were already read into `from`. */
 function writeDoubles(
   encoder: ValueEncoder,
   values: readonly unknown[],
   count: number,
   from: Int32Array,
-  known: number,
+  leading: number,
   p: number,
 ): number {
   let q = writeHeader(encoder, KIND_FLOAT64, count, p);
   const { view } = encoder;
-  for (let i = 0; i < known; i++, q += 8) view.setFloat64(q, from[i]!, true);
+  for (let i = 0; i < leading; i++, q += 8) view.setFloat64(q, from[i]!, true);
   let wide = 0;
-  for (let i = known; i < count; i++, q += 8) {
+  for (let i = leading; i < count; i++, q += 8) {
     const value = values[i];
     if (typeof value !== "number") return -1;
     if ((value | 0) !== value) wide++;

@@ -4,22 +4,22 @@ import type { MessageState, ValueEncoder } from "../context.ts";
 interface Range {
   readonly start: number;
   readonly end: number;
-  /** Number of open objects with a custom encoding around the list. Their code runs after the rows are filled. */
+  /** Number of reduced or serialized objects that enclose the list. They are safe: they are built after its rows. */
   readonly outerCustom: number;
-  /** Whether a row has been referred to. Any object since `start` may then lead to it. */
+  /** Whether a back reference points to one of the rows. Any object numbered from `start` on may then reach it. */
   isReferred: boolean;
 }
 
 /**
- * Tracks the packed records and arrays whose contents are being written. A decoder fills them only after the last of
- * those contents, so a reducer or serializer that can reach one from its data would find it empty, even if there is no
- * cycle. The message is then written again, without such lists.
+ * Tracks the packed records and arrays whose contents are being written. The decoder fills these rows only after
+ * it has read all their contents. A reducer or serializer among the contents whose data refers to a row would see that
+ * row empty, even if there is no cycle. In that case, the message is written again without such lists.
  */
 export class OpenRows implements MessageState {
   needsSecondPass = false;
   private readonly ranges: Range[] = [];
 
-  /** Calls `write` for the contents of the last `count` objects that were numbered. */
+  /** Calls `write`, which writes the contents of the `count` most recently numbered objects, and tracks those. */
   static around(encoder: ValueEncoder, count: number, write: () => number): number {
     const rows = encoder.stateOf(OpenRows);
     encoder.openRows = rows;

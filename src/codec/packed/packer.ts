@@ -2,14 +2,14 @@ import type { ValueEncoder } from "../context.ts";
 
 export type List = readonly unknown[];
 
-/** Writes one form of packed list. Elements that the form can't hold are split off into a list of their own. */
+/** Writes one type of packed list. Elements that this type can't hold are split off into a list of their own. */
 export interface Packer {
   /**
-   * Whether `write` checks the elements itself, so that a uniform list needs no `select`. False for the forms that
-   * contain new objects: they must know that they will succeed before they run getters.
+   * Whether `write` checks the elements itself, so that a uniform list needs no `select`. False for packers of new
+   * objects: reading those may run getters, so the elements must be selected first.
    */
-  readonly isChecked: boolean;
-  /** Returns the elements that this form can hold, and appends the indexes of the others to `missed`. */
+  readonly validates: boolean;
+  /** Returns the elements that this packer can hold, and appends the indexes of the others to `missed`. */
   select(values: List, count: number, missed: number[]): List;
   /** Returns -1 without side effects if the elements can't be packed after all, for example if an object repeats. */
   write(encoder: ValueEncoder, values: List, count: number, p: number, depth: number): number;
@@ -29,8 +29,8 @@ export function selectWhere(values: List, count: number, missed: number[], accep
 }
 
 /**
- * Returns the index of sample `i` of `samples`, in a list of `count` elements. Each sample comes from its own stretch
- * of the list, at a scattered offset, so that periodic data is sampled fairly. The same list gives the same samples.
+ * Returns the index of sample `i` of `samples`, in a list of `count` elements. The list is divided into equal strata,
+ * and each sample has a pseudorandom offset in its own, so that periodic data causes no bias. It is deterministic.
  */
 export function sampleIndex(i: number, samples: number, count: number): number {
   const offset = (Math.imul(i * i, 0x9e3779b1) >>> 0) / 0x100000000;

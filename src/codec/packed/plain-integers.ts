@@ -1,4 +1,4 @@
-// MessagePack integers without branches. In a column of mixed widths, mispredicted branches take most of the time.
+// Branch-free MessagePack integers. In a column of mixed widths, mispredicted branches take most of the time.
 
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
@@ -11,7 +11,7 @@ const LEADS = new Uint8Array(64).fill(c.UINT8, 1).fill(c.UINT16, 9).fill(c.UINT3
 LEADS.fill(c.INT8, 32).fill(c.INT16, 40).fill(c.INT32, 48);
 const WIDTHS = new Uint8Array(64).fill(1, 1).fill(2, 9).fill(4, 17).fill(1, 32).fill(2, 40).fill(4, 48);
 
-/** For reading, by first byte: the size of the item, or 0 if it is no integer of up to 32 bits; and the bits of its value. */
+/** For reading, by first byte: the item's size (0 unless it is an integer of up to 32 bits), and its value mask. */
 const SIZES = new Uint8Array(256).fill(1, 0, 0x80).fill(1, c.FIRST_SLOT);
 const MASKS = new Int32Array(256).fill(-1);
 SIZES[c.UINT8] = SIZES[c.INT8] = 2;
@@ -31,7 +31,7 @@ export function writePlainIntegers(encoder: ValueEncoder, integers: Int32Array, 
     }
     const value = integers[i]!;
     const sign = value >> 31;
-    // All bits are set if the value is no fixint.
+    // All bits are set if the value is not a fixint.
     const wide = ((value - minFixint) | (0x7f - value)) >> 31;
     const index = (32 - Math.clz32(value ^ sign) + (sign & 32)) & wide;
     const width = WIDTHS[index]!;
@@ -42,7 +42,7 @@ export function writePlainIntegers(encoder: ValueEncoder, integers: Int32Array, 
   return p;
 }
 
-/** Reads integers into `values`, until it is full or another item follows. Returns their number. */
+/** Reads integers into `values`, until it is full or the next item is not one. Returns how many were read. */
 export function readPlainIntegers(decoder: ValueDecoder, values: unknown[]): number {
   const { bytes } = decoder;
   const view = decoder.dataView();

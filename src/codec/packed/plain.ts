@@ -24,8 +24,8 @@ export function writePlain(encoder: ValueEncoder, values: List, count: number, p
 }
 
 function writeIfIntegers(encoder: ValueEncoder, values: List, count: number, p: number): number {
-  return withIntegers(values, count, (integers, known) =>
-    known < count ? -1 : writePlainIntegers(encoder, integers, count, p),
+  return withIntegers(values, count, (integers, leading) =>
+    leading < count ? -1 : writePlainIntegers(encoder, integers, count, p),
   );
 }
 
@@ -34,9 +34,9 @@ export function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
   const count = decoder.readArrayCount();
   const { bytes, end } = decoder;
   const values: unknown[] = new Array(count);
-  const known = count < c.PACKED_MIN ? 0 : readPlainIntegers(decoder, values);
+  const leading = count < c.PACKED_MIN ? 0 : readPlainIntegers(decoder, values);
   let { p } = decoder;
-  for (let i = known; i < count; i++) {
+  for (let i = leading; i < count; i++) {
     const lead = p < end ? bytes[p]! : c.ARRAY32;
     if (lead < 0x80) {
       values[i] = lead;

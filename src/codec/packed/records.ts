@@ -14,7 +14,7 @@ export function areRecordKeys(keys: readonly string[]): boolean {
 
 /** Packs plain objects of one shape by column: the keys once, then a list of values per key. */
 export class RecordPacker implements Packer {
-  readonly isChecked = false;
+  readonly validates = false;
   private readonly shape: Shape;
 
   constructor(keys: readonly string[]) {

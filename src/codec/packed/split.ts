@@ -32,7 +32,7 @@ export function readSplit(decoder: ValueDecoder, end: number, slot: number, read
   return values;
 }
 
-/** Fills `values` from two lists, as the bits at offset `bits` say. Returns the number of set bits. */
+/** Interleaves two lists into `values`; a set bit at offset `bits` selects `second`. Returns the number of set bits. */
 function merge(bytes: Uint8Array, bits: number, first: unknown[], second: unknown[], values: unknown[]): number {
   let taken = 0;
   for (let i = 0; i < values.length; i++) {

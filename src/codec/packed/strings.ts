@@ -2,9 +2,9 @@ import { KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { readText, utf8Length, utf8Write } from "../wire/text.ts";
-import { type Lengths, NO_BYTE, NO_WORD, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
+import { type Lengths, NULL_8, NULL_16, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
-/** Maximum number of UTF-16 code units that are joined at once. Format 1 packs no more, and format 2 uses blocks. */
+/** Maximum number of UTF-16 code units that are joined at once. Above it, only format 2 packs, in blocks. */
 const MAX_UNITS = 1 << 24;
 /** Number of strings per block. */
 const BLOCK = 4096;
@@ -26,7 +26,7 @@ const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number
 
 /** Whether a value is a string whose length fits in a byte. Joining longer strings gains nothing. */
 export function isShortString(value: unknown): value is string {
-  return typeof value === "string" && value.length < NO_BYTE;
+  return typeof value === "string" && value.length < NULL_8;
 }
 
 /** Writes strings and nulls as their UTF-16 lengths, then one concatenated string. Returns -1 for any other list. */
@@ -69,11 +69,11 @@ function copyAscii(encoder: ValueEncoder, values: readonly unknown[], lengths: n
     const value = values[i];
     if (typeof value !== "string") {
       if (value !== null) return -1;
-      bytes[lengths + i] = NO_BYTE;
+      bytes[lengths + i] = NULL_8;
       continue;
     }
     const { length } = value;
-    if (length >= NO_BYTE) return -1;
+    if (length >= NULL_8) return -1;
     if (q + length > capacity) {
       encoder.ensure(q, length);
       ({ bytes, capacity } = encoder);
@@ -130,15 +130,15 @@ function writeJoined(encoder: ValueEncoder, values: readonly unknown[], count: n
     } else {
       if (value !== null) return -1;
       strings[i] = null;
-      bytes[lengths + i] = NO_BYTE;
+      bytes[lengths + i] = NULL_8;
     }
   }
   // Never true; it stops the JIT from eliminating the `charCodeAt` calls above.
   if (union > 0xffff) return -1;
-  if (encoder.format > 1 && maxLength >= NO_BYTE) return -1;
-  if (encoder.format === 1 && (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || maxLength >= NO_WORD)) return -1;
+  if (encoder.format > 1 && maxLength >= NULL_8) return -1;
+  if (encoder.format === 1 && (units > MAX_UNITS || units > count * MAX_MEAN_UNITS || maxLength >= NULL_16)) return -1;
   let q = lengths + count;
-  if (maxLength >= NO_BYTE) {
+  if (maxLength >= NULL_8) {
     const long = strings.map(text => text?.length ?? -1);
     q = writeLongLengths(encoder, long, p + 6, lengths);
   }
@@ -224,7 +224,7 @@ function characterBoundary(bytes: Uint8Array, p: number): number {
 }
 
 /**
- * Returns the index after the last string, counting from `i`, that fits in the window and ends on a character boundary.
+ * Returns the index after the last string, starting from `i`, that fits in the window and ends on a character boundary.
  * Adjacent strings can hold the two halves of a surrogate pair, which form one character in the window.
  */
 function lastCompleteString(window: string, { of, none }: Lengths, i: number): number {

@@ -3,13 +3,13 @@ import type { Column } from "../jit/shape.ts";
 import { undefinedOrHole } from "../types/sparse-array.ts";
 import * as c from "../wire/constants.ts";
 import { isPackableArray } from "./arrays.ts";
-import { type Builder, MIN_COLUMNS, readColumns, writeColumns } from "./columns.ts";
+import { MIN_COLUMNS, type RowBuilder, readColumns, writeColumns } from "./columns.ts";
 import { addObjects } from "./distinct.ts";
 import type { List, Packer } from "./packer.ts";
 
 /** Packs arrays of one length, such as coordinates or table rows, by column: a list of values per index. */
 export class TuplePacker implements Packer {
-  readonly isChecked = false;
+  readonly validates = false;
 
   constructor(private readonly width: number) {}
 
@@ -63,7 +63,7 @@ export function readTuples(decoder: ValueDecoder, end: number, depth: number, sl
   return tuples;
 }
 
-const builder: Builder = {
+const builder: RowBuilder = {
   build(columns, count) {
     const tuples: unknown[][] = new Array(count);
     const [x, y, z] = columns as [Column, Column, Column];
