@@ -2,14 +2,14 @@ import { compareKeys, type Key } from "./keys.ts";
 import type { CollectionName } from "./read/entries.ts";
 
 /**
- * Describes the property `contents`, through which deep comparisons see a collection. Each instance must have it,
- * because they ignore inherited properties. Spreading a collection or listing its properties decodes nothing.
+ * Returns the descriptor of the property `contents`, which exposes a collection's entries to deep equality checks. It
+ * must be an own property, because they ignore inherited ones. It is lazy, so spreading a collection decodes nothing.
  *
  * `read` must return equal arrays for equal collections. A Map would not do: lodash ignores the order of arrays within
  * one, and takes quadratic time.
  */
 export function contentsProperty<C>(name: CollectionName, read: (collection: C) => unknown[]): PropertyDescriptor {
-  // Structured clone throws at this symbol, before it reaches the entries.
+  // A symbol makes structured clone throw before it has decoded the entries.
   const type = Symbol.for(name);
   return {
     enumerable: true,

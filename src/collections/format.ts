@@ -3,7 +3,7 @@
 /** The latest version. A collection is written as version 1 unless it uses something that only version 2 has. */
 export const VERSION = 2;
 
-/** Under this name, messages refer to the classes of collections. */
+/** The module specifier under which messages refer to the collection classes. */
 export const MODULE = "plasmid-store/collections";
 
 // Every value starts with a tag. The first three ranges have six bits of payload in the tag itself.
@@ -21,7 +21,7 @@ export const INT32 = 0xc5;
 export const FLOAT64 = 0xc6;
 export const BIGINT64 = 0xc7;
 export const DATE = 0xc8;
-/** Instead of a value, in a layer of changes. Version 2, like the next two. */
+/** A tombstone, which replaces the value in a layer of changes. This and the next two tags need version 2. */
 export const DELETED = 0xc9;
 export const FROZEN_DATE = 0xca;
 /** Followed by the number of one of the objects that a `SHARING` lists. */
@@ -36,7 +36,7 @@ export const ARRAY = 0xe4;
 export const RECORD = 0xe5;
 export const OBJECT = 0xe6;
 export const MESSAGE = 0xe7;
-/** Version 2, like the next one. */
+/** This and the next tag need version 2. */
 export const FROZEN_ARRAY = 0xe8;
 /** The value of an entry, followed by the objects that occur in it more than once. */
 export const SHARING = 0xe9;
@@ -76,7 +76,7 @@ export const HEAP_BYTES_PER_BYTE = 4;
 export const MAX_ENTRIES = 1 << 28;
 export const MAX_ENTRY_BYTES = 1 << 30;
 export const MAX_CHUNKS = 256;
-/** Writers stay far below this, because the sizes of the layers fall geometrically. */
+/** Maximum number of tables per version. Writers stay far below it, because layer sizes decrease geometrically. */
 export const MAX_TABLES = 64;
 
 /**
@@ -102,7 +102,7 @@ export interface Layout {
   readonly buffers?: Area;
   /** The store refs of embedded messages. */
   readonly refs?: readonly unknown[];
-  /** In a layer: the position of each of its entries in the new version. Its further entries are tombstones. */
+  /** In a layer: the position of each of its entries in the new version. The remaining entries are tombstones. */
   readonly positions?: Uint32Array;
   /** In a layer: the positions in the previous version of the entries that it replaces or deletes. */
   readonly removed?: Uint32Array;

@@ -3,7 +3,7 @@
 
 import type { Key, ScalarKey } from "./keys.ts";
 
-/** The work that one lookup may do: 1 for each slot, and `MISMATCH_COST` more for each key that it compares in vain. */
+/** Limits the work of one lookup. Each slot costs 1, and each failed key comparison costs `MISMATCH_COST` more. */
 export const PROBE_BUDGET = 1024;
 export const MISMATCH_COST = 8;
 export const CHUNK_MASK = 0xff;
@@ -43,7 +43,7 @@ export function hashOfAscii(bytes: Uint8Array, start: number, end: number, seed:
 function hashElements(elements: readonly ScalarKey[], seed: number): number {
   let hash = seed;
   for (const element of elements) {
-    // "a" and 10n have the same hash under every seed. Without the type, so would 2^n arrays of n such elements.
+    // "a" and 10n have the same hash under every seed. Mix in the type, or 2^n arrays of n elements collide.
     hash = mix(hash ^ (typeof element === "string" ? 1 : typeof element === "number" ? 2 : 3), seed);
     hash = mix(hash ^ hashOf(element, seed), seed);
   }

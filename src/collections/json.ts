@@ -9,7 +9,7 @@ const { rawJSON, isRawJSON } = JSON as unknown as {
   isRawJSON(value: unknown): boolean;
 };
 
-/** A Tensor or an Arrow table. Their modules are in the same layer as this one. */
+/** A Tensor or an Arrow table. Matched by shape, because this layer can't import their modules. */
 interface Tabular {
   readonly schema?: unknown;
   toArray(): unknown;

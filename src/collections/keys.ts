@@ -6,13 +6,13 @@ export type ScalarKey = string | number | bigint;
 /** A key of a SharedMap, or a member of a SharedSet. Arrays are compared element by element. */
 export type Key = ScalarKey | readonly ScalarKey[];
 
-/** Admits no value. In a parameter's type, it makes the compiler infer `[string, number]` for `["DE", 1]`. */
+/** A type without values. In a parameter's type, it makes the compiler infer `[string, number]` for `["DE", 1]`. */
 export type TupleHint = readonly [never];
 
-/** A bound of an ordered query. Among arrays it can be any array, such as the leading elements of a key. */
+/** A bound of an ordered query. For array keys it can be any array, such as a prefix of a key. */
 export type Bound<K extends Key> = K | (K extends ScalarKey ? never : readonly ScalarKey[]);
 
-/** What error messages call a valid key. */
+/** Describes the valid keys in error messages. */
 export const KEY_TYPES = "a string, number or BigInt, or an array of those";
 
 export function isScalarKey(value: unknown): value is ScalarKey {
@@ -30,7 +30,7 @@ export function isArrayKey(value: unknown): value is readonly ScalarKey[] {
   return true;
 }
 
-/** Whether a Map considers two scalars equal, or each pair of elements of two arrays. */
+/** Whether two keys are equal. Scalars are compared as in a Map, and arrays element by element. */
 export function isSameKey(a: Key, b: Key): boolean {
   return a === b || Object.is(a, b) || (typeof a === "object" && isSameArray(a, b));
 }
@@ -39,7 +39,7 @@ function isSameArray(a: readonly ScalarKey[], b: Key): boolean {
   return typeof b === "object" && a.length === b.length && a.every((element, i) => isSameKey(element, b[i]!));
 }
 
-/** Returns a primitive that stands for a key in an ordinary Map or Set: it is the same exactly if `isSameKey`. */
+/** Converts a key to a primitive for use in an ordinary Map or Set. Two results are equal exactly if `isSameKey`. */
 export function identityOf(key: Key): ScalarKey {
   // Arrays become strings that start with "\0[". No string becomes one, because a leading "\0" is doubled.
   if (typeof key === "object") return `\0[${key.map(literalOf).join()}`;
@@ -69,7 +69,7 @@ function compareArrays(a: readonly ScalarKey[], b: readonly ScalarKey[]): number
   return a.length - b.length;
 }
 
-/** Whether a string starts with a string, or an array's leading elements are tied with those of an array. */
+/** Whether a string key starts with `prefix`, or an array key's leading elements compare equal to `prefix`. */
 export function hasPrefix(key: Key, prefix: string | readonly ScalarKey[]): boolean {
   if (typeof prefix === "string") return typeof key === "string" && key.startsWith(prefix);
   return typeof key === "object" && compareArrays(key.slice(0, prefix.length), prefix) === 0;

@@ -1,7 +1,7 @@
 import type { Name } from "../codec/classes/callable.ts";
 import * as f from "./format.ts";
 
-/** What an object has besides its properties. A plain object has no kind. */
+/** An object's class, null prototype or frozen state. Plain objects have null instead of a `Kind`. */
 export interface Kind {
   /** A combination of `IS_FROZEN` with at most one of `HAS_NO_PROTOTYPE` and `HAS_CLASS`. */
   readonly traits: number;

@@ -1,2 +1,2 @@
-// For loading the module on demand. If that loaded `index.ts` directly, the package's bundler would rename its classes.
+// The entry point for lazy loading. Requiring `index.ts` directly would make the bundler rename its classes.
 export * as collections from "./index.ts";

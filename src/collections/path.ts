@@ -9,7 +9,7 @@ interface List<V> {
   at(index: number): V | undefined;
 }
 
-/** A path can't read methods. */
+/** The keys of `T` that are not methods, which a path can't read. */
 type DataKeyOf<T> = keyof {
   [K in keyof T as unknown extends T[K] ? K : T[K] extends (...args: never) => unknown ? never : K]: 0;
 };
@@ -66,7 +66,7 @@ type Corrected<T, P> = P extends readonly [infer S, ...infer Rest]
 /** The path `P` if a `T` has it. Otherwise, a type that rejects its first wrong step. */
 export type PathIn<T, P extends readonly Step[]> = P extends Corrected<T, P> ? P : Corrected<T, P>;
 
-/** The method through which a path continues into a nested collection. Registered, so copies of the package agree. */
+/** The method through which a path continues into a nested collection. Shared by all copies of the package. */
 export const GET_IN: unique symbol = Symbol.for("plasmid.getIn");
 
 interface Nested {

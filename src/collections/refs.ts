@@ -5,12 +5,12 @@ import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 
 type Copyable = Partial<Record<typeof RETAIN_REFERENCE | typeof BORROW_REFERENCE, () => unknown>> | null | undefined;
 
-/** Returns a ref for the collection to keep. */
+/** Returns a copy of a ref that the collection owns. */
 export function retain(ref: unknown): unknown {
   return (ref as Copyable)?.[RETAIN_REFERENCE]?.() ?? ref;
 }
 
-/** Returns a ref to hand out. */
+/** Returns a copy of a ref for the caller. Disposing of it doesn't affect the collection. */
 export function borrow(ref: unknown): unknown {
   return (ref as Copyable)?.[BORROW_REFERENCE]?.() ?? ref;
 }

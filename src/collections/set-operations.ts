@@ -17,7 +17,7 @@ interface Members<K extends Key> {
   keys(): IteratorObject<K>;
 }
 
-/** Returns the members of both sets, by their identities. Iterates over the smaller set. */
+/** Returns the intersection, keyed by `identityOf`. Iterates over the smaller set. */
 export function commonMembers<K extends Key>(set: Members<K>, other: SetLike<unknown>): Map<ScalarKey, K> {
   return new Map(eachCommon(set, other).map(member => [identityOf(member), member]));
 }
@@ -40,7 +40,7 @@ export function isSubset(set: Members<Key>, other: SetLike<unknown>): boolean {
 }
 
 export function isSuperset(set: Members<Key>, other: SetLike<unknown>): boolean {
-  // The size of a Set counts equal arrays several times.
+  // A Set may contain several equal arrays, so a larger one can still be a subset.
   const mayFit = set.size >= sizeOf(other) || comparesByReference(other);
   return mayFit && Iterator.from(other.keys()).every(member => set.has(member));
 }

@@ -16,7 +16,7 @@ import { Builder } from "./write/builder.ts";
 const CONTENTS = contentsProperty("SharedList", (list: SharedList) => list.slice());
 
 /**
- * Stops code that takes anything with a `length` for an array, and would read only `undefined`. It can't be on the
+ * Throws at code that treats the list as an array, and would otherwise read only `undefined`. It can't be on the
  * prototype: an indexed getter there makes JavaScriptCore switch every array in the process to slow storage.
  */
 const NO_INDEXES: PropertyDescriptor = {
@@ -52,7 +52,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
     this.#entries = new Entries("SharedList", source, options);
     this.length = this.#entries.count;
     Object.defineProperty(this, "contents", CONTENTS);
-    // Every loop reaches one of the two ends.
+    // Guarding the two ends is enough to catch loops in either direction.
     if (this.length > 0) Object.defineProperty(this, 0, NO_INDEXES);
     if (this.length > 1) Object.defineProperty(this, this.length - 1, NO_INDEXES);
   }

@@ -70,7 +70,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
     members: Iterable<K> & Iterable<ScalarKey | TupleHint>,
     options?: CollectionOptions,
   ): SharedSet<K & ScalarKey>;
-  // For scalars, this would infer literal types, and `from([2, 3]).has(4)` would not compile. SharedMap does the same.
+  // For array keys. Scalars need the overload above, or `from([2, 3]).has(4)` would fail on inferred literal types.
   static from<K extends Key | TupleHint>(members: Iterable<K>, options?: CollectionOptions): SharedSet<K>;
   static from(members: unknown, options?: CollectionOptions): SharedSet {
     const sorted = isSorted(options);

@@ -11,7 +11,7 @@ import { ValueReader } from "./read/value-reader.ts";
 import { Builder } from "./write/builder.ts";
 import { seedsFrom } from "./write/index-builder.ts";
 
-/** Like its base class, but replaces the layout of each collection in a message. */
+/** An `InertDecoder` that passes the layout of each collection in a message through `convert`. */
 export abstract class LayoutDecoder extends InertDecoder {
   protected abstract convert(layout: f.Layout, name: string): f.Layout;
 

@@ -3,7 +3,7 @@ import { latin1Slice } from "../../codec/wire/text.ts";
 /** A string that the application retains keeps its window alive, so windows are small. */
 const MAX_WINDOW_BYTES = 512;
 
-/** Decodes the ASCII strings of one value as parts of a few longer ones. A native call costs as much as five substrings. */
+/** Slices a value's ASCII strings from a longer decoded string, the window. That is five times faster than decoding. */
 export class AsciiWindow {
   #text = "";
   #start = 0;
@@ -12,14 +12,14 @@ export class AsciiWindow {
   #limit = 0;
   #count = 0;
 
-  /** Starts a value that ends at `limit`. It gets windows only if the previous one had several strings. */
+  /** Starts a value that ends at `limit`. Windows are used only if the previous value had several strings. */
   startValue(limit: number): void {
     this.#end = 0;
     this.#limit = this.#count > 1 ? limit : 0;
     this.#count = 0;
   }
 
-  /** Decodes each string on its own from now on. Call it whenever the bytes may be those of another entry. */
+  /** Disables windows until the next value. Call it whenever the reader may have moved to another entry. */
   close(): void {
     this.#end = this.#limit = 0;
   }

@@ -21,14 +21,14 @@ export const ENTRIES: unique symbol = Symbol("entries");
 /** The path to a whole value. */
 export const WHOLE: readonly Step[] = [];
 
-/** A store returns the same layout for each version that has a part, so they can share its cached strings and shapes. */
+/** Versions that share a part get the same layout object from the store, so they also share its Table and caches. */
 const partTables = new WeakMap<Layout, Table>();
 
 /** Finds and decodes the entries of a collection, by position or by key. */
 export class Entries {
   readonly name: CollectionName;
   readonly count: number;
-  /** Whether the collection is a result of `with` or `without`, or was stored beside one. */
+  /** Whether the collection is a result of `with` or `without`, or was stored in the same value as one. */
   readonly isDerived: boolean;
   /** A put may replace it with an equivalent one that has fewer tables. */
   stack: Stack;
@@ -44,7 +44,7 @@ export class Entries {
     return this.stack.base.layout.sorted === true;
   }
 
-  /** Every read starts at `stack`. */
+  /** The fields that a store poisons when it retires the value. `stack` is enough, because every read uses it. */
   get viewFields(): ViewFields {
     return [this, ["stack"]];
   }

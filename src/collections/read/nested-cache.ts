@@ -1,7 +1,7 @@
 /** The heap size of an open collection, without the small tables that it copies from its message. */
 const COLLECTION_BYTES = 3 << 10;
 const MAX_BYTES = 32 << 20;
-/** A full cache admits one in this many collections, so that lookups among too many don't replace them all the time. */
+/** A full cache admits only one in this many collections, so that a working set that is too large doesn't thrash it. */
 const ADMISSION_INTERVAL = 16;
 
 interface Entry {
@@ -11,7 +11,7 @@ interface Entry {
   readonly bytes: number;
 }
 
-/** The nested collections that paths have led through, by the position of their message. Opening one takes 50 lookups. */
+/** Caches the nested collections that `getIn` has opened, because opening one costs as much as 50 lookups. */
 export class NestedCache {
   /** Oldest first. */
   readonly #entries = new Map<number, Entry>();
@@ -38,7 +38,7 @@ export class NestedCache {
   }
 }
 
-/** Chunks almost always differ in length. */
+/** A chunk's length almost always identifies it. `get` detects the rare collision. */
 function keyOf(chunk: Uint8Array, position: number): number {
   return position ^ chunk.length;
 }

@@ -1,5 +1,6 @@
-// A layer turns one sequence of entries into the next: it takes out those at `removed`, and then inserts its own at
-// `positions`. Both lists ascend. The entries that it leaves alone keep their order, and so their *rank* among themselves.
+// A layer turns one sequence of entries into the next: it removes those at `removed`, and then inserts its own at
+// `positions`. Both lists are sorted. The *rank* of an unchanged entry is its index among the unchanged entries, and is
+// the same in both sequences.
 
 /** Returns the first index below `count` that satisfies `isBeyond`, or `count`. */
 export function partitionPoint(count: number, isBeyond: (index: number) => boolean): number {
@@ -23,7 +24,7 @@ export function countBelow(listed: Uint32Array, position: number): number {
   return low;
 }
 
-/** Counts the listed positions that precede the unlisted position of this rank. */
+/** Counts the listed positions that precede the unchanged entry with this rank. */
 export function countBeforeRank(listed: Uint32Array, rank: number): number {
   let low = 0;
   for (let high = listed.length; low < high; ) {
@@ -35,8 +36,8 @@ export function countBeforeRank(listed: Uint32Array, rank: number): number {
 }
 
 /**
- * Follows an entry through a layer: upwards with `removed` and `positions`, downwards with the two swapped. Returns -1
- * if the entry does not exist on the other side.
+ * Maps a position across a layer: to the newer version with `removed` and `positions`, or to the older one with the two
+ * swapped. Returns -1 if the entry does not exist there.
  */
 export function translate(position: number, from: Uint32Array, to: Uint32Array): number {
   const below = countBelow(from, position);

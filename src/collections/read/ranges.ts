@@ -37,7 +37,7 @@ export function iterate<T>(
   read: (position: number) => T,
 ): PositionIterator<T> {
   checkOptions(options, "{ reverse: true, limit: 10 }", OPTION_NAMES);
-  // An array has a `reverse` too.
+  // Ignore an array, whose `reverse` method would be mistaken for the option.
   const given: RangeOptions = isOptions(options) ? options : {};
   const reverse = given.reverse ?? false;
   if (typeof reverse !== "boolean")
@@ -58,7 +58,8 @@ export function lengthOf([start, end]: Span): number {
 
 /**
  * The positions of the keys from `from` up to, but not including, `to`. An undefined bound is open, as is a start of
- * -Infinity. There are none if no key is of a bound's kind: that is a parsing mistake, and would act as an open bound.
+ * -Infinity. The span is empty if no key is of a bound's kind. Such a bound, like "5" among numbers, is usually a
+ * mistake, and would otherwise act as an open one.
  */
 export function rangeSpan(keys: Keys, from: Key | undefined, to: Key | undefined, method: string): Span {
   checkSorted(keys, method);

@@ -4,7 +4,7 @@ import * as f from "../format.ts";
 import type { AsciiWindow } from "./ascii-window.ts";
 import type { Cursor } from "./cursor.ts";
 
-/** What generated code uses of a `ValueReader`. */
+/** The members of `ValueReader` that generated code uses. */
 interface Reader extends Cursor {
   /** The frequent strings that have been loaded. */
   readonly strings: readonly (string | undefined)[];

@@ -1,7 +1,7 @@
 import { type RecordReader, recordReaderOf } from "./record-code.ts";
 import type { StoredKind } from "./stored-kind.ts";
 
-/** Generating code takes as long as it saves on this many records. */
+/** Records to read before generated code pays for its compilation, and before its inlined version does. */
 const USES_BEFORE_CODE = 50;
 export const USES_BEFORE_INLINING = 10_000;
 

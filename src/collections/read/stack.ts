@@ -11,9 +11,9 @@ export class Stack {
   readonly tables: readonly Table[];
   readonly base: Table;
   readonly count: number;
-  /** Set by `locate`. */
+  /** The second result of `locate`: the entry's number within its table. */
   item = 0;
-  // The positions from `#runStart` to `#runEnd` are consecutive items of one table, so a scan rarely has to search.
+  // Caches a run: the positions `[#runStart, #runEnd)` are consecutive items of one table. A scan rarely leaves it.
   #runTable: Table;
   #runStart = 0;
   #runEnd = 0;
@@ -25,7 +25,7 @@ export class Stack {
     this.count = this.base.items.count;
     for (let i = 1; i < tables.length; i++) {
       const layer = tables[i]!;
-      layer.checkLists();
+      layer.checkMemory();
       this.count += layer.positions.length - layer.removed.length;
     }
     if (tables.length === 1) this.#runEnd = this.count;
@@ -87,7 +87,8 @@ export class Stack {
   }
 
   #findRun(position: number): void {
-    // The run extends this far before and after the entry, whose position below the current layer is `p`.
+    // Walk down the layers. `p` is the entry's position at the current level. `before` and `after` count its neighbors
+    // in the run, which ends wherever a layer inserts or removes an entry.
     let before = position;
     let after = this.count - position - 1;
     let p = position;
@@ -95,7 +96,7 @@ export class Stack {
     for (let i = this.tables.length - 1; i > 0; i--) {
       const { positions, removed } = this.tables[i]!;
       // A layer can be released before the base, which later versions share.
-      this.tables[i]!.checkLists();
+      this.tables[i]!.checkMemory();
       const own = countBelow(positions, p);
       if (positions[own] === p) {
         [table, p, before, after] = [this.tables[i]!, own, 0, 0];
@@ -115,14 +116,14 @@ export class Stack {
     this.#runShift = p - position;
   }
 
-  /** @throws if the lists of a table have been released */
-  checkLists(): void {
-    for (const table of this.tables) table.checkLists();
+  /** @throws if a table's memory has been released */
+  checkMemory(): void {
+    for (const table of this.tables) table.checkMemory();
   }
 
   /** @throws DecodeError, unless the reason is that its memory was released */
   fail(): never {
-    this.checkLists();
+    this.checkMemory();
     return this.base.reader.fail("the positions in its layers don't match its entries");
   }
 }

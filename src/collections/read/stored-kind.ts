@@ -9,12 +9,12 @@ import * as f from "../format.ts";
 import { isFrozen, type Kind } from "../kind.ts";
 import type { Cursor } from "./cursor.ts";
 
-/** Runs `work` with the decoder of embedded messages, whose options say how classes are found. */
+/** Runs `work` with the decoder of embedded messages, whose options determine how classes are resolved. */
 export interface Classes {
   withDecoder<T>(work: (decoder: Decoder) => T): T;
 }
 
-/** Turns the properties that were read into what the codec would have decoded from a message. */
+/** A `Kind` read from a collection. It restores the prototype and frozen state of objects, as the codec would. */
 export class StoredKind implements Kind {
   readonly traits: number;
   readonly className: Name | null;
@@ -58,7 +58,7 @@ export class StoredKind implements Kind {
     });
   }
 
-  /** Completes a new plain object, which has all its properties. */
+  /** Applies this kind to a new plain object that already has all its properties. */
   apply(record: Record<string, unknown>, classes: Classes): object {
     if (this.traits >= f.HAS_NO_PROTOTYPE) {
       const prototype = this.className === null ? null : this.prototypeIn(classes);

@@ -26,13 +26,13 @@ export class Table {
   readonly filter: TagFilter | null;
   /** The stores that this table was read from or put into. */
   stores: readonly string[];
-  /** Whether a store has kept this table as a part. */
+  /** Whether a store holds this table as a `Part`, which other versions can share. */
   isPart = false;
   readonly #index: Int32Array;
   /** Where `find` last found a key. */
   #slot = 0;
   #byteLength: number | undefined;
-  /** The items in the order of their addresses, once a search has shown that to differ from their own order. */
+  /** The item numbers sorted by address. Built only once a search finds that the items are not in address order. */
   #byAddress: Uint32Array | undefined;
 
   /** `layout` must have been checked. */
@@ -54,14 +54,14 @@ export class Table {
     return this.#byteLength;
   }
 
-  /** For code that uses the lists or their lengths, which would look empty. @throws if they have been released */
-  checkLists(): void {
-    // No list that can be released is larger than the index.
+  /** Call before using `positions` or `removed`, which look empty once released. @throws if they are released */
+  checkMemory(): void {
+    // Checking the index is enough: it is the largest list, so it is in shared memory if any of them is.
     checkNotReleased(this.layout.index ?? this.items.offsets);
   }
 
   /**
-   * Returns the reader, after the key, or null if the table lacks it. Pass `hash` only to share it among tables:
+   * Returns the reader at the value, or null if the key is missing. Pass `hash` only to share it among tables:
    * JavaScriptCore compiles a lookup a third slower if the caller computes it.
    */
   find(key: Key, hash = hashOf(key, this.seed)): ValueReader | null {

@@ -4,7 +4,7 @@ import { tagOf } from "../hash.ts";
 const BITS_PER_ENTRY = 16;
 /** The top 23 bits of a tag depend on the hash. */
 const MAX_LOG_BITS = 23;
-/** Building the filter takes about as long as it saves on one lookup for each this many entries. */
+/** The filter is built after `entries / ENTRIES_PER_LOOKUP` lookups, by which time it would have paid for itself. */
 const ENTRIES_PER_LOOKUP = 16;
 
 /**
@@ -29,7 +29,7 @@ export class TagFilter {
       if (this.#untilBuilt-- === 0) this.#build();
       return true;
     }
-    // The table reports that its memory was released.
+    // The memory was released. Let the lookup proceed, so that the table throws.
     if (this.#index.length === 0) return true;
     const bit = tagOf(hash) >>> this.#shift;
     return (bits[bit >>> 5]! & (1 << bit)) !== 0;

@@ -16,8 +16,8 @@ const NO_ITEMS = new Items([new Uint32Array(0), new Uint8Array(0), []]);
 /** Longer arrays grow as they are read. Otherwise, each level of a damaged value could reserve 8 times its size. */
 const MAX_RESERVED_LENGTH = 1 << 16;
 /**
- * A smaller collection hardly delays the engine's own garbage collections, and forced ones would take a fifth of the time
- * of a read. Many small collections do add up, so an eighth of their garbage still counts.
+ * Reads of a smaller collection report only 1/8 of their garbage to `noteGarbage`. Such a collection hardly delays the
+ * engine's own GC, and forced GCs would take 20% of the read time. It is not 0, because many small ones add up.
  */
 const SMALL_BYTES = 4 << 20;
 const SMALL_PACING_SHIFT = 3;
@@ -28,7 +28,7 @@ type DecoderClass = new (options: DecoderOptions | undefined, isChecked: true) =
 export interface Message {
   readonly bytes: Uint8Array;
   readonly buffers: readonly Uint8Array[];
-  /** Whether it contains an ArrayBuffer itself. */
+  /** Whether it contains an ArrayBuffer, and not only views. */
   readonly hasWholeBuffers: boolean;
 }
 
@@ -148,7 +148,7 @@ export class ValueReader extends Cursor implements Classes {
     return follow(this.read(0), path, step);
   }
 
-  /** Decodes a message through which a path continues. The result is not handed out, so a collection can be reused. */
+  /** Decodes a message in the middle of a path. The caller never sees the result, so a collection can be cached. */
   #readToFollow(): unknown {
     const { bytes, p } = this;
     const known = this.#nested?.get(bytes, p);
@@ -321,7 +321,7 @@ export class ValueReader extends Cursor implements Classes {
   }
 
   decode({ bytes, buffers, hasWholeBuffers }: Message): unknown {
-    // A message that contains an ArrayBuffer itself can't use a part of a chunk.
+    // An ArrayBuffer can't be decoded from a slice of a chunk, so such a message gets copies.
     const usable = hasWholeBuffers ? buffers.map(buffer => new Uint8Array(buffer)) : buffers;
     this.#borrowedRefs ??= this.#refs.map(borrow);
     return this.withDecoder(decoder => decoder.decode(bytes, usable, this.#borrowedRefs));
@@ -387,7 +387,7 @@ export class ValueReader extends Cursor implements Classes {
     return typeof text === "string" ? text : this.fail("a shape or frequent string contains another value");
   }
 
-  /** Runs `work`, which may move the cursor. A deserializer can do that too, by reading this collection. */
+  /** Runs `work`, and restores the cursor. Even decoding may move it, if a deserializer reads this collection. */
   #keepingPosition<T>(work: () => T): T {
     const { bytes, view, p, end } = this;
     const bufferBytes = this.#bufferBytes;

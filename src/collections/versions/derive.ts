@@ -9,13 +9,13 @@ import type { Builder } from "../write/builder.ts";
 import { merge, mergeStart } from "./merge.ts";
 import { finishLayer, newLayerBuilder } from "./table-writer.ts";
 
-/** Returns the version in which the entries that `builder` has collected are set. */
+/** Returns a new version with the entries in `builder` added or replaced. */
 export function withEntries(stack: Stack, builder: Builder): Stack {
   const sorted = stack.base.layout.sorted === true;
   const changes = new Table(builder.finishKeyed(sorted), undefined);
   const { count } = changes.items;
   if (count === 0) return stack;
-  // An entry replaces the one at position `n` if its place is 2n + 1, and goes before it if its place is 2n.
+  // The sort key of each change: 2n + 1 if it replaces the entry at position n, or 2n if it is inserted before it.
   const places = new Uint32Array(count).map((_, item) => {
     changes.reader.open(changes.items, item);
     const key = changes.reader.readKey();
@@ -36,7 +36,7 @@ export function withEntries(stack: Stack, builder: Builder): Stack {
   return withLayer(stack, runSteps(finishLayer(stack.base, output, positions, Uint32Array.from(removed))));
 }
 
-/** Returns the version in which these keys are deleted. Like a Map, it ignores what it doesn't have. */
+/** Returns a new version without these keys. Missing keys are ignored. */
 export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
   const output = newLayerBuilder();
   const removed = new Set<number>();
@@ -51,7 +51,7 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
   return withLayer(stack, runSteps(layer));
 }
 
-/** Tables that a store has are left for the next put to merge, because an asynchronous one can do that in slices. */
+/** Adds a layer, and merges only unstored tables. Stored ones are left to the next put, which may be asynchronous. */
 function withLayer({ tables }: Stack, layer: Table): Stack {
   const stack = new Stack([...tables, layer]);
   const start = mergeStart(stack, tables.findLastIndex(({ stores }) => stores.length > 0) + 1);
@@ -61,7 +61,7 @@ function withLayer({ tables }: Stack, layer: Table): Stack {
 function positionOf(stack: Stack, key: Key): number {
   if (stack.base.layout.sorted !== true) return stack.positionOf(key);
   if (stack.find(key) === null) return -1;
-  // Keys such as 1 and 1n are tied.
+  // Distinct keys such as 1 and 1n compare equal, so scan all of those.
   for (let position = upperBound(stack, key) - 1; position >= 0; position--) {
     const other = stack.open(position).readKey();
     if (isSameKey(other, key)) return position;

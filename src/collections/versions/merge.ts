@@ -14,7 +14,7 @@ const LAYER_RATIO = 3;
 /** Everything is merged once the layers exceed this share of the base's bytes, or hide this share of its entries. */
 const MAX_CHANGED_SHARE = 1 / 6;
 
-/** Returns the number of the first table to merge with all later ones, at least `min`. The last number means no merge. */
+/** Returns the index, at least `min`, from which tables should be merged. That of the last table means no merge. */
 export function mergeStart({ tables, base }: Stack, min = 0): number {
   let start = tables.length - 1;
   let bytes = 0;
@@ -28,11 +28,11 @@ export function mergeStart({ tables, base }: Stack, min = 0): number {
   return min === 0 && isDue ? 0 : start;
 }
 
-/** Returns the same version with the tables from number `start` on merged into one. Yields between steps. */
+/** Returns the same version with the tables from index `start` on merged into one. Yields between steps. */
 export function* merge(stack: Stack, start: number): Generator<void, Stack> {
   const table = start === 0 ? yield* mergeAll(stack) : yield* mergeLayers(stack, start);
-  // They may have been released between two steps.
-  stack.checkLists();
+  // The tables may have been released while the merge was paused.
+  stack.checkMemory();
   const merged = new Stack([...stack.tables.slice(0, start), table]);
   return merged.count === stack.count ? merged : stack.fail();
 }
@@ -60,7 +60,7 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
   const copiers = layers.map(layer => builder.copierFrom(layer.layout));
   const { positions, levels, items } = own;
   yield* inSteps(positions.length, i => copiers[levels[i]!]!(items[i]!));
-  // A tombstone is still needed if nothing overrides it, and the tables below have its key.
+  // Keep a tombstone only if no later layer overrides it, and an unmerged table has its key.
   const below = new Stack(stack.tables.slice(0, start));
   for (const [level, layer] of layers.entries()) {
     yield* inSteps(layer.items.count - layer.positions.length, i => {

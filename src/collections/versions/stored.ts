@@ -1,4 +1,4 @@
-// What the codec writes for a collection: one plain table, or a part for each table, which other versions can share.
+// Decides how a collection is stored: as one plain table, or as one `Part` per table, which other versions can share.
 
 import { runSteps } from "../../base/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
@@ -10,19 +10,19 @@ import type { Table } from "../read/table.ts";
 import { toVersion1 } from "../version-1.ts";
 import { merge, mergeStart } from "./merge.ts";
 
-/** A smaller collection costs less to copy than its parts would to manage. */
+/** A smaller collection is copied, because that is cheaper than storing its tables as separate objects. */
 const MIN_SHARED_BYTES = 1 << 14;
 
-/** An encoder may ask several times for one value. */
+/** Caches merged layouts, because an encoder may reduce the same value several times. */
 const flattened = new WeakMap<Stack, WeakRef<Layout>>();
-/** The encoder writes a part once if it is the same object. */
+/** One Part per table, because the encoder deduplicates parts by identity. */
 const parts = new WeakMap<Table, Part>();
 /** The bases that a put has replaced with a merged one. */
 const replaced = new WeakSet<Table>();
 
 /** Returns the collection as one table. */
 export function plainLayout({ stack }: Entries): Layout {
-  stack.checkLists();
+  stack.checkMemory();
   if (stack.tables.length === 1) return stack.base.layout;
   const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
   flattened.set(stack, new WeakRef(layout));
@@ -30,8 +30,9 @@ export function plainLayout({ stack }: Entries): Layout {
 }
 
 /**
- * In a value with a derived collection, all large collections become parts, or each update would copy those that it
- * leaves unchanged. Other values stay plain, which earlier releases can read.
+ * If a value contains a derived collection, all its large collections become parts; otherwise each update would copy
+ * the unchanged ones. That needs a second pass if one was already written plain. Other values stay plain, so that
+ * earlier releases can read them.
  */
 class Sharing implements MessageState {
   hasDerived = false;
@@ -42,7 +43,7 @@ class Sharing implements MessageState {
   }
 }
 
-/** Returns the argument of the collection's constructor in a store. */
+/** Returns what is stored for a collection: the argument from which its constructor rebuilds it. */
 export function storedLayout(entries: Entries, encoder: EncodeContext): Layout | { version: number; parts: Part[] } {
   const { store, allowsEnvelope } = encoder.destination!;
   const { stack, isDerived } = entries;
@@ -76,13 +77,13 @@ function partsOf(entries: Entries, { store, isGone }: Destination): Part[] {
   return isMerged ? [...kept, new MergedPart(entries, start, store)] : kept;
 }
 
-/** Whether a table that is about to be copied into a part should rather be merged with the layers above it. */
+/** Whether a table that is not stored as a part yet should be merged with the layers above it, instead of copied. */
 function needsRewrite(table: Table, level: number, isGone: Destination["isGone"]): boolean {
   if (table.isPart) return false;
   // The refs of its deleted entries may have been freed.
   if (table.layout.refs?.some(isGone)) return true;
-  // `with` finds positions faster if the bytes of the base are in order. Only one version pays for that, or the
-  // others that are derived from this base could not share it.
+  // `with` finds positions faster if the entries of the base are in address order, which a merge restores. Do that only
+  // once per base: otherwise each version derived from it would get its own copy.
   return level === 0 && !replaced.has(table) && table.layout.sorted !== true && table.isScattered();
 }
 
@@ -127,7 +128,7 @@ class MergedPart extends Part {
     const table = merged.tables.at(-1)!;
     table.isPart = true;
     addStore(table, this.#store);
-    // The contents are the same, and versions derived from this one won't repeat the merge.
+    // Switch to the merged tables, which have the same contents, so that derived versions don't repeat the merge.
     this.#entries.stack = merged;
     return table.layout;
   }

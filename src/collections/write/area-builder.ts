@@ -9,7 +9,7 @@ const MAX_MOVED_BYTES = 1 << 20;
 /** Each chunk costs a reader some microseconds, so there should be few. Unused pages at its end are never touched. */
 const MIN_CHUNK_BYTES = 1 << 24;
 const MAX_CHUNK_BYTES = 1 << 30;
-/** What iterators, promises and views allocate for each item. */
+/** Estimated garbage per item from iterators, promises and views. */
 const ITEM_GARBAGE_BYTES = 200;
 
 /** Appends items to an `Area`. */
@@ -100,7 +100,7 @@ export class AreaBuilder {
     }
   }
 
-  /** Keeps only these items, numbered in this order. Takes over the memory of `items`. No item can be added afterwards. */
+  /** Keeps only these items, renumbered in this order. Overwrites and retains `items`. No item can be added later. */
   select(items: Uint32Array<ArrayBuffer>): void {
     const { offsets, chunkNumbers } = this;
     this.count = items.length;

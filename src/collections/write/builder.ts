@@ -17,7 +17,7 @@ import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 const START = 1;
-/** Maximum number of shapes to adopt. Unused ones are adopted too, so a larger table is rebuilt to drop them. */
+/** Maximum shapes for `#adoptTables`. It also copies unused shapes, so a larger table is rebuilt to drop those. */
 const MAX_ADOPTED_SHAPES = 64;
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
@@ -97,7 +97,7 @@ export class Builder {
     };
   }
 
-  /** Tries to give the source's shapes the same numbers here. Returns whether its entries are then valid as they are. */
+  /** Tries to add the source's shapes under the same numbers. If so, its entries can be copied byte for byte. */
   #adoptTables(source: f.Layout): boolean {
     const count = source.shapes?.[0].length ?? 0;
     if (source.strings || source.buffers || source.refs || count > MAX_ADOPTED_SHAPES) return false;
@@ -137,7 +137,7 @@ export class Builder {
     return runStepsAsync(this.#keyedSteps(sorted));
   }
 
-  /** Indexes the entries as they are, with this seed if it suits them. Returns null if a key is repeated. */
+  /** Indexes the entries in their current order, trying `seed` first. Returns null if a key is repeated. */
   *finishInOrder(seed: number, slotsPerEntry?: number): Generator<void, f.Layout | null> {
     const indexer = yield* IndexBuilder.build(this.#keys(), seedsFrom(seed), slotsPerEntry);
     if (indexer.winners !== null) return null;
@@ -146,7 +146,7 @@ export class Builder {
 
   *#keyedSteps(sorted: boolean, newSeed?: () => number): Generator<void, f.Layout> {
     let indexer = yield* IndexBuilder.build(this.#keys(), newSeed);
-    // Rearranging the entries needs about as much memory as the index, so the index is built again afterwards.
+    // Rearranging the entries needs about as much memory as the index, so free the index and rebuild it.
     if (indexer.winners !== null || sorted) {
       indexer.discard();
       if (indexer.winners !== null) this.#removeReplaced(indexer.winners);

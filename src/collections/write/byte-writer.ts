@@ -12,7 +12,7 @@ const MAX_LOOPED_LENGTH = 12;
 const MAX_ESTIMATED_LENGTH = 1 << 16;
 /** Enough for a tag with any fixed payload, or with a size. */
 const HEADER_BYTES = 9;
-/** From this size on, an item is measured once, and then gets the maximum size, of which only used pages count. */
+/** Beyond this size, the buffer jumps to the maximum instead of doubling. Untouched pages cost no memory. */
 const LARGE_BYTES = 1 << 26;
 
 export const ENTRY_LIMIT: SizeLimit = {

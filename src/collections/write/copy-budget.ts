@@ -1,7 +1,7 @@
 import type { Layout } from "../format.ts";
 import type { Cursor } from "../read/cursor.ts";
 
-/** Limits the bytes that are copied from a table to its size. In a damaged one, all entries could be the same bytes. */
+/** Limits the bytes copied from a table to the table's size. In a damaged one, entries could overlap without limit. */
 export class CopyBudget {
   #bytes: number;
 

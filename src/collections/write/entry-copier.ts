@@ -11,7 +11,7 @@ import { copyBytes } from "./copy-bytes.ts";
 import { writeKind } from "./shapes.ts";
 import type { ValueWriter } from "./value-writer.ts";
 
-/** A message that contains a collection contains the name of its module. */
+/** Detects nested collections without decoding: a message with one contains this module specifier. */
 const COLLECTION_MARK = Buffer.from(f.MODULE);
 const STRIDE = 1 << f.STRIDE_BITS;
 const MAX_FIXED_SIZE = 1 + f.TAG_PAYLOAD;
@@ -26,7 +26,7 @@ export class EntryCopier {
   readonly #entries: Items;
   readonly #hasRefs: boolean;
   readonly #version: number;
-  /** One more than the writer's number for each frequent string and shape of the source, or 0 while it has none. */
+  /** Maps the source's string and shape numbers to the writer's, plus 1. Zero means that none is assigned yet. */
   readonly #stringNumbers: number[];
   readonly #shapeNumbers: number[];
   readonly #budget: CopyBudget;
@@ -142,7 +142,7 @@ export class EntryCopier {
     return this.#copyElements(f.RECORD, number, names.length, false, p, depth);
   }
 
-  /** An object had no shape because it was the first with its names. In the new collection, it may not be. */
+  /** Copies an object without a shape. It may get one now, if the new collection has already seen its names. */
   #copyObject(p: number, depth: number): number {
     const reader = this.#reader;
     const kind = StoredKind.read(reader);
@@ -232,7 +232,7 @@ export class EntryCopier {
     reader.end = outerEnd;
     for (const { length } of message.buffers) this.#budget.spend(length, reader);
     if (this.#version > 1 && Buffer.prototype.includes.call(message.bytes, COLLECTION_MARK)) writer.version = 2;
-    // A new number may need more bytes than the old one, which changes the size of everything around it.
+    // Refs get new numbers, which may be wider and so change the enclosing sizes. Such a message is encoded again.
     if (this.#hasRefs && mayHaveRefs(message.bytes)) return writer.writeMessage(reader.decode(message), p, null);
     return writer.copyMessage(message, p);
   }

@@ -5,10 +5,10 @@ import { ByteWriter } from "./byte-writer.ts";
 /** The table starts with 2^9 slots, and grows fourfold whenever it has seen half as many new strings as it has slots. */
 const MIN_SLOT_BITS = 9;
 const MAX_SLOT_BITS = 15;
-/** A small collection gains too little to pay for the table. */
+/** The table is allocated only after this many strings, because a small collection gains too little from it. */
 const STRINGS_BEFORE_TABLE = 64;
-/** Two sightings are not enough, because unique strings often occur twice within one record. */
-const SIGHTINGS = 3;
+/** Occurrences that make a string frequent. Two are not enough: a unique string often occurs twice in one record. */
+const MIN_OCCURRENCES = 3;
 const MAX_TOTAL_BYTES = 1 << 20;
 
 /**
@@ -18,15 +18,15 @@ const MAX_TOTAL_BYTES = 1 << 20;
 export class FrequentStrings {
   readonly items: AreaBuilder = new AreaBuilder();
   readonly #writer = new ByteWriter();
-  /** Direct-mapped. A slot has a hash, then the number of sightings, or `SIGHTINGS` plus the string's number. */
+  /** Direct-mapped. A slot has a hash, then the occurrences so far, or `MIN_OCCURRENCES` + the string's number. */
   #slots: Int32Array | null = null;
   #slotBits = 0;
   #untilGrowth = STRINGS_BEFORE_TABLE;
   #totalBytes = 0;
 
   /**
-   * Returns the number of the string that `source` has encoded at `[start, end)`, or -1 if it is not frequent. `counts`
-   * says whether this is a sighting.
+   * Returns the number of the string that `source` has encoded at `[start, end)`, or -1 if it is not frequent. The
+   * occurrence is counted only if `counts` is set.
    */
   numberOf(source: ByteWriter, start: number, end: number, counts: boolean): number {
     if (end - start < 2 || end - start > f.MAX_FREQUENT_STRING_BYTES) return -1;
@@ -41,18 +41,18 @@ export class FrequentStrings {
     const state = slots[slot + 1]!;
     const isKnown = slots[slot] === hash;
     if (!isKnown && this.#untilGrowth > 0) this.#untilGrowth--;
-    if (state >= SIGHTINGS) {
-      return isKnown && this.#matches(state - SIGHTINGS, source.bytes, start, end) ? state - SIGHTINGS : -1;
+    if (state >= MIN_OCCURRENCES) {
+      return isKnown && this.#matches(state - MIN_OCCURRENCES, source.bytes, start, end) ? state - MIN_OCCURRENCES : -1;
     }
     if (!counts) return -1;
-    const sightings = isKnown ? state + 1 : 1;
+    const occurrences = isKnown ? state + 1 : 1;
     slots[slot] = hash;
-    if (sightings < SIGHTINGS) {
-      slots[slot + 1] = sightings;
+    if (occurrences < MIN_OCCURRENCES) {
+      slots[slot + 1] = occurrences;
       return -1;
     }
     if (this.items.count === f.MAX_FREQUENT_STRINGS || this.#totalBytes > MAX_TOTAL_BYTES) return -1;
-    slots[slot + 1] = SIGHTINGS + this.items.count;
+    slots[slot + 1] = MIN_OCCURRENCES + this.items.count;
     return this.#add(source.bytes.subarray(start, end));
   }
 

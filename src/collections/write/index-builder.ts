@@ -10,7 +10,7 @@ export interface Keys {
   hashAt(entry: number, seed: number): number;
 }
 
-/** How many keys are handled between two points at which building can pause. */
+/** Number of keys to process between two yields. */
 export const KEYS_PER_STEP = 1 << 12;
 
 /** Slots per entry. At this load, a lookup that succeeds reads 2.5 slots on average. */
@@ -22,8 +22,8 @@ const GROWTH_PER_RETRY = 1.125;
 export class IndexBuilder {
   readonly seed: number;
   /**
-   * Null if all keys are distinct. Otherwise, the entry that provides the value at each entry's position: the last one
-   * with its key if it is the first, and -1 if it is a repeat.
+   * Resolves duplicate keys; null if there are none. As in a Map, a key keeps its first position and its last value. So
+   * the element at a key's first entry is the number of its last entry, and those at its other entries are -1.
    */
   winners: Int32Array<ArrayBuffer> | null = null;
   readonly #keys: Keys;
@@ -37,7 +37,7 @@ export class IndexBuilder {
 
   /** Inserts all keys, and yields between steps. */
   static *build(keys: Keys, newSeed = randomSeed, slotsPerEntry = SLOTS_PER_ENTRY): Generator<void, IndexBuilder> {
-    // Readers give up when they exceed their budget, so a seed under which keys collide that badly is rejected.
+    // Lookups stop at `PROBE_BUDGET`, so retry with another seed if any key needs more probes than that.
     for (let slots = keys.count * slotsPerEntry; ; slots *= GROWTH_PER_RETRY) {
       const builder = new IndexBuilder(keys, newSeed() | 1, slots);
       for (let start = 0; builder.#insertRange(start, Math.min(start + KEYS_PER_STEP, keys.count)); ) {

@@ -10,7 +10,7 @@ import { instance } from "../../codec/types/instance.ts";
 import * as f from "../format.ts";
 import type { Kind } from "../kind.ts";
 
-/** Those of the encoder of embedded messages. */
+/** Must match the options of the encoder of embedded messages. */
 const TYPE_OPTIONS: TypeOptions = { code: false, plainErrors: false };
 
 /**

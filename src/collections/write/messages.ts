@@ -16,7 +16,7 @@ import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
 const IN_PLACE_BYTES = 32768;
 const BUFFER_ALIGNMENT = 64;
 
-/** Notes the versions of nested collections: a reader that can't read those can't read the outer one either. */
+/** Records the highest format version of nested collections, because the outer collection must declare it too. */
 class PartEncoder extends Encoder {
   nestedVersion = 1;
 
@@ -83,7 +83,7 @@ export class Messages {
     return p + bytes.length;
   }
 
-  /** A collection is encoded before it meets a store, so the codec's advice about options and `putAsync` won't help. */
+  /** Rewords the codec's advice: store options and `putAsync` don't help, because entries are encoded before a put. */
   #encode(value: unknown): Uint8Array {
     try {
       return this.#encoder.encode(value);

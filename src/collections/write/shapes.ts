@@ -35,7 +35,7 @@ export class Shapes {
     this.#isEager = isEager;
   }
 
-  /** Returns the number of a list of names, or -1 if it has none. `counts` says whether this is a sighting. */
+  /** Returns the number of a list of names, or -1 if it has none. The occurrence is counted only if `counts`. */
   numberOf(names: readonly string[], kind: Kind | null, counts: boolean): number {
     const count = names.length;
     if (count === 0 || count > MAX_NAMES) return -1;

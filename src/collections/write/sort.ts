@@ -42,7 +42,7 @@ function sortRun(keys: Keys, start: number, end: number): number[] {
 
 function* merge(keys: Keys, left: Uint32Array, right: Uint32Array, target: Uint32Array): Generator<void> {
   const taken = { left: 0, right: 0 };
-  // The check spares input that is already sorted from being decoded again.
+  // Skip the merge if the runs are already in order, which saves decoding their keys.
   if (right.length > 0 && compareKeys(keys.keyAt(left.at(-1)!), keys.keyAt(right[0]!)) > 0)
     while (mergeStep(keys, left, right, target, taken)) yield;
   target.set(left.subarray(taken.left), taken.left + taken.right);

@@ -25,10 +25,11 @@ const INSEPARABLE = Symbol("inseparable");
 
 /**
  * Writes values so that each part can be read alone. Objects that consist of properties, arrays, Dates and primitives
- * have forms of their own, and any other part is embedded as a codec message.
+ * have their own tags, and any other part is embedded as a codec message.
  *
- * A value that repeats objects is written a second time, with those listed after it. It is one message if it has cycles,
- * if its repeated objects contain repeated objects, or if a message shares an object with another part.
+ * If a value contains an object more than once, a second pass writes references to such objects, and lists them after
+ * the value. The whole value becomes one message if it has a cycle, if a repeated object contains another, or if an
+ * embedded message shares an object with another part.
  */
 export class ValueWriter extends ByteWriter {
   readonly #strings: FrequentStrings | null;
@@ -42,7 +43,7 @@ export class ValueWriter extends ByteWriter {
   /** The number of objects that the second pass may refer to at this point. */
   #sharedCount = 0;
   #messages: Messages | null = null;
-  /** The current value, until it has been measured. */
+  /** The current value, until `willPassLimit` has checked its size. */
   #unmeasured: unknown;
 
   /** See `Builder` for the arguments. */
@@ -154,9 +155,9 @@ export class ValueWriter extends ByteWriter {
     return this.#shapes.numberOf(names, kind, this.#isFirstPass);
   }
 
-  /** Writes an object that the value already contains, as its object number `number`. */
+  /** Writes a repeated occurrence of an object. `number` is its number in `#seen`. */
   #writeRepeated(object: object, number: number, p: number): number {
-    // All messages of a collection have the same table of refs.
+    // A ref keeps its identity anyway, because all messages of a collection share one table of refs.
     if (isReference(object)) return this.writeMessage(object, p, null);
     if (!this.#isFirstPass) {
       if (number >= this.#sharedCount) throw INSEPARABLE;
@@ -258,7 +259,7 @@ export class ValueWriter extends ByteWriter {
     const objects = new Set<object>(types.isUint8Array(part) ? [part.buffer] : []);
     const end = this.writeMessage(part, p, objects);
     for (const object of objects) {
-      // It may belong to a URL elsewhere in the value, a link that only one message can keep.
+      // It may belong to a URL elsewhere in the value, and that link survives only within one message.
       if (object instanceof URLSearchParams) throw INSEPARABLE;
       // Classes and functions are written by name, so all parts can refer to the same one.
       if (object !== part && typeof object !== "function" && this.#seen.add(object) >= 0) throw INSEPARABLE;
