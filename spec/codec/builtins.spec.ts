@@ -2,8 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { setTimeout } from "node:timers/promises";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { objectTypes } from "../../src/codec/registry/by-prototype.ts";
-import { isOrdinaryObject } from "../../src/codec/types/builtin-objects.ts";
-import { lostPrototypeReason } from "../../src/codec/types/lost-prototype.ts";
+import { isOrdinaryObject, lostPrototypeReason } from "../../src/codec/types/builtin-objects.ts";
 import { encodeError } from "./refused.ts";
 import { expectSame } from "./same.ts";
 

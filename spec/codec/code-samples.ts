@@ -1,4 +1,4 @@
-import { rememberClass } from "../../src/codec/functions/class-ids.ts";
+import { rememberClass } from "../../src/codec/functions/function-type.ts";
 import { type Callable, capture, scope } from "../../src/codec/index.ts";
 import type { Sample } from "./samples.ts";
 

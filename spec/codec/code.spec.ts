@@ -5,7 +5,7 @@ import { platform } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { root } from "../../scripts/paths.ts";
-import { forgetClasses } from "../../src/codec/functions/class-ids.ts";
+import { forgetClasses } from "../../src/codec/functions/function-type.ts";
 import { capture, DecodeError, Decoder, decode, encode, register, scope } from "../../src/codec/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";

@@ -2,12 +2,11 @@ import { types } from "node:util";
 import { nameOf } from "../../src/codec/classes/names.ts";
 import { REDUCE, serializerOf } from "../../src/codec/classes/serializers.ts";
 import type { Composite } from "../../src/codec/extension.ts";
-import { builtinType } from "../../src/codec/functions/builtin-type.ts";
 import { bindingsType, environmentType } from "../../src/codec/functions/environment-type.ts";
-import { functionType } from "../../src/codec/functions/function-type.ts";
+import { builtinType, functionType } from "../../src/codec/functions/function-type.ts";
 import { isEncodedByName } from "../../src/codec/functions/unsupported-code.ts";
 import { type Callable, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
-import { basePrototypeOf } from "../../src/codec/registry/base.ts";
+import { basePrototypeOf } from "../../src/codec/registry/by-prototype.ts";
 import { temporal } from "../../src/codec/types/temporal.ts";
 import { tracksLength } from "./isomorphic.ts";
 

@@ -12,8 +12,7 @@ import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
 import { signatureOf } from "./jit/shape-profile.ts";
 import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
-import { compositeByCode, readerByCode } from "./registry/by-code.ts";
-import { compositeOf } from "./registry/code-support.ts";
+import { compositeByCode, compositeOf, readerByCode } from "./registry/by-code.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
 import { BufferPart } from "./tables/back-reference-reader.ts";
 import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, setProperty } from "./types/property.ts";
@@ -21,9 +20,8 @@ import { readWideText } from "./types/scalars.ts";
 import { failPart, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { envelopeOf } from "./wire/envelope.ts";
-import { findKey, type Key, keyHeads, recentKeys } from "./wire/key-cache.ts";
 import type { PathContext } from "./wire/locate.ts";
-import { isAsciiAt } from "./wire/text.ts";
+import { findKey, isAsciiAt, type Key, keyHeads, recentKeys } from "./wire/text.ts";
 
 /**
  * Options for a `Decoder`. The limits guard against untrusted messages. Even without them, memory use is proportional

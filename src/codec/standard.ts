@@ -1,8 +1,8 @@
 import { isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
 import { isArrayPrototype } from "./registry/with-extras.ts";
+import { lostPrototypeReason } from "./types/builtin-objects.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
-import { lostPrototypeReason } from "./types/lost-prototype.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
 import { Output } from "./wire/output.ts";

@@ -2,8 +2,7 @@ import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { decode } from "../../../src/codec/index.ts";
 import { packedReaders } from "../../../src/codec/packed/containers.ts";
-import { compositeByCode, readerByCode } from "../../../src/codec/registry/by-code.ts";
-import { codeSupport } from "../../../src/codec/registry/code-support.ts";
+import { codeSupport, compositeByCode, readerByCode } from "../../../src/codec/registry/by-code.ts";
 import { scaled } from "../../support/long.ts";
 import { extensions, type Header, plain, repeated, tables, type Worst } from "../worst.ts";
 

@@ -1,5 +1,6 @@
 import * as types from "node:util/types";
 import { engineClass, getterOf } from "../classes/intrinsics.ts";
+import { canGrow, lengthOfAnyBuffer, lengthOfBuffer, maxLengthOfBuffer } from "./buffer-fields.ts";
 
 interface ViewConstructor {
   readonly name: string;
@@ -137,4 +138,108 @@ const FIELDS = [Uint8Array.prototype, DataView.prototype].map(prototype => ({
 export function viewRange(view: ArrayBufferView): { buffer: ArrayBufferLike; byteOffset: number; byteLength: number } {
   const { buffer, byteOffset, byteLength } = FIELDS[types.isDataView(view) ? 1 : 0]!;
   return { buffer: buffer.call(view), byteOffset: byteOffset.call(view), byteLength: byteLength.call(view) };
+}
+
+// Helpers for views on resizable buffers. No API reports whether a view tracks its buffer's length.
+
+const keysOf = Uint8Array.prototype.keys as (this: ArrayBufferView) => unknown;
+
+/** Whether a view's buffer has shrunk below the view's range. */
+export function isOutOfBounds(view: ArrayBufferView): boolean {
+  try {
+    if (types.isDataView(view)) viewRange(view);
+    else keysOf.call(view);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+/**
+ * Whether a view's length follows its buffer's. If the view reaches the end of the buffer, this resizes a copy to find
+ * out. A growable SharedArrayBuffer can't be copied, so a view that reaches its end is assumed to follow it.
+ */
+export function tracksLength(view: ArrayBufferView): boolean {
+  const { buffer, byteOffset, byteLength } = viewRange(view);
+  const elementBytes = ELEMENT_BYTES[viewKind(view)]!;
+  if (!canGrow(buffer) || byteOffset + byteLength + elementBytes <= lengthOfAnyBuffer(buffer)) return false;
+  return types.isArrayBuffer(buffer) ? copyTracksLength(view, elementBytes) : true;
+}
+
+function copyTracksLength(view: ArrayBufferView, elementBytes: number): boolean {
+  const { byteOffset, byteLength } = viewRange(view);
+  const copy = structuredClone(view);
+  const buffer = viewRange(copy).buffer as ArrayBuffer;
+  const longer = lengthOfBuffer(buffer) + elementBytes;
+  if (longer <= maxLengthOfBuffer(buffer)) {
+    buffer.resize(longer);
+    return viewRange(copy).byteLength > byteLength;
+  }
+  // The copy can't grow, so shrink it to the view's start. Only a length-tracking view stays in bounds.
+  buffer.resize(byteOffset);
+  return !isOutOfBounds(copy) && byteLength > 0;
+}
+
+/** Returns an equivalent view of the same memory, without a subclass or own properties. */
+export function bareView(view: ArrayBufferView): ArrayBufferView {
+  const { buffer, byteOffset, byteLength } = viewRange(view);
+  const kind = viewKind(view);
+  if (canGrow(buffer) && tracksLength(view)) return makeTrackingView(kind, buffer as ArrayBuffer, byteOffset);
+  return makeView(kind, buffer as ArrayBuffer, byteOffset, byteLength / ELEMENT_BYTES[kind]!);
+}
+
+/** Maximum size for `shortView`. For larger views, copying into a new ArrayBuffer is at least as fast. */
+const MAX_SHORT_BYTES = 64;
+
+type Elements = Record<number, number | bigint> & ArrayBufferView;
+
+const scratch = new Uint8Array(MAX_SHORT_BYTES);
+/** A view of `scratch` for each typed array kind. */
+const SCRATCH_VIEWS = TYPED_ARRAYS.map(type => new type(scratch.buffer, 0) as unknown as Elements);
+const float64 = new Float64Array(scratch.buffer);
+const int32 = new Int32Array(scratch.buffer);
+
+/**
+ * Copies a few bytes of `source` into a new typed array. Returns null if the caller must copy them itself. Setting the
+ * elements one by one avoids creating an ArrayBuffer, which is 10 times slower.
+ */
+export function shortView(kind: number, source: Uint8Array, start: number, length: number): ArrayBufferView | null {
+  if (kind >= TYPED_ARRAYS.length) return null;
+  const bytes = length * ELEMENT_BYTES[kind]!;
+  if (bytes > MAX_SHORT_BYTES) return null;
+  if (kind === KIND_UINT8) return copyInto(new Uint8Array(length), source, start);
+  for (let i = 0; i < bytes; i++) scratch[i] = source[start + i]!;
+  if (kind === KIND_FLOAT64) return fillFloats(new Float64Array(length));
+  if (kind === KIND_INT32) return fillIntegers(new Int32Array(length));
+  const type = TYPED_ARRAYS[kind] as unknown as new (length: number) => Elements;
+  return fill(new type(length), SCRATCH_VIEWS[kind]!, length);
+}
+
+function copyInto(view: Uint8Array, source: Uint8Array, start: number): Uint8Array {
+  for (let i = 0; i < view.length; i++) view[i] = source[start + i]!;
+  return view;
+}
+
+// Fills `view` from the scratch buffer. Returns null on a NaN, because assigning a NaN may change its bits.
+function fillFloats(view: Float64Array): Float64Array | null {
+  for (let i = 0; i < view.length; i++) {
+    const element = float64[i]!;
+    if (Number.isNaN(element)) return null;
+    view[i] = element;
+  }
+  return view;
+}
+
+function fillIntegers(view: Int32Array): Int32Array {
+  for (let i = 0; i < view.length; i++) view[i] = int32[i]!;
+  return view;
+}
+
+function fill(view: Elements, elements: Elements, length: number): ArrayBufferView | null {
+  for (let i = 0; i < length; i++) {
+    const element = elements[i]!;
+    if (Number.isNaN(element)) return null;
+    view[i] = element;
+  }
+  return view;
 }

@@ -96,3 +96,8 @@ export function currentClass<T extends NamedClass>(engine: T, method: string): T
   const prototype = now.prototype as Record<string, unknown> | undefined;
   return typeof prototype?.[method] === "function" ? (now as unknown as T) : engine;
 }
+
+/** Whether a value is an object or a function. */
+export function isObject(value: unknown): value is object {
+  return (typeof value === "object" && value !== null) || typeof value === "function";
+}

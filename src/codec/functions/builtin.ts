@@ -1,6 +1,6 @@
 import { isNative } from "../../runtime/is-native.ts";
+import { isObject } from "../classes/intrinsics.ts";
 import { requireModule } from "../classes/module-name.ts";
-import { isObject } from "./environment.ts";
 
 /** Identifies a value that every process has: a global, or an export of a built-in module. */
 export interface BuiltinName {

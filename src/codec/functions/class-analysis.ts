@@ -7,10 +7,8 @@ import type {
   StaticBlock,
 } from "acorn";
 import type { Scope } from "eslint-scope";
-import { addsSlots, isDecorated, slotsOf, usesSlots } from "./accessors.ts";
 import { blank, type Edit } from "./edits.ts";
-import { freeNames, lengthOf, type Range } from "./free-names.ts";
-import { IMPORT_META, usesImportMeta } from "./lexical.ts";
+import { freeNames, IMPORT_META, lengthOf, type Range, usesImportMeta } from "./lexical.ts";
 
 /** The variable through which a rebuilt class refers to its superclass. */
 export const PARENT_NAME = "$plasmidParent";
@@ -128,4 +126,48 @@ function isWellKnown(key: Expression): boolean {
     return false;
   }
   return key.type !== "CallExpression" || key.arguments.every(argument => argument.type === "Literal");
+}
+
+// Bun compiles `accessor x` to a getter and setter that call helper functions on a WeakMap declared outside the class.
+// An encoded class must include both the helpers and the WeakMap.
+
+const HELPERS: Readonly<Record<string, string>> = {
+  Add: "(object, slot, value) => { slot.set(object, value); }",
+  Get: '(object, slot) => { if (!slot.has(object)) throw new TypeError("it has no such accessor"); return slot.get(object); }',
+  Set: '(object, slot, value) => { if (!slot.has(object)) throw new TypeError("it has no such accessor"); slot.set(object, value); return value; }',
+};
+
+const HELPER = /^__private(Add|Get|Set)(?:_\w+)?$/;
+const SLOT = /\b__private(?:Add|Get|Set)(?:_\w+)?\(this, ([\p{ID_Start}$_][\p{ID_Continue}$]*)/gu;
+const DECORATION = /^__runInitializers(?:_\w+)?$/;
+
+/** Whether source text accesses the storage of an `accessor`. */
+function usesSlots(text: string): boolean {
+  return text.search(SLOT) >= 0;
+}
+
+/** Whether a class has member decorators, judging by its free variables. */
+function isDecorated(free: readonly string[]): boolean {
+  return free.some(name => DECORATION.test(name));
+}
+
+/** Whether a class has an instance `accessor`, judging by its free variables. */
+function addsSlots(free: readonly string[]): boolean {
+  return free.some(name => HELPER.exec(name)?.[1] === "Add");
+}
+
+/** Returns the helpers and WeakMaps that a class's accessors need, as a map from name to source text. */
+function slotsOf(text: string, free: readonly string[]): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  for (const name of free) {
+    const helper = HELPER.exec(name)?.[1];
+    if (helper !== undefined) found.set(name, HELPERS[helper]!);
+  }
+  if (found.size > 0) for (const [, name] of text.matchAll(SLOT)) found.set(name!, "new WeakMap()");
+  return found;
+}
+
+/** Wraps a class's source in a function call that defines the variables in `slots` (name to source text). */
+export function withSlots(text: string, slots: ReadonlyMap<string, string>): string {
+  return slots.size === 0 ? text : `((${[...slots.keys()].join(", ")}) => ${text})(${[...slots.values()].join(", ")})`;
 }

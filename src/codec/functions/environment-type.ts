@@ -1,9 +1,9 @@
 import * as types from "node:util/types";
+import { isObject } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName } from "./builtin.ts";
-import { adopt, environmentOf, isScope } from "./captured.ts";
-import { Bindings, BuiltEnvironment, Environment, isObject } from "./environment.ts";
+import { adopt, Bindings, BuiltEnvironment, Environment, environmentOf, isScope } from "./environment.ts";
 import { isVariableName } from "./factory.ts";
 import { Imported } from "./runtime.ts";
 import { refuseCode } from "./unsupported-code.ts";

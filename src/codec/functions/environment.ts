@@ -1,4 +1,6 @@
+import { isObject } from "../classes/intrinsics.ts";
 import { compile, nestedScope, type ScopeHandle } from "./factory.ts";
+import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
 
 /**
  * The variables that functions close over. They are encoded in two parts: first the names, so that functions can be
@@ -76,6 +78,33 @@ export class BuiltEnvironment extends Environment {
   }
 }
 
-export function isObject(value: unknown): value is object {
-  return (typeof value === "object" && value !== null) || typeof value === "function";
+const environments = new WeakMap<Captures, Environment>();
+
+/** Returns the cached Environment for a captures thunk. */
+export function environmentOf(captures: Captures): Environment {
+  let environment = environments.get(captures);
+  if (environment === undefined) {
+    const outer = outers.get(captures);
+    environment = new Environment(captures, outer === undefined ? null : environmentOf(outer));
+    environments.set(captures, environment);
+  }
+  return environment;
+}
+
+/** Whether a value is a thunk returned by `scope`. */
+export function isScope(value: unknown): value is Captures {
+  return typeof value === "function" && scopes.has(value as Captures);
+}
+
+/** Returns a function's captured environment, or null if none was declared. */
+export function captured(fn: Function): Environment | null {
+  const captures = capturesOf.get(fn);
+  return captures === undefined ? null : environmentOf(captures);
+}
+
+/** Registers a decoded environment under its own thunk, so that it can be encoded again. */
+export function adopt<E extends Environment>(environment: E): E {
+  environments.set(environment.captures, environment);
+  scopes.add(environment.captures);
+  return environment;
 }

@@ -1,4 +1,6 @@
+import { capture } from "./capture.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
+import { captureKeyed, captureMethods, captureNamed, computedKey, exported, imported, scope } from "./runtime.ts";
 
 /** Lets outside code read, assign and evaluate inside a scope that was generated for decoded functions. */
 export interface ScopeHandle {
@@ -32,8 +34,17 @@ const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$\u200c\u200d]*$/u;
 const factories = new Map<string, Factory>();
 const MAX_CACHED_FACTORIES = 1000;
 
-/** Helpers that code rewritten by the loader plugin calls. `capture.ts` assigns them at load time. */
-export const injectedHelpers: Record<string, unknown> = {};
+/** Helpers that code rewritten by the loader plugin calls. */
+export const injectedHelpers = {
+  $plasmidCapture: capture,
+  $plasmidNamed: captureNamed,
+  $plasmidMethods: captureMethods,
+  $plasmidKey: computedKey,
+  $plasmidKeyed: captureKeyed,
+  $plasmidScope: scope,
+  $plasmidImported: imported,
+  $plasmidExported: exported,
+};
 
 export function isVariableName(name: string): boolean {
   return name === "this" || (IDENTIFIER.test(name) && name !== "eval" && name !== "arguments");

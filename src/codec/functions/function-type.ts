@@ -1,14 +1,14 @@
+import { isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep } from "../wire/path.ts";
-import { builtinType } from "./builtin-type.ts";
+import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builtin.ts";
 import { capture } from "./capture.ts";
-import { captured } from "./captured.ts";
-import { classId, knownClass, rememberClass } from "./class-ids.ts";
-import { BuiltEnvironment } from "./environment.ts";
+import { BuiltEnvironment, captured } from "./environment.ts";
 import { buildStandalone } from "./factory.ts";
 import { membersOf, parentOf, setMember } from "./members.ts";
+import { Imported } from "./runtime.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
@@ -128,7 +128,78 @@ function inherit(fn: Function, parent: unknown, traits: number): boolean {
   return parentPrototype !== undefined && Reflect.setPrototypeOf(fn.prototype as object, parentPrototype);
 }
 
+/** A global or a module export, encoded by name: `[module or null, name]`. */
+export const builtinType: Composite = {
+  kind: "composite",
+  code: c.EXT_BUILTIN,
+  prototypes: [BuiltinValue.prototype, Imported.prototype],
+  pairs: false,
+  step: () => "",
+  partsToCreate: 2,
+  guard: refuseCode,
+  owns: () => true,
+
+  parts(value) {
+    if (value instanceof Imported) {
+      const { module, name } = value;
+      return [module, name === "default" ? nameOfDefault(value.value as object, module) : name];
+    }
+    const name = value instanceof BuiltinValue ? value.name : builtinName(value);
+    if (name === null) throw new TypeError("not a built-in");
+    return [name.module, name.name];
+  },
+
+  create([module, name], decoder) {
+    if (typeof name !== "string" || (module !== null && typeof module !== "string")) return null;
+    let value: unknown;
+    try {
+      value = builtinNamed({ module, name });
+    } catch (error) {
+      decoder.fail(`${module} can't be imported here: ${error}`);
+    }
+    if (!isObject(value))
+      decoder.fail(`there is no ${name} ${module === null ? "among the globals" : `in ${module}`} here`);
+    return value as object;
+  },
+
+  fill: (_, parts) => parts.length === 2,
+};
+
 /** Selects the type for a function when the `code` option is set. */
 export function codeType(fn: Function): Composite {
   return (isEncodedByName(fn) ? builtinType : functionType) as unknown as Composite;
+}
+
+// A class that is sent by value gets a permanent id. If it arrives twice or returns to its sender, it resolves to the
+// same class, so `instanceof` works across messages. The idea is from cloudpickle.
+
+const idOf = new WeakMap<object, string>();
+const classOf = new Map<string, WeakRef<object>>();
+const collected = new FinalizationRegistry<string>(id => {
+  if (classOf.get(id)?.deref() === undefined) classOf.delete(id);
+});
+
+/** Returns a class's id, assigning one on first use. */
+function classId(type: object): string {
+  let id = idOf.get(type);
+  if (id === undefined) {
+    id = crypto.randomUUID();
+    rememberClass(id, type);
+  }
+  return id;
+}
+
+function knownClass(id: string): object | undefined {
+  return classOf.get(id)?.deref();
+}
+
+export function rememberClass(id: string, type: object): void {
+  idOf.set(type, id);
+  classOf.set(id, new WeakRef(type));
+  collected.register(type, id);
+}
+
+/** Clears the id table, so that tests can simulate a second process. */
+export function forgetClasses(): void {
+  classOf.clear();
 }

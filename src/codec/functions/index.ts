@@ -1,8 +1,7 @@
-/** What the rest of the codec needs for code by value. `registry/code-support.ts` loads it on first use. */
+/** What the rest of the codec needs for code by value. `registry/by-code.ts` loads it on first use. */
 import type { Composite } from "../extension.ts";
-import { builtinType } from "./builtin-type.ts";
 import { bindingsType, environmentType } from "./environment-type.ts";
-import { functionType } from "./function-type.ts";
+import { builtinType, functionType } from "./function-type.ts";
 
 export { codeType } from "./function-type.ts";
 export { unsupportedCode } from "./unsupported-code.ts";

@@ -1,10 +1,8 @@
 import type { Expression, Function as FunctionNode, ObjectExpression, Property } from "acorn";
 import type { Scope } from "eslint-scope";
-import { withSlots } from "./accessors.ts";
-import { analyseClass, type ClassFindings } from "./class-analysis.ts";
+import { analyseClass, type ClassFindings, withSlots } from "./class-analysis.ts";
 import { applyEdits, type Edit } from "./edits.ts";
-import { freeNames, lengthOf, type Range } from "./free-names.ts";
-import { IMPORT_META, lexicalUses } from "./lexical.ts";
+import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
 import { onlyExpression, type Parsed, parse } from "./parser.ts";
 
 /** The syntactic form of a function's source, which determines how to evaluate it. Part of the wire format. */

@@ -1,11 +1,11 @@
 import { isNative } from "../../runtime/is-native.ts";
 import { isFromPackage } from "../../runtime/package-class.ts";
 import type { Callable } from "../classes/callable.ts";
+import { isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
 import { builtinName } from "./builtin.ts";
-import { captured } from "./captured.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
-import { type Environment, isObject } from "./environment.ts";
+import { captured, type Environment } from "./environment.ts";
 import { injectedHelpers, isVariableName } from "./factory.ts";
 import { keyText, type Source, sourceOf } from "./source.ts";
 

@@ -1,7 +1,7 @@
 import type { ValueDecoder } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { packedReaders } from "../packed/containers.ts";
-import { compositeOf } from "../registry/code-support.ts";
+import { compositeOf } from "../registry/by-code.ts";
 import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import { setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";

@@ -1,6 +1,6 @@
 import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { baseTypeOf } from "../registry/base.ts";
+import { baseTypeOf } from "../registry/by-prototype.ts";
 import { everySecond } from "../shapes/keys.ts";
 import { kindAmong, PLAIN, type WrittenShapes } from "../shapes/written-shapes.ts";
 import { membersOf } from "../types/collections.ts";

@@ -9,13 +9,13 @@ import {
 } from "../classes/unsupported-reasons.ts";
 import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { baseTypeOf } from "../registry/base.ts";
-import { codeSupport } from "../registry/code-support.ts";
+import { codeSupport } from "../registry/by-code.ts";
+import { baseTypeOf } from "../registry/by-prototype.ts";
 import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
 import { hiddenAt } from "../registry/with-extras.ts";
 import { membersOf } from "../types/collections.ts";
+import { symbolReason } from "../types/scalars.ts";
 import { isSparse, sparseArray } from "../types/sparse-array.ts";
-import { symbolReason } from "../types/symbols.ts";
 import { isBareBuffer } from "../types/views.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 import { EncodeError } from "../wire/errors.ts";

@@ -1,7 +1,7 @@
 import { IDENTITY } from "../../base/identity.ts";
+import { isObject } from "../classes/intrinsics.ts";
 import type { Encoder } from "../encoder.ts";
-import { captured } from "../functions/captured.ts";
-import { Bindings, isObject } from "../functions/environment.ts";
+import { Bindings, captured } from "../functions/environment.ts";
 import { type Contents, contentsOf, isReference, unsupportedReason } from "../graph/unsupported-value.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { formatPath, memberStep } from "../wire/path.ts";

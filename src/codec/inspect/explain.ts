@@ -3,7 +3,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import type { Size } from "../../base/size.ts";
 import { Encoder } from "../encoder.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
-import type { How } from "./kinds.ts";
+import type { How } from "./item.ts";
 import { grouped, partText } from "./print-tree.ts";
 import type { Part } from "./tree.ts";
 

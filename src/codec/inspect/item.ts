@@ -1,12 +1,63 @@
 import { ELEMENT_BYTES, viewName } from "../buffers/typed-array.ts";
-import { classNameOf } from "../registry/by-code.ts";
-import { compositeOf } from "../registry/code-support.ts";
-import { bigIntFromBytes } from "../wire/bigint.ts";
+import { classNameOf, compositeOf } from "../registry/by-code.ts";
+import { bigIntFromBytes } from "../types/scalars.ts";
 import * as c from "../wire/constants.ts";
 import { elementStep, memberStep, type Step } from "../wire/path.ts";
 import type { Bytes } from "./bytes.ts";
-import { EXTENSIONS, type How } from "./kinds.ts";
 import type { Tables } from "./tables.ts";
+
+/** How a part of a value was encoded; see `ExplainedPart.how`. */
+export type How = "copied" | "shared" | "reducer" | "code" | "reference" | "again";
+
+/** Labels and encodings of extension types. A registered type that is not listed is labelled with its class name. */
+const EXTENSIONS: ReadonlyMap<number, readonly [name: string, how?: How]> = new Map([
+  [c.EXT_CONSTANT, ["constant"]],
+  [c.EXT_BIGINT, ["bigint"]],
+  [c.EXT_WIDE_TEXT, ["string, UTF-16"]],
+  [c.EXT_BACK_REFERENCE, ["back reference", "again"]],
+  [c.EXT_REFERENCE, ["reference", "reference"]],
+  [c.EXT_SYMBOL, ["symbol"]],
+  [c.EXT_WITH_EXTRAS, ["object with extras"]],
+  [c.EXT_NUMBERS, ["numbers, packed"]],
+  [c.EXT_STRINGS, ["strings, packed"]],
+  [c.EXT_DATES, ["Dates, packed"]],
+  [c.EXT_RECORDS, ["records, by column"]],
+  [c.EXT_BACK_REFERENCES, ["back references", "again"]],
+  [c.EXT_ARRAYS, ["arrays, by element"]],
+  [c.EXT_DICTIONARY, ["strings, by dictionary"]],
+  [c.EXT_TUPLES, ["tuples, by column"]],
+  [c.EXT_SPLIT, ["split list"]],
+  [c.EXT_INVALID_DATE, ["invalid Date"]],
+  [c.EXT_BUFFER, ["ArrayBuffer"]],
+  [c.EXT_OUT_OF_BAND, ["buffer", "shared"]],
+  [c.EXT_VIEW, ["view"]],
+  [c.EXT_INLINE_VIEW, ["view"]],
+  [c.EXT_NULL_OBJECT, ["object without prototype"]],
+  [c.EXT_SPARSE_ARRAY, ["sparse array"]],
+  [c.EXT_PACKED_ARRAY, ["array"]],
+  [c.EXT_PACKED_MAP, ["Map"]],
+  [c.EXT_PACKED_SET, ["Set"]],
+  [c.EXT_NAMED, ["name of a class or function", "reference"]],
+  [c.EXT_INSTANCE, ["instance"]],
+  [c.EXT_ERROR, ["Error"]],
+  [c.EXT_BOXED, ["boxed value"]],
+  [c.EXT_RESIZABLE, ["resizable ArrayBuffer"]],
+  [c.EXT_TRACKING_VIEW, ["view that tracks its length"]],
+  [c.EXT_SHARED, ["SharedArrayBuffer", "shared"]],
+  [c.EXT_URL, ["URL"]],
+  [c.EXT_SEARCH_PARAMS, ["URLSearchParams"]],
+  [c.EXT_HEADERS, ["Headers"]],
+  [c.EXT_TEMPORAL, ["Temporal"]],
+  [c.EXT_BLOB, ["Blob"]],
+  [c.EXT_DOM_EXCEPTION, ["DOMException"]],
+  [c.EXT_REDUCED, ["reduce result", "reducer"]],
+  [c.EXT_SERIALIZED, ["serializer result", "reducer"]],
+  [c.EXT_FUNCTION, ["function or class", "code"]],
+  [c.EXT_ENVIRONMENT, ["captured scope", "code"]],
+  [c.EXT_BINDINGS, ["captured values", "code"]],
+  [c.EXT_BUILTIN, ["name of a builtin", "code"]],
+  [c.EXT_TIMESTAMP, ["Date"]],
+] as [number, [string, How?]][]);
 
 export interface Item {
   readonly type: string;

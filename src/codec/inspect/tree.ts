@@ -5,8 +5,7 @@ import { DecodeError, withPath } from "../wire/errors.ts";
 import { formatOf } from "../wire/header.ts";
 import { formatPath } from "../wire/path.ts";
 import { Bytes } from "./bytes.ts";
-import { type Item, readItem } from "./item.ts";
-import type { How } from "./kinds.ts";
+import { type How, type Item, readItem } from "./item.ts";
 import { Tables } from "./tables.ts";
 
 /** A node in a message's tree. */

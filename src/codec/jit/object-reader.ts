@@ -1,7 +1,6 @@
 import type { ValueDecoder } from "../context.ts";
 import { areSparse } from "../types/property.ts";
-import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
-import { Memoized } from "./memoized.ts";
+import { encodeFixstr, Memoized, makeCode, quoteKeys } from "./code.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 
 /** Reads an object of one shape. Falls back to the decoder at the first unexpected key. */

@@ -2,8 +2,7 @@ import { ownKeyCount } from "../../runtime/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
-import { encodeFixstr, makeCode, quoteKeys } from "./code.ts";
-import { Memoized } from "./memoized.ts";
+import { encodeFixstr, Memoized, makeCode, quoteKeys } from "./code.ts";
 import { type ShapeProfile, ShapeProfiles, signatureOf } from "./shape-profile.ts";
 
 export const NOT_WRITTEN = -1;

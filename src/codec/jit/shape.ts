@@ -1,8 +1,7 @@
 import { shallowSizeOf } from "../../runtime/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import { areSparse, hasNoExtraKeys, setProperty } from "../types/property.ts";
-import { makeCode, quoteKeys } from "./code.ts";
-import { Memoized } from "./memoized.ts";
+import { Memoized, makeCode, quoteKeys } from "./code.ts";
 
 /** The values of one property across a list of records. */
 export type Column = unknown[];

@@ -2,7 +2,6 @@ import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { withIntegers } from "./numbers.ts";
 import type { List } from "./packer.ts";
-import { readPlainIntegers, writePlainIntegers } from "./plain-integers.ts";
 import { writeViews } from "./views.ts";
 
 /** Writes a list as a MessagePack array. `depth` is the nesting depth of its elements. */
@@ -52,4 +51,68 @@ export function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
   }
   decoder.p = p;
   return values;
+}
+
+// Branch-free MessagePack integers. In a column of mixed widths, mispredicted branches take most of the time.
+
+/**
+ * For writing: the first byte and the number of bytes after it, by the number of significant bits. Negative integers
+ * start at index 32. Index 0 is for fixints, which are their own first byte.
+ */
+const LEADS = new Uint8Array(64).fill(c.UINT8, 1).fill(c.UINT16, 9).fill(c.UINT32, 17);
+LEADS.fill(c.INT8, 32).fill(c.INT16, 40).fill(c.INT32, 48);
+const WIDTHS = new Uint8Array(64).fill(1, 1).fill(2, 9).fill(4, 17).fill(1, 32).fill(2, 40).fill(4, 48);
+
+/** For reading, by first byte: the item's size (0 unless it is an integer of up to 32 bits), and its value mask. */
+const SIZES = new Uint8Array(256).fill(1, 0, 0x80).fill(1, c.FIRST_SLOT);
+const MASKS = new Int32Array(256).fill(-1);
+SIZES[c.UINT8] = SIZES[c.INT8] = 2;
+SIZES[c.UINT16] = SIZES[c.INT16] = 3;
+SIZES[c.UINT32] = SIZES[c.INT32] = 5;
+MASKS[c.UINT8] = 0xff;
+MASKS[c.UINT16] = 0xffff;
+
+/** Writes the same bytes as `writeNumber` does for each integer. */
+function writePlainIntegers(encoder: ValueEncoder, integers: Int32Array, count: number, p: number): number {
+  const { minFixint } = encoder;
+  let { bytes, view, capacity } = encoder;
+  for (let i = 0; i < count; i++) {
+    if (p + 5 > capacity) {
+      encoder.ensure(p, 5);
+      ({ bytes, view, capacity } = encoder);
+    }
+    const value = integers[i]!;
+    const sign = value >> 31;
+    // All bits are set if the value is not a fixint.
+    const wide = ((value - minFixint) | (0x7f - value)) >> 31;
+    const index = (32 - Math.clz32(value ^ sign) + (sign & 32)) & wide;
+    const width = WIDTHS[index]!;
+    bytes[p] = LEADS[index]! | (value & ~wide);
+    view.setInt32(p + 1, value << (32 - width * 8));
+    p += 1 + width;
+  }
+  return p;
+}
+
+/** Reads integers into `values`, until it is full or the next item is not one. Returns how many were read. */
+function readPlainIntegers(decoder: ValueDecoder, values: unknown[]): number {
+  const { bytes } = decoder;
+  const view = decoder.dataView();
+  const slots = decoder.shapes?.slots.length ?? 0;
+  const last = decoder.end - 5;
+  let { p } = decoder;
+  let i = 0;
+  for (; i < values.length && p <= last; i++) {
+    const lead = bytes[p]!;
+    const size = SIZES[lead]!;
+    if (size === 0 || ((lead - c.FIRST_SLOT) & 0xff) < slots) break;
+    // A fixint's value starts at its first byte, and that of the others at the second.
+    const skip = (1 - size) >>> 31;
+    const value = (view.getInt32(p + skip) >> (32 - (size - skip) * 8)) & MASKS[lead]!;
+    if (lead === c.UINT32 && value < 0) break;
+    values[i] = value;
+    p += size;
+  }
+  decoder.p = p;
+  return i;
 }

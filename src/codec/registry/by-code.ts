@@ -4,8 +4,8 @@ import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
 import { scalarReaders } from "../types/scalars.ts";
 import { sparseArray } from "../types/sparse-array.ts";
-import { symbolReaders } from "../types/symbols.ts";
-import { objectTypes } from "./by-prototype.ts";
+import * as c from "../wire/constants.ts";
+import { objectTypes, typeByPrototype } from "./by-prototype.ts";
 import { withExtras } from "./with-extras.ts";
 
 /** `objectTypes`, plus the types that are not selected by prototype. */
@@ -17,7 +17,6 @@ const types = [...objectTypes, named, sparseArray, withExtras, instance, reduced
 /** Payload readers by extension code, 0 to 255. Negative codes occupy the upper half. */
 export const readerByCode: readonly (PayloadReader | undefined)[] = byCode([
   ...scalarReaders,
-  ...symbolReaders,
   ...types.flatMap(type => (type.kind === "leaf" ? [...type.readers] : [])),
 ]);
 
@@ -36,4 +35,27 @@ function byCode<T>(entries: readonly (readonly [number, T])[]): (T | undefined)[
   const table = new Array<T | undefined>(256).fill(undefined);
   for (const [code, entry] of entries) table[code] = entry;
   return table;
+}
+
+type CodeSupport = typeof import("../functions/index.ts");
+
+const FUNCTION_CODES: ReadonlySet<number> = new Set([c.EXT_FUNCTION, c.EXT_ENVIRONMENT, c.EXT_BINDINGS, c.EXT_BUILTIN]);
+
+let loaded: CodeSupport | undefined;
+
+/** Loads the support for code by value, which few programs need, and registers its types. */
+export function codeSupport(): CodeSupport {
+  if (loaded !== undefined) return loaded;
+  loaded = require("../functions/index.ts") as CodeSupport;
+  for (const type of loaded.codeTypes) {
+    compositeByCode[type.code] = type;
+    for (const prototype of type.prototypes) typeByPrototype.set(prototype, type);
+  }
+  return loaded;
+}
+
+/** Returns the composite type with this extension code, and loads it if necessary. */
+export function compositeOf(code: number): Composite | undefined {
+  if (compositeByCode[code] === undefined && FUNCTION_CODES.has(code)) codeSupport();
+  return compositeByCode[code];
 }

@@ -1,13 +1,15 @@
 import { isHeadersLazy } from "../../runtime/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
-import { ownConstructor } from "../classes/unsupported-reasons.ts";
+import { OpaqueValue } from "../classes/opaque.ts";
+import { isObjectPrototype, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { blob } from "../types/blob.ts";
 import { boxed } from "../types/boxed.ts";
 import { map, nullObject, set } from "../types/collections.ts";
 import { date, replacesDate } from "../types/date.ts";
 import { domException, error, isCodedPrototype } from "../types/error.ts";
-import { opaqueName } from "../types/opaque.ts";
+import { instance } from "../types/instance.ts";
+import { opaqueName, opaqueType } from "../types/opaque.ts";
 import { regexp } from "../types/regexp.ts";
 import { temporal } from "../types/temporal.ts";
 import { arrayBuffer, loneView, sharedBuffer, view } from "../types/views.ts";
@@ -51,7 +53,7 @@ let lacksHeaders = isHeadersLazy;
 for (const type of objectTypes) if (type !== (headers as unknown) || !lacksHeaders) addType(type);
 
 /** Adds the type of Headers to the tables, if that was put off and this prototype may need it. */
-export function addTypesFor(prototype: object): void {
+function addTypesFor(prototype: object): void {
   if (!lacksHeaders || !("append" in prototype && "forEach" in prototype && "Headers" in globalThis)) return;
   lacksHeaders = false;
   addType(headers as unknown as Composite);
@@ -63,7 +65,7 @@ const equivalents = new WeakMap<object, Leaf | Composite | null>();
  * Returns the type for a prototype that stands in for a built-in one: that of a replacement class (fake timers, DOM
  * emulation), or of the built-in class from another realm or from before the global was replaced.
  */
-export function equivalentType(prototype: object): Leaf | Composite | undefined {
+function equivalentType(prototype: object): Leaf | Composite | undefined {
   let known = equivalents.get(prototype);
   if (known === undefined) {
     // Cache the result, because instances of a replacement class may still exist after the global is restored.
@@ -93,4 +95,28 @@ export function isPrototypeOfType(prototype: object, type: Leaf | Composite): bo
   // A type without prototypes has no equivalents.
   if (type.prototypes.length === 0) return false;
   return type.prototypes.includes(prototype) || equivalentType(prototype) === type;
+}
+
+/** Returns an object's extension type, ignoring subclasses and own properties; null for arrays and plain objects. */
+export function baseTypeOf(value: object): Leaf | Composite | null {
+  if (Array.isArray(value)) return null;
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null) return nullObject as Composite;
+  if (isObjectPrototype(prototype)) return null;
+  if (prototype === OpaqueValue.prototype) return opaqueType(value as OpaqueValue);
+  let at: object | null = prototype;
+  for (; at !== null && at !== Object.prototype; at = Object.getPrototypeOf(at) as object | null) {
+    const type = typeByPrototype.get(at) ?? equivalentType(at);
+    if (type !== undefined) return type;
+  }
+  return instance as unknown as Composite;
+}
+
+/** Returns the nearest prototype in the chain that is Array's or has an extension type, or null. */
+export function basePrototypeOf(prototype: object): object | null {
+  addTypesFor(prototype);
+  for (let at: object | null = prototype; at !== null; at = Object.getPrototypeOf(at) as object | null) {
+    if (at === Array.prototype || typeByPrototype.has(at)) return at;
+  }
+  return null;
 }

@@ -1,3 +1,4 @@
+import { isNative } from "../../runtime/is-native.ts";
 import { isOrdinaryArray } from "../../runtime/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass } from "../classes/engine-classes.ts";
@@ -14,19 +15,15 @@ import {
 } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { hasPrivateState } from "../functions/private-state.ts";
-import { isOrdinaryObject } from "../types/builtin-objects.ts";
+import { isOrdinaryObject, lostPrototypeReason } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
-import { reduced, serialized } from "../types/custom.ts";
-import { dirent } from "../types/dirent.ts";
+import { dirent, reduced, serialized } from "../types/custom.ts";
 import { error, isLegacyError, isPlainError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
-import { lostPrototypeReason } from "../types/lost-prototype.ts";
 import { named } from "../types/named.ts";
 import { sharedBuffer } from "../types/views.ts";
-import { baseTypeOf } from "./base.ts";
-import { isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
-import { codeSupport } from "./code-support.ts";
+import { codeSupport } from "./by-code.ts";
+import { baseTypeOf, isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
 import { hasExtras, isArrayPrototype, isOwnArrayPrototype, withExtras } from "./with-extras.ts";
 
 /** Whether an array has no subclass and no named properties, and is extensible. */
@@ -120,3 +117,23 @@ const SHARED =
 
 const PRIVATE_STATE =
   'its class has #private fields or accessors, which the encoder cannot read; give it a method Symbol.for("plasmid.reduce"), or registerSerializer()';
+
+const privateStates = new WeakMap<object, boolean>();
+
+/** Whether a class or a superclass declares #private fields or accessors, which the encoder can't read. Cached. */
+function hasPrivateState(type: object): boolean {
+  let hides = privateStates.get(type);
+  if (hides === undefined) {
+    const parent = Object.getPrototypeOf(type) as object | null;
+    hides = declaresPrivate(type) || (typeof parent === "function" && hasPrivateState(parent));
+    privateStates.set(type, hides);
+  }
+  return hides;
+}
+
+function declaresPrivate(type: object): boolean {
+  if (typeof type !== "function" || isNative(type as never)) return false;
+  // The regular expression avoids loading the parser for classes that contain no private names.
+  if (!/#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type))) return false;
+  return (require("../functions/source.ts") as typeof import("../functions/source.ts")).sourceOf(type).hasPrivateState;
+}

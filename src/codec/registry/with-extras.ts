@@ -10,11 +10,10 @@ import type { DecodeContext, TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { isPlainError } from "../types/error.ts";
 import { indexCount, isFarIndex, setProperty } from "../types/property.ts";
-import { symbolReason } from "../types/symbols.ts";
+import { symbolReason } from "../types/scalars.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { basePrototypeOf, baseTypeOf } from "./base.ts";
-import { isPrototypeOfType } from "./by-prototype.ts";
+import { basePrototypeOf, baseTypeOf, isPrototypeOfType } from "./by-prototype.ts";
 
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;

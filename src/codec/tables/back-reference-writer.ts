@@ -5,10 +5,9 @@ import * as c from "../wire/constants.ts";
 import type { MessageFormat } from "../wire/header.ts";
 import { MIN_FIXINT } from "../wire/output.ts";
 import { ReusableOutput } from "../wire/reusable-output.ts";
-import { FirstStrings } from "./first-strings.ts";
 import { Memo } from "./memo.ts";
 import type { Layout } from "./pending-list.ts";
-import { borrowStringTable, returnStringTable, type StringTable } from "./string-table.ts";
+import { borrowStringTable, FirstStrings, returnStringTable, type StringTable } from "./string-table.ts";
 
 /** A message stays plain MessagePack until shapes and repeated strings would have saved this many bytes. */
 const MIN_SAVED_BYTES = 64;

@@ -145,3 +145,45 @@ export function returnStringTable(table: StringTable): void {
   table.clear();
   spare = table;
 }
+
+const MAX_FIRST_STRINGS = 16;
+/** Limits the wasted work: `FirstStrings` can tell that a string is a repeat only after it has been written. */
+const MAX_FIRST_LENGTH = 1024;
+
+/**
+ * Holds a message's first strings while hashes of their written bytes prove them distinct. A small message then needs
+ * no `StringTable`, which is slow for decoded strings: they are slices, and reading a character of one copies it.
+ */
+export class FirstStrings {
+  private count = 0;
+  private readonly hashes = new Int32Array(MAX_FIRST_STRINGS);
+  private readonly strings: string[] = new Array(MAX_FIRST_STRINGS).fill("");
+  /** For each string, how many precede it in the message. */
+  private readonly positions = new Uint32Array(MAX_FIRST_STRINGS);
+
+  accepts(text: string): boolean {
+    return this.count < MAX_FIRST_STRINGS && text.length <= MAX_FIRST_LENGTH;
+  }
+
+  /** Adds a string that takes at least four bytes, from `p` to `end`. Returns false instead if it may be a repeat. */
+  add(text: string, position: number, view: DataView, p: number, end: number): boolean {
+    const { count, hashes } = this;
+    const middle = view.getInt32(p + ((end - p - 4) >> 1), true);
+    const hash = Math.imul(middle, 0x9e3779b1) ^ view.getInt32(end - 4, true) ^ (end - p);
+    for (let i = 0; i < count; i++) if (hashes[i] === hash) return false;
+    hashes[count] = hash;
+    this.strings[count] = text;
+    this.positions[count] = position;
+    this.count++;
+    return true;
+  }
+
+  copyTo(table: StringTable): void {
+    for (let i = 0; i < this.count; i++) table.add(this.strings[i]!, this.positions[i]!);
+  }
+
+  /** Releases the strings. */
+  clear(): void {
+    while (this.count > 0) this.strings[--this.count] = "";
+  }
+}

@@ -5,6 +5,7 @@ import {
   candidatesBySize,
   hasNoNativeState,
   hasPlainSignature,
+  isCertainlyPlain,
   isEmptyObject,
   isNotBuiltin,
   MAX_SIZE,
@@ -12,6 +13,8 @@ import {
 import { hasIndexes } from "../../runtime/index-keys.ts";
 import { nativeClassOf } from "../../runtime/native-class.ts";
 import { shallowSizeOf } from "../../runtime/object-size.ts";
+import { getterOf } from "../classes/intrinsics.ts";
+import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { blob } from "./blob.ts";
 import { boxed } from "./boxed.ts";
@@ -115,7 +118,7 @@ function isOrdinaryOfSize(object: object, keys: readonly string[], bytes: number
 }
 
 /** Identifies a supported built-in by its internal slots, ignoring its prototype. `keys` are its own keys. */
-export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]): Type | undefined {
+function builtinTypeOf(object: object, keys: readonly (string | symbol)[]): Type | undefined {
   // Test for RegExps and boxed strings directly, because their non-enumerable property skews the size estimate.
   if (keys.length !== Object.keys(object).length) {
     if (types.isRegExp(object)) return regexp as unknown as Type;
@@ -125,7 +128,7 @@ export function builtinTypeOf(object: object, keys: readonly (string | symbol)[]
 }
 
 /** Returns the object's native class if it has state that can't be encoded, or null. `keys` must not be empty. */
-export function unknownNativeClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
+function unknownNativeClassOf(object: object, keys: readonly (string | symbol)[]): string | null {
   const names = keys.length - indexCount(keys);
   return hasNoNativeState(object, keys, shallowSizeOf(object), names) ? null : nativeClassOf(object);
 }
@@ -137,4 +140,36 @@ function typeOfSize(object: object, size: number): Type | undefined {
   const sized = bySize[Math.min(Math.max(size, 0), MAX_SIZE)]!;
   for (let i = 0; i < sized.length; i++) if (sized[i]!.is(object)) return sized[i]!.type;
   return undefined;
+}
+
+/** Returns a typed array's class name even if its prototype was replaced, and undefined for other values. */
+const arrayName = getterOf<ArrayBufferView, string | undefined>(Uint8Array.prototype, Symbol.toStringTag);
+
+/**
+ * Detects a built-in whose prototype was replaced, which would otherwise be encoded as a plain object and lose its
+ * internal data. Returns the reason to reject it, or null.
+ */
+export function lostPrototypeReason(value: object): string | null {
+  if (isCertainlyPlain(value)) return null;
+  const prototype = prototypeReason(value);
+  if (prototype !== null) return prototype;
+  const keys = Reflect.ownKeys(value);
+  const type = builtinTypeOf(value, keys);
+  if (type !== undefined) {
+    // All views share one extension type, so take the class name from the view itself.
+    const name = ArrayBuffer.isView(value)
+      ? (arrayName.call(value) ?? "DataView")
+      : ownConstructor(type.prototypes[0]!)?.name;
+    return `it is a ${name} that lost its prototype; restore it with Object.setPrototypeOf(value, ${name}.prototype), or copy its data`;
+  }
+  if (keys.length > 0) {
+    const name = unknownNativeClassOf(value, keys);
+    return (
+      name && `it lost its prototype, and holds the native state of class ${name}; copy its properties: { ...value }`
+    );
+  }
+  // No properties, yet it failed the plain object check, so it probably has native state.
+  const parent = Object.getPrototypeOf(value) as object | null;
+  if (parent !== null && parent !== Object.prototype && nativeClassOf(value) === null) return null;
+  return "it lost its prototype, and holds native state, which cannot leave this process; leave it out";
 }

@@ -1,10 +1,41 @@
 import { MAX_STRING_LENGTH } from "../../runtime/object-size.ts";
-import type { DecodeContext } from "../context.ts";
+import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { PayloadReader } from "../extension.ts";
-import { bigIntFromBytes, bigIntToBytes, fitsInt64 } from "../wire/bigint.ts";
 import * as c from "../wire/constants.ts";
 import type { Output } from "../wire/output.ts";
 import { TOO_LONG } from "../wire/text.ts";
+
+// BigInts are big-endian two's complement. Readers accept any length. Writers use 8 bytes, or more if necessary.
+
+const MIN_INT64 = -(2n ** 63n);
+const MAX_INT64 = 2n ** 63n - 1n;
+
+function fitsInt64(value: bigint): boolean {
+  return value >= MIN_INT64 && value <= MAX_INT64;
+}
+
+/** Returns the shortest encoding. Runs in linear time, because converting to hex needs no division. */
+function bigIntToBytes(value: bigint): Uint8Array {
+  const magnitude = value < 0n ? -value - 1n : value;
+  let digits = magnitude.toString(16);
+  if (digits.length % 2 === 1) digits = `0${digits}`;
+  // The top bit is the sign: a magnitude that reaches it needs one more byte.
+  if (digits.charCodeAt(0) >= 0x38) digits = `00${digits}`;
+  const bytes = Uint8Array.fromHex(digits);
+  if (value < 0n) for (let i = 0; i < bytes.length; i++) bytes[i] = ~bytes[i]!;
+  return bytes;
+}
+
+/**
+ * Decodes a two's complement BigInt. An empty array decodes as 0.
+ *
+ * @throws RangeError if the value exceeds the maximum BigInt size.
+ */
+export function bigIntFromBytes(bytes: Uint8Array): bigint {
+  if (bytes.length === 0) return 0n;
+  const magnitude = BigInt(`0x${bytes.toHex()}`);
+  return bytes[0]! < 0x80 ? magnitude : magnitude - (1n << BigInt(bytes.length * 8));
+}
 
 /** Writes a BigInt, always as an extension, because a MessagePack integer would decode as a number. */
 export function writeBigInt(output: Output, value: bigint, p: number): number {
@@ -56,8 +87,50 @@ export function readWideText(decoder: DecodeContext, size: number): string {
 
 const PIECE_BYTES = 1 << 28;
 
+const REGISTERED = 0;
+const WELL_KNOWN = 1;
+
+const wellKnown = new Map<string, symbol>();
+const wellKnownNames = new Map<symbol, string>();
+for (const name of Object.getOwnPropertyNames(Symbol)) {
+  const value = (Symbol as unknown as Record<string, unknown>)[name];
+  if (typeof value !== "symbol") continue;
+  wellKnown.set(name, value);
+  wellKnownNames.set(value, name);
+}
+
+/** Why a symbol can't be written; null if it can. */
+export function symbolReason(value: symbol): string | null {
+  if (Symbol.keyFor(value) !== undefined || wellKnownNames.has(value)) return null;
+  return "it is unique to this process; use Symbol.for(), or a string";
+}
+
+/** Writes a registered or well-known symbol: a kind byte, then its key or name. */
+export function writeSymbol(encoder: EncodeContext, value: symbol, p: number): number {
+  const key = Symbol.keyFor(value);
+  const name = key ?? wellKnownNames.get(value);
+  if (name === undefined) encoder.refuse(value);
+  const q = encoder.writeByte(
+    key === undefined ? WELL_KNOWN : REGISTERED,
+    encoder.writeOpenExtHeader(c.EXT_SYMBOL, 0, p),
+  );
+  const end = encoder.writeString(name, q);
+  encoder.closeExt(p, end);
+  return end;
+}
+
+function readSymbol(decoder: DecodeContext): symbol {
+  const start = decoder.p;
+  const kind = decoder.readByte();
+  if (kind > WELL_KNOWN) decoder.fail(`unknown kind of symbol ${kind}`, start);
+  const name = decoder.readKey() ?? decoder.fail("a symbol's name must be a string");
+  if (kind === REGISTERED) return Symbol.for(name);
+  return wellKnown.get(name) ?? decoder.fail(`there is no symbol Symbol.${name} here`, start);
+}
+
 export const scalarReaders: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReader>([
   [c.EXT_CONSTANT, readConstant],
   [c.EXT_BIGINT, readBigInt],
   [c.EXT_WIDE_TEXT, readWideText],
+  [c.EXT_SYMBOL, readSymbol],
 ]);

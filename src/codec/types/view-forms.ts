@@ -1,9 +1,8 @@
 // The encodings of a view: with inline bytes, with an out-of-band buffer, or with a back reference to its buffer.
 
 import { isDetached } from "../buffers/buffer-fields.ts";
-import type { BufferRanges } from "../buffers/buffer-ranges.ts";
 import { ELEMENT_BYTES, KIND_UINT8 } from "../buffers/typed-array.ts";
-import type { Extent } from "../buffers/used-ranges.ts";
+import type { BufferRanges, Extent } from "../buffers/used-ranges.ts";
 import type { EncodeContext } from "../context.ts";
 import * as c from "../wire/constants.ts";
 import { failResized } from "../wire/deferred-chunks.ts";

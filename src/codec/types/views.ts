@@ -8,13 +8,15 @@ import {
   lengthOfBuffer,
   maxLengthOfBuffer,
 } from "../buffers/buffer-fields.ts";
-import { shortView } from "../buffers/short-view.ts";
-import { bareView, isOutOfBounds, tracksLength } from "../buffers/tracking.ts";
 import {
+  bareView,
   ELEMENT_BYTES,
+  isOutOfBounds,
   KIND_UINT8,
   makeTrackingView,
   makeView,
+  shortView,
+  tracksLength,
   VIEW_PROTOTYPES,
   viewKind,
   viewName,

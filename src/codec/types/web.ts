@@ -1,12 +1,12 @@
 import { isHeadersLazy, wrongReceiverTest } from "../../runtime/native-class.ts";
 import { searchParamsOf } from "../classes/engine-classes.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
+import type { MessageState } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { entryStep } from "../wire/path.ts";
 import { reduced } from "./custom.ts";
 import { isEmptyAndExtensible } from "./property.ts";
-import { UrlLinks } from "./url-links.ts";
 
 // Preloads such as happy-dom replace these classes with polyfills that lack the internal slots. Their instances are
 // read through their methods, and the decoder constructs whichever class is the current global.
@@ -155,4 +155,33 @@ function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): O
       return true;
     },
   };
+}
+
+/** Tracks which URLSearchParams in a message belong to a URL in the same message. */
+class UrlLinks implements MessageState {
+  /** Set when a URL is found after its `searchParams` were written without it. */
+  needsSecondPass = false;
+  private readonly owners = new Map<object, URL>();
+  /** URLs whose `searchParams` have not been read yet; reading the property allocates an object. */
+  private readonly urls: URL[] = [];
+  /** URLSearchParams that were written before the encoder saw a URL that owns them. */
+  private readonly unowned = new Set<object>();
+
+  add(url: URL): void {
+    if (this.unowned.size === 0) {
+      this.urls.push(url);
+      return;
+    }
+    const params = searchParamsOf(url);
+    this.owners.set(params, url);
+    if (this.unowned.delete(params)) this.needsSecondPass = true;
+  }
+
+  /** Returns the URL that owns `params`, or undefined if the encoder has not seen it. */
+  ownerOf(params: object): URL | undefined {
+    for (const url of this.urls.splice(0)) this.owners.set(searchParamsOf(url), url);
+    const owner = this.owners.get(params);
+    if (owner === undefined) this.unowned.add(params);
+    return owner;
+  }
 }

@@ -2,7 +2,7 @@ import { nameOf } from "../../codec/classes/names.ts";
 import { constructorOf, UnsupportedValue } from "../../codec/classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../../codec/context.ts";
 import { isReference } from "../../codec/graph/unsupported-value.ts";
-import { baseTypeOf } from "../../codec/registry/base.ts";
+import { baseTypeOf } from "../../codec/registry/by-prototype.ts";
 import { typeOf } from "../../codec/registry/select.ts";
 import { FROZEN, integrityLevelOf, withExtras } from "../../codec/registry/with-extras.ts";
 import { nullObject } from "../../codec/types/collections.ts";
