@@ -2,8 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { parseSize } from "../src/base/size.ts";
-import { attributedImports, rewrite } from "../src/capture/rewrite.ts";
-import { stripDocComments } from "../src/capture/shorten.ts";
+import { attributedImports, rewrite, stripDocComments } from "../src/capture/rewrite.ts";
 import { collectSettings, resolveSettings } from "../src/server/settings/resolve.ts";
 import { temporaryFolder } from "./support/program.ts";
 

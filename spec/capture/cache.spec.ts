@@ -11,8 +11,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { Cache } from "../../src/capture/cache.ts";
-import { FileLog } from "../../src/capture/file-log.ts";
+import { Cache, FileLog } from "../../src/capture/cache.ts";
 import { Sources } from "../../src/capture/sources.ts";
 import { logName, versionOf } from "../../src/capture/start.ts";
 import { runProgram, temporaryFolder } from "../support/program.ts";

@@ -3,8 +3,8 @@ import type { PlasmidError } from "../../src/base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { isCollection } from "../../src/formats/collections.ts";
 import { entryAt, entryOf } from "../../src/formats/entry.ts";
-import { isJson } from "../../src/formats/is-json.ts";
 import { collectionJson, toJson } from "../../src/formats/to-json.ts";
+import { isJson } from "../../src/formats/write-json.ts";
 import fc from "../support/fast-check.ts";
 import { damaged, MARK } from "./damaged-collection.ts";
 

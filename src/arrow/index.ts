@@ -10,10 +10,9 @@ import { Apache, type ApacheArrow } from "./apache.ts";
 import { checkBatches } from "./check.ts";
 import { type Flechette, FlechetteLibrary, type FlechetteOptions } from "./flechette.ts";
 import { IpcReader } from "./ipc/read.ts";
-import type { Library } from "./library.ts";
+import { type Library, viewFieldsOf } from "./library.ts";
 import type { StoredBatch, StoredSchema } from "./stored.ts";
 import { trimBuffers } from "./trim-buffers.ts";
-import { viewFieldsOf } from "./view-fields.ts";
 
 export type { ApacheArrow } from "./apache.ts";
 export type { Flechette, FlechetteOptions } from "./flechette.ts";

@@ -1,7 +1,7 @@
 import { ADVICE } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
 import * as exported from "./errors.ts";
-import { hideOwnFrames } from "./own-frames.ts";
+import { hideOwnFrames } from "./package-root.ts";
 import { type ProcessId, pidLabel } from "./process-id.ts";
 import { formatBytes } from "./size-text.ts";
 

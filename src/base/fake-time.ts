@@ -1,8 +1,7 @@
 import { isNative } from "../runtime/is-native.ts";
 import { unixMs } from "../runtime/process.ts";
 import { now } from "./clock.ts";
-import { areTimersReplaced } from "./real-clock.ts";
-import { areClocksStopped } from "./stopped-clocks.ts";
+import { areClocksStopped, areTimersReplaced } from "./real-clock.ts";
 
 /** A margin added when switching between real and fake time, so that rounding never makes time go backwards. */
 const RESOLUTION_MS = 1;

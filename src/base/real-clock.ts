@@ -1,7 +1,6 @@
 import { isNative } from "../runtime/is-native.ts";
-import { uptimeMs } from "../runtime/process.ts";
+import { unixMs, uptimeMs } from "../runtime/process.ts";
 import { startSpareTimer } from "../runtime/spare-timer.ts";
-import { areClocksStopped, isMarked, unstoppable } from "./stopped-clocks.ts";
 
 // The runtime's clock and timers, captured when the package loads. An application's tests may replace the globals with
 // fake timers that stand still, so that no wait would ever end. If they were already fake when the package loaded, this
@@ -9,6 +8,8 @@ import { areClocksStopped, isMarked, unstoppable } from "./stopped-clocks.ts";
 
 const { clearTimeout, performance, setImmediate, setTimeout } = globalThis;
 const readClock = performance.now;
+/** Whether fake timers were on at load. On Bun 1.5, the `setTimeout` above then looks fake even after they are off. */
+const wasLoadedStopped = isMarked(setTimeout);
 const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(isOriginal);
 const isImmediateReal = isOriginal(setImmediate);
 
@@ -88,4 +89,29 @@ function startWaiter(work: () => void, ms: number): Timeout {
     Atomics.notify(cell, 0);
   };
   return createTimeout(cancel);
+}
+
+/**
+ * Whether bun:test's `jest.useFakeTimers()` is on, which stops even clocks and timers that were captured earlier. Bun
+ * 1.4 marks the original `setTimeout` as fake, while Bun 1.5 replaces the global with a marked function.
+ */
+export function areClocksStopped(): boolean {
+  return isMarked(globalThis.setTimeout) || (isMarked(setTimeout) && !wasLoadedStopped);
+}
+
+/** Whether `timer` is a `setTimeout` that bun:test has faked, which it marks with `clock: true`. */
+function isMarked(timer: unknown): boolean {
+  return (timer as { clock?: unknown } | undefined)?.clock === true;
+}
+
+/** Wraps the millisecond clock `read` so that it keeps running while fake timers have stopped it. */
+export function unstoppable(read: () => number): () => number {
+  const origin = unixMs() - read();
+  // If fake timers are on now, `read` will jump when they are removed. The first call after that computes `shift`.
+  let shift = areClocksStopped() ? undefined : 0;
+  return () => {
+    if (areClocksStopped()) return unixMs() - origin;
+    shift ??= unixMs() - origin - read();
+    return read() + shift;
+  };
 }

@@ -1,7 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Cache } from "./cache.ts";
-import { CLOCK_STEP_MS, FileLog } from "./file-log.ts";
+import { Cache, CLOCK_STEP_MS, FileLog } from "./cache.ts";
 import {
   type Closed,
   changedAt,

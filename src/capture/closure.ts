@@ -2,8 +2,7 @@ import type { Class, Function as FunctionNode, Node, ObjectExpression } from "ac
 import type { Variable } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
 import { childrenOf } from "../codec/functions/parser.ts";
-import { usesJsx } from "./jsx.ts";
-import type { Module } from "./module.ts";
+import { type Module, usesJsx } from "./module.ts";
 
 /** A function or class, and what it closes over. */
 export interface Closure {

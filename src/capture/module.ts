@@ -2,7 +2,6 @@ import type { Node, Parser, Program } from "acorn";
 import type { Scope, ScopeManager } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
 import { childrenOf } from "../codec/functions/parser.ts";
-import { type JsxRuntime, jsxRuntimeOf, usesJsx } from "./jsx.ts";
 import { stripTypes } from "./strip-types.ts";
 import { correctAssertedArrows } from "./syntax.ts";
 
@@ -87,4 +86,29 @@ function isMainCheck({ text, parents }: Module, node: Node): boolean {
   const parent = parents.get(node);
   const comparison = parent?.type === "MemberExpression" ? parents.get(parent) : parent;
   return comparison !== undefined && MAIN_CHECK.test(text.slice(comparison.start, comparison.end));
+}
+
+/** The functions that compiled JSX calls. Bun imports them under its own names. */
+export interface JsxRuntime {
+  /** The module that exports them: `react/jsx-dev-runtime`. */
+  readonly module: string;
+  /** Maps each name in transpiled code to the name of the export. */
+  readonly names: ReadonlyMap<string, string>;
+}
+
+const NAME = /\b(jsxDEV|jsxs?|Fragment)_[0-9a-z]{8}\b/g;
+
+/** Transpiles the module to find the JSX runtime functions that it calls. Returns null if there are none. */
+function jsxRuntimeOf(text: string): JsxRuntime | null {
+  const compiled = new Bun.Transpiler({ loader: "tsx" }).transformSync(text);
+  const names = new Map([...compiled.matchAll(NAME)].map(([name, exported]) => [name, exported!]));
+  if (names.size === 0) return null;
+  const source = /@jsxImportSource\s+(\S+)/.exec(text)?.[1] ?? "react";
+  const isDevelopment = [...names.values()].includes("jsxDEV");
+  return { module: `${source}/jsx-${isDevelopment ? "dev-" : ""}runtime`, names };
+}
+
+/** Whether a node or any of its descendants is JSX. */
+export function usesJsx(node: Node): boolean {
+  return /^JSX(Element|Fragment)$/.test(node.type) || childrenOf(node).some(usesJsx);
 }

@@ -1,12 +1,10 @@
 import type { Class, Function as FunctionNode, Node, ObjectExpression, Property } from "acorn";
 import type { Variable } from "eslint-scope";
-import { applyEdits, type Edit } from "../codec/functions/edits.ts";
+import { applyEdits, blank, type Edit } from "../codec/functions/edits.ts";
 import { type Cell, cellsOf, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass } from "./closure.ts";
 import { isModule, type Module, parseModule } from "./module.ts";
-import { inferredName } from "./naming.ts";
-import { stripDocComments } from "./shorten.ts";
-import { skipTrivia } from "./syntax.ts";
+import { inferredName, skipTrivia } from "./syntax.ts";
 
 const CAPTURE = "$plasmidCapture";
 const SCOPE = "$plasmidScope";
@@ -260,4 +258,23 @@ function declaration({ name, variables, outer, isTop }: Cell): string {
 
 function isMethod(property: Property): boolean {
   return property.method || property.kind !== "init";
+}
+
+/** Matches a doc comment at the start of a line. An unclosed one matches to the end, to avoid quadratic time. */
+const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?(?:\*\/|(?![\s\S]))/gm;
+
+/** Comments that affect tools, which must be kept. */
+const HAS_EFFECT = /@jsx|@bun|@license|@preserve|PURE__|NO_SIDE_EFFECTS__/;
+
+/** Strips doc comments so that Bun parses less at each startup. Line numbers are preserved. */
+export function stripDocComments(text: string, transpiler: Bun.Transpiler): string {
+  // Skip modules that may use macros, because the check below transpiles the module, which would run them.
+  if (/\bmacro\b/.test(text)) return text;
+  const shorter = text.replace(DOCUMENTATION, comment => (HAS_EFFECT.test(comment) ? comment : blank(comment)));
+  try {
+    // The pattern can also match inside a string, so check that the transpiled code is unchanged.
+    return transpiler.transformSync(shorter) === transpiler.transformSync(text) ? shorter : text;
+  } catch {
+    return text;
+  }
 }

@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { Cache } from "./cache.ts";
-import { FileLog } from "./file-log.ts";
+import { type Cache, FileLog } from "./cache.ts";
 import {
   bytesOf,
   CONSUMED,

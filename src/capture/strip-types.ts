@@ -21,7 +21,7 @@ const TYPES = new Set([
   "predicate",
 ]);
 
-type Loose = Node & Record<string, unknown>;
+export type Loose = Node & Record<string, unknown>;
 
 /**
  * Strips TypeScript syntax from a tree, preserving offsets. Enums and namespaces become plain variables; namespace

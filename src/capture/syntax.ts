@@ -1,5 +1,6 @@
 import type { Function as FunctionNode, Node } from "acorn";
 import { childrenOf } from "../codec/functions/parser.ts";
+import type { Loose } from "./strip-types.ts";
 
 /**
  * Fixes the start offset of the arrow function in `<any>(() => k)`. The parser mistakes the type assertion for the
@@ -34,4 +35,49 @@ export function skipTrivia(text: string, from: number): number {
   TRIVIA.lastIndex = from;
   while (TRIVIA.test(text)) end = TRIVIA.lastIndex;
   return end;
+}
+
+/**
+ * Returns the name that JavaScript infers for an anonymous function or class, quoted as a property key. Wrapping the
+ * function in an object with that key preserves the name. Returns "" if no name is inferred, and null if the name is
+ * known only at run time.
+ */
+export function inferredName(node: Node, parents: ReadonlyMap<Node, Node>): string | null {
+  const parent = parents.get(node) as Loose;
+  switch (parent.type) {
+    case "VariableDeclarator":
+      return quotedName(parent.id as Loose);
+    case "AssignmentExpression":
+    case "AssignmentPattern":
+      return parent.right === node ? quotedName(parent.left as Loose) : "";
+    case "Property":
+    case "PropertyDefinition":
+      return parent.value === node ? keyOf(parent) : "";
+    case "ExportDefaultDeclaration":
+      return '"default"';
+    case "JSXExpressionContainer":
+      return attributeOf(parents.get(parent) as Loose);
+    default:
+      return "";
+  }
+}
+
+function quotedName(target: Loose): string {
+  return target.type === "Identifier" ? JSON.stringify(target.name) : "";
+}
+
+/** Returns the quoted name of a JSX attribute, or "" for other nodes. Attributes compile to object properties. */
+function attributeOf(holder: Loose): string {
+  if (holder.type !== "JSXAttribute") return "";
+  const id = holder.name as Loose;
+  const name = id.type === "JSXNamespacedName" ? `${(id.namespace as Loose).name}:${(id.name as Loose).name}` : id.name;
+  return name === "__proto__" ? "" : JSON.stringify(name);
+}
+
+function keyOf(parent: Loose): string | null {
+  const key = parent.key as Loose;
+  if (parent.computed === true) return null;
+  if (key.type === "PrivateIdentifier") return JSON.stringify(`#${key.name}`);
+  const name = key.type === "Identifier" ? key.name : key.value;
+  return name === "__proto__" || typeof name === "bigint" ? null : JSON.stringify(String(name));
 }

@@ -1,4 +1,13 @@
 import type { Name } from "../codec/classes/callable.ts";
+import { nameOf } from "../codec/classes/names.ts";
+import { constructorOf, UnsupportedValue } from "../codec/classes/unsupported-reasons.ts";
+import type { TypeOptions } from "../codec/context.ts";
+import { isReference } from "../codec/graph/unsupported-value.ts";
+import { baseTypeOf } from "../codec/registry/by-prototype.ts";
+import { typeOf } from "../codec/registry/select.ts";
+import { FROZEN, integrityLevelOf, withExtras } from "../codec/registry/with-extras.ts";
+import { nullObject } from "../codec/types/collections.ts";
+import { instance } from "../codec/types/instance.ts";
 import * as f from "./format.ts";
 
 /** An object's class, null prototype or frozen state. Plain objects have null instead of a `Kind`. */
@@ -17,4 +26,39 @@ export function isSameKind(a: Kind | null, b: Kind | null): boolean {
   return (
     a.traits === b.traits && a.className?.name === b.className?.name && a.className?.module === b.className?.module
   );
+}
+
+/** Must match the options of the encoder of embedded messages. */
+const TYPE_OPTIONS: TypeOptions = { code: false, plainErrors: false };
+
+/**
+ * Returns the kind of an object that is not an array, if the codec would write nothing else but its enumerable
+ * properties. Otherwise, the object needs a message, and the result is null.
+ */
+export function kindOf(object: object, prototype: object | null): Kind | null {
+  let type = codecTypeOf(object, prototype);
+  let traits = 0;
+  if (type === withExtras && Object.isFrozen(object) && Reflect.ownKeys(object).length === Object.keys(object).length) {
+    type = baseTypeOf(object);
+    traits = f.IS_FROZEN;
+    if (type === null) return { traits, className: null };
+  }
+  if (type === nullObject) return { traits: traits | f.HAS_NO_PROTOTYPE, className: null };
+  return type === instance ? { traits: traits | f.HAS_CLASS, className: nameOf(constructorOf(object)!)! } : null;
+}
+
+/** Whether an array or Date with this many own keys differs from a plain one only by being frozen. */
+export function isOnlyFrozen(object: object, keys: number): boolean {
+  if (integrityLevelOf(object) !== FROZEN || Reflect.ownKeys(object).length !== keys) return false;
+  return codecTypeOf(object, Object.getPrototypeOf(object)) === withExtras;
+}
+
+/** Returns undefined for a ref, and for an object that the encoder will reject with a full explanation. */
+function codecTypeOf(object: object, prototype: object | null): unknown {
+  try {
+    return isReference(object) ? undefined : typeOf(object, prototype, TYPE_OPTIONS);
+  } catch (error) {
+    if (error instanceof UnsupportedValue) return undefined;
+    throw error;
+  }
 }

@@ -4,8 +4,7 @@ import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/c
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
 import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
-import { contentsProperty } from "./contents.ts";
-import { INSPECT, inspectEntries } from "./inspect.ts";
+import { contentsProperty, INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
 import { arrayIndexOf, follow, GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { ENTRIES, Entries, type Source, WHOLE } from "./read/entries.ts";

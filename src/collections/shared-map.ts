@@ -3,8 +3,7 @@ import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/c
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
 import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
-import { canonicalOrder, contentsProperty } from "./contents.ts";
-import { INSPECT, inspectEntries } from "./inspect.ts";
+import { canonicalOrder, contentsProperty, INSPECT, inspectEntries } from "./inspect.ts";
 import { mapJson } from "./json.ts";
 import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
 import { GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
@@ -29,8 +28,8 @@ import {
   type Stream,
 } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
+import { newLayerBuilder } from "./versions/merge.ts";
 import { plainLayout, storedLayout } from "./versions/stored.ts";
-import { newLayerBuilder } from "./versions/table-writer.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));

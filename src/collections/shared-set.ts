@@ -3,8 +3,7 @@ import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/c
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
 import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
-import { canonicalOrder, contentsProperty } from "./contents.ts";
-import { INSPECT, inspectEntries } from "./inspect.ts";
+import { canonicalOrder, contentsProperty, INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
 import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
 import { ENTRIES, Entries, type Source } from "./read/entries.ts";
@@ -29,8 +28,8 @@ import {
 } from "./set-operations.ts";
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
+import { newLayerBuilder } from "./versions/merge.ts";
 import { plainLayout, storedLayout } from "./versions/stored.ts";
-import { newLayerBuilder } from "./versions/table-writer.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));

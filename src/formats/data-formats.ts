@@ -8,10 +8,9 @@ import type { TensorData } from "../tensor/dtype.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
 import { fromArrow, isTable, toArrow, toArrowPieces } from "./arrow.ts";
-import { isJson } from "./is-json.ts";
 import { parseJson } from "./parse-json.ts";
 import type { Pieces } from "./pieces.ts";
-import { writeJson } from "./write-json.ts";
+import { isJson, writeJson } from "./write-json.ts";
 
 /** A serialization format for values. */
 export interface DataFormat {

@@ -5,12 +5,10 @@ import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import type { Collection } from "./collections.ts";
-import { isJson } from "./is-json.ts";
 import { keyToJson } from "./json-keys.ts";
-import { opaqueParts } from "./opaque-parts.ts";
 import { int64Json, Scalar } from "./scalars.ts";
-import { isTemporal } from "./value-text.ts";
-import { numberJson, writeJson } from "./write-json.ts";
+import { isTemporal, opaqueParts } from "./value-text.ts";
+import { isJson, numberJson, writeJson } from "./write-json.ts";
 
 export interface JsonOptions {
   /** Spaces per level. Default: everything on one line. */

@@ -1,7 +1,7 @@
 /** The output formats that `plasmid get -o FILE` can infer from the extension of FILE. */
 import { extname } from "node:path";
-import { isJson } from "../../formats/is-json.ts";
 import { parseJson, parseJsonLines } from "../../formats/parse-json.ts";
+import { isJson } from "../../formats/write-json.ts";
 import { Failure } from "./command.ts";
 import { report } from "./output.ts";
 

@@ -3,8 +3,7 @@ import { padCells } from "../../base/table.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
-import { opaqueParts } from "../../formats/opaque-parts.ts";
-import { cellText, elementAt, isTemporal, primitiveText } from "../../formats/value-text.ts";
+import { cellText, elementAt, isTemporal, opaqueParts, primitiveText } from "../../formats/value-text.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { printable, printableLines } from "./output.ts";
 

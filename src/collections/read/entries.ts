@@ -6,7 +6,7 @@ import type { Layered, Layout } from "../format.ts";
 import { isKey, type Key, pathOfKey } from "../keys.ts";
 import type { Step } from "../path.ts";
 import { layeredProblem, layoutProblem } from "./layout.ts";
-import { PositionIterator } from "./position-iterator.ts";
+import { PositionIterator } from "./positions.ts";
 import { Stack } from "./stack.ts";
 import { Table } from "./table.ts";
 

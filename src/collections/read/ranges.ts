@@ -4,8 +4,7 @@ import { checkOptions, isCount, isOptions, showValue } from "../../base/argument
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { compareKeys, hasPrefix, isArrayKey, isKey, isSameKind, KEY_TYPES, type Key } from "../keys.ts";
-import { PositionIterator } from "./position-iterator.ts";
-import { partitionPoint } from "./positions.ts";
+import { PositionIterator, partitionPoint } from "./positions.ts";
 
 /** The options of `range` and `withPrefix`. */
 export interface RangeOptions {

@@ -6,8 +6,7 @@ import { partitionPoint } from "../read/positions.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import type { Builder } from "../write/builder.ts";
-import { merge, mergeStart } from "./merge.ts";
-import { finishLayer, newLayerBuilder } from "./table-writer.ts";
+import { finishLayer, merge, mergeStart, newLayerBuilder } from "./merge.ts";
 
 /** Returns a new version with the entries in `builder` added or replaced. */
 export function withEntries(stack: Stack, builder: Builder): Stack {

@@ -1,8 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { noteGarbage } from "../../gc/thread.ts";
 import * as f from "../format.ts";
-import { copyBytes } from "./copy-bytes.ts";
-import { free } from "./free.ts";
+import { copyBytes, free } from "./byte-writer.ts";
 
 /** The first chunk doubles up to this size. Later ones never move, so that building needs no second copy of the data. */
 const MAX_MOVED_BYTES = 1 << 20;

@@ -3,7 +3,6 @@ import type { SizeLimit } from "../../codec/wire/output.ts";
 import { utf8Length, utf8Write } from "../../codec/wire/text.ts";
 import * as f from "../format.ts";
 import type { Key, ScalarKey } from "../keys.ts";
-import { free } from "./free.ts";
 
 const utf16Write = Buffer.prototype.ucs2Write as (this: Uint8Array, text: string, offset: number) => number;
 /** Up to this length, a loop copies an ASCII string faster than a native call. */
@@ -159,4 +158,28 @@ export class ByteWriter {
     }
     return union < 0x80;
   }
+}
+
+/** Up to this size, a loop is faster than creating views for a native copy. */
+const MAX_LOOPED_BYTES = 256;
+
+export function copyBytes(source: DataView, from: number, target: DataView, to: number, size: number): void {
+  if (size > MAX_LOOPED_BYTES) {
+    bytesOf(target, to, size).set(bytesOf(source, from, size));
+  } else if (size < 4) {
+    for (let i = 0; i < size; i++) target.setUint8(to + i, source.getUint8(from + i));
+  } else {
+    const last = size - 4;
+    for (let i = 0; i < last; i += 4) target.setInt32(to + i, source.getInt32(from + i, true), true);
+    target.setInt32(to + last, source.getInt32(from + last, true), true);
+  }
+}
+
+function bytesOf({ buffer, byteOffset }: DataView, start: number, size: number): Uint8Array {
+  return new Uint8Array(buffer, byteOffset + start, size);
+}
+
+/** Frees a temporary array now. Left to the garbage collector, such arrays would double the peak memory of a build. */
+export function free(array: ArrayBufferView<ArrayBuffer>): void {
+  array.buffer.transfer(0);
 }

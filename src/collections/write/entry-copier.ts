@@ -1,13 +1,13 @@
 import { InertDecoder } from "../../codec/convert.ts";
 import * as c from "../../codec/wire/constants.ts";
+import type { Layout } from "../format.ts";
 import * as f from "../format.ts";
 import type { Kind } from "../kind.ts";
-import { Items } from "../read/cursor.ts";
+import { type Cursor, Items } from "../read/cursor.ts";
 import type { Shape } from "../read/shape.ts";
 import { StoredKind } from "../read/stored-kind.ts";
 import { ValueReader } from "../read/value-reader.ts";
-import { CopyBudget } from "./copy-budget.ts";
-import { copyBytes } from "./copy-bytes.ts";
+import { copyBytes } from "./byte-writer.ts";
 import { writeKind } from "./shapes.ts";
 import type { ValueWriter } from "./value-writer.ts";
 
@@ -241,4 +241,19 @@ export class EntryCopier {
 function mayHaveRefs(message: Uint8Array): boolean {
   for (let i = 1; i < message.length; i++) if (message[i] === c.EXT_REFERENCE && c.isExt(message[i - 1]!)) return true;
   return false;
+}
+
+/** Limits the bytes copied from a table to the table's size. In a damaged one, entries could overlap without limit. */
+export class CopyBudget {
+  #bytes: number;
+
+  constructor({ entries, buffers }: Layout) {
+    this.#bytes = [...entries[2], ...(buffers?.[2] ?? [])].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** @throws DecodeError at the cursor's position */
+  spend(bytes: number, cursor: Cursor): void {
+    this.#bytes -= bytes;
+    if (this.#bytes < 0) cursor.fail("its entries overlap");
+  }
 }

@@ -1,7 +1,7 @@
 import type { Area } from "../format.ts";
 import { CHUNK_MASK, firstSlot, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import { isSameKey, type Key } from "../keys.ts";
-import { free } from "./free.ts";
+import { free } from "./byte-writer.ts";
 
 /** The keys of a collection that is being built. */
 export interface Keys {

@@ -1,5 +1,5 @@
 import { compareKeys, type Key } from "../keys.ts";
-import { free } from "./free.ts";
+import { free } from "./byte-writer.ts";
 import { KEYS_PER_STEP, type Keys } from "./index-builder.ts";
 
 /** At most this many keys are in the heap at once. More would survive young collections, and pile up as garbage. */

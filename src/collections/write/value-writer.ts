@@ -10,11 +10,10 @@ import { undefinedOrHole } from "../../codec/types/sparse-array.ts";
 import { CONSTANT_HOLE } from "../../codec/wire/constants.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import * as f from "../format.ts";
-import type { Kind } from "../kind.ts";
+import { isOnlyFrozen, type Kind, kindOf } from "../kind.ts";
 import type { Message } from "../read/value-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
 import { FrequentStrings } from "./frequent-strings.ts";
-import { isOnlyFrozen, kindOf } from "./kind-of.ts";
 import { Messages } from "./messages.ts";
 import { Shapes, writeKind } from "./shapes.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { inNextTurn, MAX_TIMER_MS } from "../../base/clock.ts";
 import { PlatformError } from "../../base/errors.ts";
-import { unstoppable } from "../../base/stopped-clocks.ts";
+import { unstoppable } from "../../base/real-clock.ts";
 import { type Pointer, ptr, toArrayBuffer } from "../../runtime/ffi.ts";
 import { sleepSync, uptimeMs } from "../../runtime/process.ts";
 
