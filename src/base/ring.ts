@@ -14,6 +14,11 @@ export class Ring<T> {
     this.#next = (this.#next + 1) % this.#capacity;
   }
 
+  /** Returns the item in a slot. Items take the slots 0 to `capacity - 1` in turn. */
+  inSlot(slot: number): T | undefined {
+    return this.#items[slot];
+  }
+
   /** Returns the items, oldest first. */
   toArray(): T[] {
     return [...this.#items.slice(this.#next), ...this.#items.slice(0, this.#next)];

@@ -4,6 +4,7 @@ import { applyEdits, blank, type Edit } from "../codec/functions/edits.ts";
 import { type Cell, cellsOf, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass } from "./closure.ts";
 import { isModule, type Module, parseModule } from "./module.ts";
+import { loaderOf } from "./start.ts";
 import { inferredName, skipTrivia } from "./syntax.ts";
 
 const CAPTURE = "$plasmidCapture";
@@ -61,7 +62,7 @@ export function rewrite(text: string, path: string, runtime: string): string | n
   const imports = names.map(([exported, name]) => `${exported} as ${name}`).join(", ");
   const header = `import { ${imports} } from ${JSON.stringify(runtime)};`;
   const rewritten = applyEdits(text, [insert(startOf(module.program), header), ...edits]);
-  const transpiler = new Bun.Transpiler({ loader: path.replace(/^.*\.m?([jt]sx?)$/, "$1") as "ts" });
+  const transpiler = new Bun.Transpiler({ loader: loaderOf(path) as "ts" });
   return isValid(rewritten, transpiler) ? stripDocComments(rewritten, transpiler) : null;
 }
 

@@ -5,7 +5,7 @@ import { type Size, tryParseSize } from "../base/size.ts";
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
 import { findHidden } from "./graph/hidden.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
-import { explainRevoked, isHiddenValueError, isRemovedValueError } from "./graph/unsupported-value.ts";
+import { explainRevoked, hiddenValueErrors, removedValueErrors } from "./graph/unsupported-value.ts";
 import { ValueWriter } from "./graph/value-writer.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { writeInline } from "./types/view-forms.ts";
@@ -192,11 +192,11 @@ export class Encoder extends ValueWriter {
       return this.attempt(value);
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
-      if (isHiddenValueError(error)) this.hidden = findHidden(this, value);
+      if (hiddenValueErrors.has(error)) this.hidden = findHidden(this, value);
       // Retry only if `hidden` lists properties to omit, or if the bad value vanished once read (as in `os.cpus()`).
-      if (this.hidden === null && !isRemovedValueError(error)) throw error;
+      if (this.hidden === null && !removedValueErrors.has(error)) throw error;
       // Or it is bad only in the order of format 2, which may enter a cycle at a reducer instead of at its argument.
-      if (isRemovedValueError(error)) this.format = 1;
+      if (removedValueErrors.has(error)) this.format = 1;
     }
     // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.
     this.ownChunks.clear();

@@ -2,7 +2,9 @@ import { isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-rea
 import { stringsExceed } from "./graph/string-bytes.ts";
 import { isArrayPrototype } from "./registry/with-extras.ts";
 import { lostPrototypeReason } from "./types/builtin-objects.ts";
+import { membersOf } from "./types/collections.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
+import { isIndex } from "./types/property.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
 import { Output } from "./wire/output.ts";
@@ -91,7 +93,9 @@ export class StandardWriter {
         this.refuse("an Array subclass instance", "copy it to an array: Array.from()");
       this.refuseSymbols(value);
       if (value.length >>> 0 !== value.length) this.refuse("an array with an invalid length", "copy it: Array.from()");
-      if (hasNamedProperties(value)) this.refuse("an array with named properties", "move them to a separate object");
+      // Named properties are listed after all indexes, so checking the last key is enough.
+      if (!isIndex(Object.keys(value).at(-1) ?? "0"))
+        this.refuse("an array with named properties", "move them to a separate object");
       this.open(value, value, value.length, elementStep);
       return output.writeArrayHeader(value.length, p);
     }
@@ -128,8 +132,7 @@ export class StandardWriter {
 
   private writeMembers(object: object, p: number): number {
     this.refuseSymbols(object);
-    const children: unknown[] = [];
-    for (const key of Object.keys(object)) children.push(key, (object as Record<string, unknown>)[key]);
+    const children = membersOf(object as Record<string, unknown>);
     this.open(object, children, children.length, memberStep);
     return this.output.writeMapHeader(children.length / 2, p);
   }
@@ -173,10 +176,4 @@ function isScalar(key: unknown): boolean {
 function nameOf(value: object): string {
   const name: unknown = value.constructor?.name;
   return typeof name === "string" && name !== "" ? `${name} object` : "an object";
-}
-
-/** Whether an array has named properties. They are listed after all indexes, so checking the last key is enough. */
-function hasNamedProperties(array: readonly unknown[]): boolean {
-  const last = Object.keys(array).at(-1) ?? "0";
-  return String(Number(last) >>> 0) !== last || last === "4294967295";
 }

@@ -24,7 +24,7 @@ export abstract class LayoutDecoder extends InertDecoder {
   }
 }
 
-export class Version1Decoder extends LayoutDecoder {
+class Version1Decoder extends LayoutDecoder {
   protected override convert(layout: f.Layout): f.Layout {
     return toVersion1(layout);
   }

@@ -109,7 +109,7 @@ export interface Position {
   readonly column: number;
 }
 
-export const START: Position = { line: 1, column: 1 };
+const START: Position = { line: 1, column: 1 };
 
 /** Returns the position after the first `length` characters of a text that starts at the given position. */
 export function advance({ line, column }: Position, text: string, length = text.length): Position {

@@ -1,6 +1,7 @@
 /** Lossless formatting of values for display, shared by the CLI and the web page. */
 
 import type { OpaqueValue } from "../codec/index.ts";
+import { EXT_INSTANCE } from "../codec/wire/constants.ts";
 import type { Tensor } from "../tensor/index.ts";
 import { type Cell, Group } from "./cells.ts";
 import { Scalar } from "./scalars.ts";
@@ -53,12 +54,9 @@ export function elementAt({ data, shape, strides }: Tensor, position: number): n
   return data[offset]!;
 }
 
-/** The extension type code with which the codec encodes a class instance (see docs/internals/format.md). */
-const INSTANCE = 41;
-
 /** Returns the properties or collection entries of an object whose class is not registered in this process. */
 export function opaqueParts({ type, class: name, parts }: OpaqueValue): unknown {
-  if (type !== INSTANCE) {
+  if (type !== EXT_INSTANCE) {
     const rest = parts.filter(part => part !== name);
     return rest.length === 1 ? rest[0] : rest;
   }

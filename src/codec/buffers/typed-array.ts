@@ -8,11 +8,6 @@ interface ViewConstructor {
   new (buffer: ArrayBuffer, byteOffset: number, length?: number): ArrayBufferView;
 }
 
-/** Uses `Buffer.from`, because the Buffer constructor is deprecated and warns. */
-function BufferView(buffer: ArrayBuffer, byteOffset: number, length: number): Buffer {
-  return Buffer.from(buffer, byteOffset, length);
-}
-
 export const TYPED_ARRAYS: readonly ViewConstructor[] =
   "Int8 Uint8 Uint8Clamped Int16 Uint16 Int32 Uint32 Float16 Float32 Float64 BigInt64 BigUint64"
     .split(" ")
@@ -74,11 +69,7 @@ export function viewKind(view: object): number {
 }
 
 function kindOfClass(view: object): number {
-  for (
-    let at = Object.getPrototypeOf(view) as object | null;
-    at !== null;
-    at = Object.getPrototypeOf(at) as object | null
-  ) {
+  for (let at = Object.getPrototypeOf(view); at !== null; at = Object.getPrototypeOf(at)) {
     const kind = kinds.get(at);
     if (kind !== undefined) return kind;
   }
@@ -114,7 +105,7 @@ export function makeView(kind: number, buffer: ArrayBuffer, byteOffset: number, 
     case KIND_INT32:
       return new Int32Array(buffer, byteOffset, length);
     case KIND_BUFFER:
-      return BufferView(buffer, byteOffset, length);
+      return Buffer.from(buffer, byteOffset, length);
     default:
       return new (CONSTRUCTORS[kind] as ViewConstructor)(buffer, byteOffset, length);
   }

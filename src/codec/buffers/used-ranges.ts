@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/binary-search.ts";
 import { isPool } from "../../runtime/object-size.ts";
 import { lengthOfAnyBuffer } from "./buffer-fields.ts";
 
@@ -60,14 +61,8 @@ export class BufferRanges {
 
   /** Translates an offset in the buffer to an offset in the concatenated copy. */
   offsetOf(start: number): number {
-    let low = 0;
-    let high = this.starts.length;
-    while (high - low > 1) {
-      const middle = (low + high) >> 1;
-      if (this.starts[middle]! <= start) low = middle;
-      else high = middle;
-    }
-    return this.offsets[low]! + start - this.starts[low]!;
+    const range = partitionPoint(this.starts.length - 1, i => this.starts[i + 1]! > start);
+    return this.offsets[range]! + start - this.starts[range]!;
   }
 
   parts(): Iterable<Uint8Array> {

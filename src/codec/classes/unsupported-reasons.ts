@@ -99,17 +99,12 @@ const ENVIRONMENT_PROTOTYPE: unknown = Object.getPrototypeOf(process.env);
 const ancestors = new WeakMap<object, string | null>();
 
 function findNativeAncestor(first: object): string | null {
-  let prototype: object | null = first;
-  for (
-    ;
-    prototype !== null && !isObjectPrototype(prototype);
-    prototype = Object.getPrototypeOf(prototype) as object | null
-  ) {
-    const tag = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag)?.value as unknown;
-    const ctor = ownConstructor(prototype);
+  for (let at: object | null = first; at !== null && !isObjectPrototype(at); at = Object.getPrototypeOf(at)) {
+    const tag = Object.getOwnPropertyDescriptor(at, Symbol.toStringTag)?.value as unknown;
+    const ctor = ownConstructor(at);
     if (ctor !== undefined && isNative(ctor) && !isPlainClass(ctor)) return ctor.name === "" ? String(tag) : ctor.name;
     // Iterators have a `Symbol.toStringTag` but no constructor. Require a native method to exclude object literals.
-    if (ctor === undefined && typeof tag === "string" && hasNativeMethod(prototype)) return tag;
+    if (ctor === undefined && typeof tag === "string" && hasNativeMethod(at)) return tag;
   }
   return null;
 }

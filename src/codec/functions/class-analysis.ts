@@ -8,7 +8,7 @@ import type {
 } from "acorn";
 import type { Scope } from "eslint-scope";
 import { blank, type Edit } from "./edits.ts";
-import { freeNames, IMPORT_META, lengthOf, type Range, usesImportMeta } from "./lexical.ts";
+import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
 
 /** The variable through which a rebuilt class refers to its superclass. */
 export const PARENT_NAME = "$plasmidParent";
@@ -48,7 +48,7 @@ export function analyseClass(text: string, node: Class, scope: Scope, offset: nu
   const parent = node.superClass ?? null;
   const extendsNull = parent?.type === "Literal" && parent.value === null;
   const extendsParent = parent !== null && !extendsNull;
-  if (usesImportMeta(node)) reader.problem = IMPORT_META;
+  if (lexicalUses(node).importMeta) reader.problem = IMPORT_META;
   // The superclass is encoded as a value, because the `extends` expression may use any outer variable.
   if (extendsParent) reader.cut(parent, PARENT_NAME);
   for (const member of node.body.body) reader.read(member);

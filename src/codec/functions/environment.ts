@@ -82,13 +82,10 @@ const environments = new WeakMap<Captures, Environment>();
 
 /** Returns the cached Environment for a captures thunk. */
 export function environmentOf(captures: Captures): Environment {
-  let environment = environments.get(captures);
-  if (environment === undefined) {
+  return environments.getOrInsertComputed(captures, () => {
     const outer = outers.get(captures);
-    environment = new Environment(captures, outer === undefined ? null : environmentOf(outer));
-    environments.set(captures, environment);
-  }
-  return environment;
+    return new Environment(captures, outer === undefined ? null : environmentOf(outer));
+  });
 }
 
 /** Whether a value is a thunk returned by `scope`. */

@@ -70,9 +70,8 @@ export function nestedScope(
   names: readonly string[],
   outer: { build(text: string, strict: boolean): unknown },
 ): ScopeHandle {
-  const open = outer.build(`($plasmidBase => ${scopeSource(names, "null", true)})`, false) as (
-    base: unknown,
-  ) => RawScope;
+  const source = `($plasmidBase => ${scopeSource(names, "null", true)})`;
+  const open = outer.build(source, false) as (base: unknown) => RawScope;
   return new CompiledScope(open(Base), names);
 }
 

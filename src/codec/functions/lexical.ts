@@ -19,13 +19,6 @@ export function lexicalUses(node: Node): LexicalUses {
 
 export const IMPORT_META = "import.meta belongs to its module; copy the properties you need into variables";
 
-/** Returns whether a part of the tree uses `import.meta`, which only modules have. */
-export function usesImportMeta(node: Node): boolean {
-  const uses: LexicalUses = { this: false, super: false, newTarget: false, importMeta: false };
-  visit(node, uses, true);
-  return uses.importMeta;
-}
-
 /** `inner` is true inside a nested function that has its own `this`. */
 function visit(node: Node, uses: LexicalUses, inner: boolean): void {
   switch (node.type) {

@@ -24,12 +24,7 @@ const MAX_CACHED_SOURCES = 2000;
 
 /** Analyzes a non-native function. Results are cached by function and by source text. */
 export function sourceOf(fn: Function): Source {
-  let source = sourceByFunction.get(fn);
-  if (source === undefined) {
-    source = sourceOfText(fn);
-    sourceByFunction.set(fn, source);
-  }
-  return source;
+  return sourceByFunction.getOrInsertComputed(fn, sourceOfText);
 }
 
 function sourceOfText(fn: Function): Source {

@@ -43,19 +43,10 @@ export function explainUnsupported(
   return error;
 }
 
-const hiddenValueErrors = new WeakSet<EncodeError>();
-
-/** Whether the unsupported value was reached through a non-enumerable property. */
-export function isHiddenValueError(error: EncodeError): boolean {
-  return hiddenValueErrors.has(error);
-}
-
-const removedValueErrors = new WeakSet<EncodeError>();
-
-/** Whether the rejected value was gone when the encoder searched for its path, because a getter had removed it. */
-export function isRemovedValueError(error: EncodeError): boolean {
-  return removedValueErrors.has(error);
-}
+/** Errors whose unsupported value was reached through a non-enumerable property. */
+export const hiddenValueErrors = new WeakSet<EncodeError>();
+/** Errors whose value was gone when the encoder searched for its path, because a getter had removed it. */
+export const removedValueErrors = new WeakSet<EncodeError>();
 
 /** Converts a TypeError caused by a revoked Proxy to an EncodeError. Returns null for any other cause. */
 export function explainRevoked(encoder: EncodeContext, root: unknown, cause: TypeError): EncodeError | null {

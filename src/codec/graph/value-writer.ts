@@ -314,12 +314,12 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   }
 
   private writeComposite(type: Composite, value: object, p: number, depth: number): number {
-    if (type.code === c.EXT_MAP && this.mayPack(sizeOfMap(value))) {
+    if (type.code === c.EXT_MAP && sizeOfMap(value) >= c.PACKED_MIN) {
       const packed = writePackedMap(this, value as Map<unknown, unknown>, p, depth);
       if (packed >= 0) return packed;
     }
     const parts = this.partsOf(type, value);
-    if (type.code === c.EXT_SET && this.mayPack(parts.length)) {
+    if (type.code === c.EXT_SET && parts.length >= c.PACKED_MIN) {
       const packed = writePackedSet(this, parts, p, depth);
       if (packed >= 0) return packed;
     }
@@ -364,11 +364,6 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number {
     return writeList(this, values, count, p, depth);
-  }
-
-  /** Whether a list is long enough for the packed (columnar) encoding. */
-  private mayPack(count: number): boolean {
-    return count >= c.PACKED_MIN;
   }
 
   /** Forbids back references to `object` until `endCreate`, while the parts needed to construct it are written. */

@@ -1,6 +1,6 @@
 import type { ValueDecoder } from "../context.ts";
 import { areSparse } from "../types/property.ts";
-import { encodeFixstr, Memoized, makeCode, quoteKeys } from "./code.ts";
+import { encodeFixstr, makeCode, memoized, quoteKeys } from "./code.ts";
 import { type ShapeProfile, ShapeProfiles } from "./shape-profile.ts";
 
 /** Reads an object of one shape. Falls back to the decoder at the first unexpected key. */
@@ -8,7 +8,7 @@ export type ObjectReader = (decoder: ValueDecoder, depth: number) => object;
 
 /** Generated readers for single objects. Long lists of objects are read by column instead; see `Shape`. */
 export const objectReaders = new ShapeProfiles<ObjectReader>({
-  compile: new Memoized(compile).of,
+  compile: memoized(compile),
   learner: profile => (decoder, depth) => {
     const object = decoder.readRest({}, [], profile.count, depth);
     profile.learn(Object.keys(object));

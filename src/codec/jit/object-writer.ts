@@ -2,7 +2,7 @@ import { ownKeyCount } from "../../runtime/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import * as c from "../wire/constants.ts";
-import { encodeFixstr, Memoized, makeCode, quoteKeys } from "./code.ts";
+import { encodeFixstr, makeCode, memoized, quoteKeys } from "./code.ts";
 import { type ShapeProfile, ShapeProfiles, signatureOf } from "./shape-profile.ts";
 
 export const NOT_WRITTEN = -1;
@@ -15,7 +15,7 @@ export type ObjectWriter = (encoder: ValueEncoder, object: object, bytes: number
 
 /** Generated writers for single objects. Long lists of objects are written by column instead; see `Shape`. */
 export const objectWriters = new ShapeProfiles<ObjectWriter>({
-  compile: new Memoized(compile).of,
+  compile: memoized(compile),
   learner: profile => (_encoder, object) => {
     profile.learn(Object.keys(object));
     return NOT_WRITTEN;
@@ -98,7 +98,7 @@ function compile(keys: readonly string[], profile: ShapeProfile<ObjectWriter>): 
 export type ValuesWriter = (encoder: ValueEncoder, object: object, p: number, depth: number) => number;
 
 /** Returns the generated writer for the values of objects with these keys, or null if there can't be one. */
-export const valuesWriterOf = new Memoized((keys): ValuesWriter | null => {
+export const valuesWriterOf = memoized((keys): ValuesWriter | null => {
   const quoted = quoteKeys(keys);
   if (quoted === null) return null;
   const body = `return (encoder, object, p, depth) => {
@@ -107,4 +107,4 @@ export const valuesWriterOf = new Memoized((keys): ValuesWriter | null => {
     return p;
   };`;
   return makeCode({}, body);
-}).of;
+});

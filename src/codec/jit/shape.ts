@@ -1,7 +1,7 @@
 import { shallowSizeOf } from "../../runtime/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import { areSparse, hasNoExtraKeys, setProperty } from "../types/property.ts";
-import { Memoized, makeCode, quoteKeys } from "./code.ts";
+import { makeCode, memoized, quoteKeys } from "./code.ts";
 
 /** The values of one property across a list of records. */
 export type Column = unknown[];
@@ -30,7 +30,7 @@ export class Shape {
 
   private constructor(readonly keys: readonly string[]) {}
 
-  static readonly of = new Memoized(keys => new Shape(keys)).of;
+  static readonly of = memoized(keys => new Shape(keys));
 
   /** Returns the plain objects of this shape, and appends the indexes of other values to `missed`. Runs no getters. */
   select(values: readonly unknown[], count: number, missed: number[]): object[] {

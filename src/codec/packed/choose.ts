@@ -1,5 +1,6 @@
 import { isSerialized } from "../classes/serializers.ts";
 import type { ValueEncoder } from "../context.ts";
+import { areSameKeys } from "../shapes/keys.ts";
 import { EngineDate } from "../types/date.ts";
 import * as c from "../wire/constants.ts";
 import { arrayPacker } from "./arrays.ts";
@@ -128,8 +129,7 @@ function kindOf(value: unknown): Kind {
 }
 
 function isSameKind(a: Kind, b: Kind): boolean {
-  if (typeof a === "string" || typeof b === "string") return a === b;
-  return a.length === b.length && a.every((key, k) => key === b[k]);
+  return typeof a === "string" || typeof b === "string" ? a === b : areSameKeys(a, b);
 }
 
 /**

@@ -66,10 +66,7 @@ function isScalar(value: unknown): boolean {
 }
 
 /** Readers by extension code. `depth` is the container's nesting depth. */
-export const packedReaders: ReadonlyMap<number, (decoder: ValueDecoder, depth: number) => object> = new Map<
-  number,
-  (decoder: ValueDecoder, depth: number) => object
->([
+export const packedReaders = new Map<number, (decoder: ValueDecoder, depth: number) => object>([
   [c.EXT_PACKED_ARRAY, readPackedArray],
   [c.EXT_PACKED_MAP, readPackedMap],
   [c.EXT_PACKED_SET, readPackedSet],

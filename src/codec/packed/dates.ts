@@ -1,14 +1,10 @@
 import { KIND_FLOAT64, KIND_UINT32 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
-import { EngineDate } from "../types/date.ts";
+import { EngineDate, getTime, MAX_DATE_MS, TWO_32 } from "../types/date.ts";
 import { isEmptyAndExtensible } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 import { addObjects } from "./distinct.ts";
 import { type List, type Packer, selectWhere } from "./packer.ts";
-
-const getTime = EngineDate.prototype.getTime;
-const MAX_DATE_MS = 8.64e15;
-const TWO_32 = 0x100000000;
 
 /** Packs Dates as Unix times: uint32 seconds if all fit, otherwise float64 milliseconds, with NaN for an invalid Date. */
 export const datePacker: Packer = {

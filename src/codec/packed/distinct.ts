@@ -1,5 +1,6 @@
 import type { ValueEncoder } from "../context.ts";
 import type { Layout } from "../tables/pending-list.ts";
+import type { List } from "./packer.ts";
 
 /** A list with under 1/16 as many objects as the memo is probably one of many, which the memo will hash anyway. */
 const MAX_MEMO_RATIO = 16;
@@ -19,8 +20,6 @@ const MAX_RETAINED_LENGTH = 1 << 17;
 const SAMPLES = 32;
 const LONG_LIST_OBJECTS = 500;
 
-type Column = readonly unknown[];
-
 const double = new Float64Array(1);
 const halves = new Int32Array(double.buffer);
 /** Scratch arrays: a hash per object, and two to four slots per object. */
@@ -36,7 +35,7 @@ export function addObjects(
   objects: readonly object[],
   kind: object,
   layout: Layout,
-  columns: readonly Column[],
+  columns: readonly List[],
 ): boolean {
   const distinct = isWorthDeferring(encoder, objects.length) ? areDistinct(objects, columns) : null;
   return distinct !== false && encoder.numberAll(objects, kind, layout, distinct === true);
@@ -53,7 +52,7 @@ export function isWorthDeferring(encoder: ValueEncoder, count: number): boolean 
  *
  * `columns` holds the property values already read. An object whose getters return varying values counts as two.
  */
-export function areDistinct(objects: readonly object[], columns: readonly Column[]): boolean | null {
+export function areDistinct(objects: readonly object[], columns: readonly List[]): boolean | null {
   const count = objects.length;
   if (columns.some(isIncreasing)) return true;
   const hashed = hashedColumns(columns, count < LONG_LIST_OBJECTS ? HASHED_COLUMNS : HASHED_IN_LONG_LISTS);
@@ -77,7 +76,7 @@ function allocate(length: number): void {
 }
 
 /** Whether a column holds strictly increasing numbers, such as ids, which proves that its rows are distinct. */
-function isIncreasing(column: Column): boolean {
+function isIncreasing(column: List): boolean {
   let last = Number.NEGATIVE_INFINITY;
   for (let i = 0; i < column.length; i++) {
     const value = column[i];
@@ -132,8 +131,8 @@ function compareInBuckets(objects: readonly object[]): boolean | null {
 }
 
 /** Picks the columns to hash. Numbers come first, because they are cheaper to hash than strings. */
-function hashedColumns(columns: readonly Column[], limit: number): readonly Column[] {
-  const hashed: Column[] = [];
+function hashedColumns(columns: readonly List[], limit: number): readonly List[] {
+  const hashed: List[] = [];
   for (const type of ["number", "string"]) {
     for (const column of columns) {
       if (hashed.length === limit) return hashed;
@@ -154,12 +153,12 @@ function areVaried(count: number): boolean {
   return true;
 }
 
-function hashColumn(column: Column, count: number): void {
+function hashColumn(column: List, count: number): void {
   if (typeof column[0] === "number") hashNumbers(column, count);
   else hashStrings(column, count);
 }
 
-function hashNumbers(column: Column, count: number): void {
+function hashNumbers(column: List, count: number): void {
   const into = hashes;
   for (let i = 0; i < count; i++) {
     const value = column[i];
@@ -174,7 +173,7 @@ function hashNumbers(column: Column, count: number): void {
 }
 
 /** Hashes only each string's length and its first, middle and last four characters. */
-function hashStrings(column: Column, count: number): void {
+function hashStrings(column: List, count: number): void {
   const into = hashes;
   for (let i = 0; i < count; i++) {
     const text = column[i];

@@ -105,7 +105,7 @@ function isInt32(value: number): boolean {
  *
  * It reads each element only once, because an accessor may return another value the next time.
  */
-export function writeNumbers(encoder: ValueEncoder, values: List, count: number, p: number, maxWidth = 8): number {
+function writeNumbers(encoder: ValueEncoder, values: List, count: number, p: number, maxWidth: number): number {
   return withIntegers(values, count, (integers, leading, min, max) => {
     if (leading < count) return maxWidth < 8 ? -1 : writeDoubles(encoder, values, count, integers, leading, p);
     // Don't pack integers from -32 to 127: plain MessagePack already stores each in one byte.

@@ -1,7 +1,7 @@
 import { KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import * as c from "../wire/constants.ts";
-import { readText, utf8Length, utf8Write } from "../wire/text.ts";
+import { readText, utf8Length, utf8Slice, utf8Write } from "../wire/text.ts";
 import { type Lengths, NULL_8, NULL_16, readLengths, sumLengths, writeLongLengths } from "./lengths.ts";
 
 /** Maximum number of UTF-16 code units that are joined at once. Above it, only format 2 packs, in blocks. */
@@ -21,8 +21,6 @@ const WINDOW = 128;
 const WINDOW_BYTES = 4096;
 /** Maximum number of continuation bytes in a UTF-8 character. */
 const MAX_TRAIL = 3;
-
-const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
 
 /** Whether a value is a string whose length fits in a byte. Joining longer strings gains nothing. */
 export function isShortString(value: unknown): value is string {

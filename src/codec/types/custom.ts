@@ -147,12 +147,8 @@ function callUser(name: string, fn: () => unknown): unknown {
   try {
     return fn();
   } catch (error) {
-    throw new UnsupportedValue(
-      `its ${name} throws ${error instanceof Error ? error : "a non-Error value"}; see the cause`,
-      {
-        cause: error,
-      },
-    );
+    const thrown = error instanceof Error ? error : "a non-Error value";
+    throw new UnsupportedValue(`its ${name} throws ${thrown}; see the cause`, { cause: error });
   }
 }
 

@@ -9,10 +9,10 @@ import { isEmptyAndExtensible } from "./property.ts";
 
 // The built-in Date class, even if fake timers have replaced the global with a subclass.
 export const EngineDate = engineClass<DateConstructor>("Date");
-const getTime = EngineDate.prototype.getTime;
+export const getTime = EngineDate.prototype.getTime;
 const sample = new EngineDate(0);
-const MAX_DATE_MS = 8.64e15;
-const TWO_32 = 0x100000000;
+export const MAX_DATE_MS = 8.64e15;
+export const TWO_32 = 0x100000000;
 const TWO_34 = 0x400000000;
 
 /** A valid Date is a MessagePack timestamp; an invalid one has its own extension code. */

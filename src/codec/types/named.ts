@@ -1,5 +1,6 @@
-import type { Callable } from "../classes/callable.ts";
+import type { Callable, Name } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
+import { OpaqueName } from "../classes/opaque.ts";
 import { functionReason } from "../classes/unsupported-reasons.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
@@ -12,14 +13,25 @@ export const named: Leaf<Callable> = {
   readers: new Map([[c.EXT_NAMED, readNamed]]),
   unsupportedReason: value => (nameOf(value) === undefined ? functionReason(value) : null),
 
-  write(encoder: EncodeContext, value: Callable, p: number): number {
-    const name = nameOf(value) ?? encoder.refuse(value);
-    let q = encoder.writeString(name.name, encoder.writeOpenExtHeader(c.EXT_NAMED, 0, p));
-    if (name.module !== null) q = encoder.writeString(name.module, q);
-    encoder.closeExt(p, q);
-    return q;
-  },
+  write: (encoder, value, p) => writeName(encoder, nameOf(value) ?? encoder.refuse(value), p),
 };
+
+/** Writes an unresolved name back as it was read. */
+export const opaqueName: Leaf<OpaqueName> = {
+  kind: "leaf",
+  prototypes: [OpaqueName.prototype],
+  readers: new Map(),
+  owns: (_, key) => typeof key === "string",
+  unsupportedReason: () => null,
+  write: writeName,
+};
+
+function writeName(encoder: EncodeContext, { name, module }: Name, p: number): number {
+  let q = encoder.writeString(name, encoder.writeOpenExtHeader(c.EXT_NAMED, 0, p));
+  if (module !== null) q = encoder.writeString(module, q);
+  encoder.closeExt(p, q);
+  return q;
+}
 
 function readNamed(decoder: DecodeContext, size: number): unknown {
   const start = decoder.p;

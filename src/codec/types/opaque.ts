@@ -1,7 +1,5 @@
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
-import type { EncodeContext } from "../context.ts";
-import type { Composite, Leaf } from "../extension.ts";
-import * as c from "../wire/constants.ts";
+import type { Composite } from "../extension.ts";
 import { reduced, serialized } from "./custom.ts";
 import { instance } from "./instance.ts";
 
@@ -31,19 +29,3 @@ export function opaqueValueOf(type: Composite): OpaqueValue {
 export function opaqueType(value: OpaqueValue): Composite {
   return byCode.get(value.type) ?? (instance as unknown as Composite);
 }
-
-/** Writes an unresolved name back as it was read. */
-export const opaqueName: Leaf<OpaqueName> = {
-  kind: "leaf",
-  prototypes: [OpaqueName.prototype],
-  readers: new Map(),
-  owns: (_, key) => typeof key === "string",
-  unsupportedReason: () => null,
-
-  write(encoder: EncodeContext, { name, module }: OpaqueName, p: number): number {
-    let q = encoder.writeString(name, encoder.writeOpenExtHeader(c.EXT_NAMED, 0, p));
-    if (module !== null) q = encoder.writeString(module, q);
-    encoder.closeExt(p, q);
-    return q;
-  },
-};

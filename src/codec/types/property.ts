@@ -91,7 +91,7 @@ export function indexCount(keys: readonly (string | symbol)[]): number {
   return end;
 }
 
-function isIndex(key: string | symbol | undefined): boolean {
+export function isIndex(key: string | symbol | undefined): boolean {
   // The first character rules out most keys.
   if (typeof key !== "string" || !(key.charCodeAt(0) < 0x3a)) return false;
   return String(Number(key) >>> 0) === key && key !== "4294967295";

@@ -39,11 +39,7 @@ import {
   writeViewWithBackReference,
 } from "./view-forms.ts";
 
-const uint8Slice = Uint8Array.prototype.slice as (
-  this: Uint8Array,
-  start: number,
-  end: number,
-) => Uint8Array<ArrayBuffer>;
+const uint8Slice = Uint8Array.prototype.slice;
 
 export const arrayBuffer: Leaf<ArrayBuffer> = {
   kind: "leaf",

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/binary-search.ts";
 import * as c from "./constants.ts";
 import { versionOffset } from "./header.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
@@ -97,12 +98,7 @@ function container(next: number, size: number, keyed: boolean): Item {
 }
 
 function shapedOrNegative(lead: number, p: number, references: readonly LongReference[]): Item | null {
-  let before = 0;
-  for (let high = references.length; before < high; ) {
-    const middle = (before + high) >> 1;
-    if (references[middle]!.start < p) before = middle + 1;
-    else high = middle;
-  }
+  const before = partitionPoint(references.length, i => references[i]!.start >= p);
   if (before === MAX_LONG_REFERENCES) return null;
   if (lead === c.SHAPE) {
     const reference = references[before];

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/binary-search.ts";
 import type { Chunk, DeferredChunks } from "./deferred-chunks.ts";
 
 /** Up to this size, a loop is faster than creating a view for a native copy. */
@@ -49,12 +50,7 @@ export class Rewrites {
   /** Records an extension that has just been closed and contains at least the last piece. */
   enclose(start: number): void {
     const { pieces } = this;
-    let first = 0;
-    for (let high = pieces.length; first < high; ) {
-      const middle = (first + high) >> 1;
-      if (pieces[middle]!.start > start) high = middle;
-      else first = middle + 1;
-    }
+    const first = partitionPoint(pieces.length, i => pieces[i]!.start > start);
     this.enclosures.push({ start, first, last: pieces.length });
   }
 

@@ -6,7 +6,7 @@ import { MAX_STRING_LENGTH } from "../../runtime/object-size.ts";
  */
 export const utf8Write = Buffer.prototype.utf8Write as (this: Uint8Array, text: string, offset: number) => number;
 
-const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
+export const utf8Slice = Buffer.prototype.utf8Slice as (this: Uint8Array, start: number, end: number) => string;
 /** Decodes bytes that are known to be ASCII. */
 export const latin1Slice = Buffer.prototype.latin1Slice as (this: Uint8Array, start: number, end: number) => string;
 const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });

@@ -2,17 +2,6 @@
 // `positions`. Both lists are sorted. The *rank* of an unchanged entry is its index among the unchanged entries, and is
 // the same in both sequences.
 
-/** Returns the first index below `count` that satisfies `isBeyond`, or `count`. */
-export function partitionPoint(count: number, isBeyond: (index: number) => boolean): number {
-  let low = 0;
-  for (let high = count; low < high; ) {
-    const middle = (low + high) >> 1;
-    if (isBeyond(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
-
 /** Counts the listed positions that are less than `position`. */
 export function countBelow(listed: Uint32Array, position: number): number {
   let low = 0;

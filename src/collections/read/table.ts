@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/binary-search.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
 import { DELETED, type Layout } from "../format.ts";
@@ -5,7 +6,6 @@ import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } fro
 import type { Key } from "../keys.ts";
 import { checkNotReleased, failReleased, Items } from "./cursor.ts";
 import { byteLengthOf } from "./layout.ts";
-import { partitionPoint } from "./positions.ts";
 import { ValueReader } from "./value-reader.ts";
 
 const NO_INDEX = new Int32Array(2);

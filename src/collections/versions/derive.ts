@@ -1,8 +1,8 @@
 // `with` and `without`. Each adds one layer, so it takes time in proportion to the changes.
 
+import { partitionPoint } from "../../base/binary-search.ts";
 import { runSteps } from "../../base/steps.ts";
 import { compareKeys, isKey, isSameKey, type Key } from "../keys.ts";
-import { partitionPoint } from "../read/positions.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import type { Builder } from "../write/builder.ts";

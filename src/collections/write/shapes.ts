@@ -1,3 +1,4 @@
+import { areSameKeys } from "../../codec/shapes/keys.ts";
 import { xxHash32 } from "../../runtime/hash.ts";
 import * as f from "../format.ts";
 import { isSameKind, type Kind } from "../kind.ts";
@@ -43,7 +44,7 @@ export class Shapes {
     for (let i = 0; i < count; i++) slot = (slot * 31 + names[i]!.length) & 0xffffff;
     slot = (slot + (names[0]!.charCodeAt(0) | 0)) % RECENT_SLOTS;
     const recent = this.#recent[slot];
-    if (recent !== undefined && areEqual(recent.names, names) && isSameKind(recent.kind, kind)) return recent.number;
+    if (recent !== undefined && areSameKeys(recent.names, names) && isSameKind(recent.kind, kind)) return recent.number;
     const id = JSON.stringify(
       kind === null ? names : [kind.traits, kind.className?.name, kind.className?.module, names],
     );
@@ -81,10 +82,4 @@ export function writeKind(writer: ByteWriter, kind: Kind | null, p: number): num
   const { name, module } = kind.className;
   p = writer.writeString(name, p);
   return module === null ? writer.writeByte(f.NULL, p) : writer.writeString(module, p);
-}
-
-function areEqual(a: readonly string[], b: readonly string[]): boolean {
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
 }
