@@ -66,6 +66,22 @@ export const ENCODING_NAMES = {
 
 const OPTION_NAMES = new OptionNames<EncoderOptions>("Encoder", { ...ENCODING_NAMES, acceptReferences: 1 });
 
+/** @internal Is notified of the messages of all encoders. */
+export interface EncodeObserver {
+  started(value: unknown): void;
+  encoded(message: Uint8Array, buffers: readonly Uint8Array[]): void;
+  /** The message did not fit the target of `encodeInto`. */
+  overflowed(): void;
+  failed(error: unknown): void;
+}
+
+let observer: EncodeObserver | undefined;
+
+/** @internal Used by `PLASMID_CODEC_DEBUG`. */
+export function observeEncoders(replacement: EncodeObserver): void {
+  observer = replacement;
+}
+
 /**
  * Encodes many values with the same options, reusing its memory between calls.
  *
@@ -127,8 +143,14 @@ export class Encoder extends ValueWriter {
   encode(value: unknown): Uint8Array<ArrayBuffer> {
     if (this.active) return this.encodeReentrant(value);
     if (this.fixed) this.useOwn();
+    observer?.started(value);
     try {
-      return this.takeMessage(this.run(value));
+      const message = this.takeMessage(this.run(value));
+      observer?.encoded(message, this.buffers);
+      return message;
+    } catch (error) {
+      observer?.failed(error);
+      throw error;
     } finally {
       this.recycle();
     }
@@ -160,10 +182,17 @@ export class Encoder extends ValueWriter {
   encodeInto(value: unknown, target: Uint8Array): number {
     if (this.active) return -1;
     this.useTarget(target);
+    observer?.started(value);
     try {
-      return this.run(value);
+      const end = this.run(value);
+      observer?.encoded(target.subarray(0, end), this.buffers);
+      return end;
     } catch (error) {
-      if (error === FULL) return -1;
+      if (error === FULL) {
+        observer?.overflowed();
+        return -1;
+      }
+      observer?.failed(error);
       throw error;
     }
   }
@@ -176,9 +205,14 @@ export class Encoder extends ValueWriter {
     if (this.active) return this.encodeReentrant(value);
     this.useTarget(target);
     this.mayOverflow = true;
+    observer?.started(value);
     try {
       const end = this.run(value);
+      observer?.encoded(this.bytes.subarray(0, end), this.buffers);
       return this.fixed ? end : this.bytes.subarray(0, end);
+    } catch (error) {
+      observer?.failed(error);
+      throw error;
     } finally {
       this.endOverflow();
     }

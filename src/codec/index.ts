@@ -1,7 +1,7 @@
 /** The codec: MessagePack, with extensions for values that are not plain data. */
 import "./classes/builtin-errors.ts";
-import { Encoder } from "./encoder.ts";
-import { enableDebugLog } from "./inspect/debug-log.ts";
+import { observeEncoders } from "./encoder.ts";
+import { debugLog } from "./inspect/debug-log.ts";
 
 export type { Callable, Name } from "./classes/callable.ts";
 export { register, registerModule, unregister, unregisterModule } from "./classes/names.ts";
@@ -21,4 +21,4 @@ export { DecodeError, EncodeError } from "./wire/errors.ts";
 export type { MessageFormat } from "./wire/header.ts";
 
 const debug = +(process.env.PLASMID_CODEC_DEBUG ?? 0);
-if (debug > 0) enableDebugLog(Encoder.prototype, debug);
+if (debug > 0) observeEncoders(debugLog(debug));
