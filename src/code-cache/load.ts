@@ -8,7 +8,7 @@ import { codeCacheDirectory } from "./directory.ts";
 /** How long after its last progress an unfinished compilation prevents another attempt. */
 const RETRY_MS = 60_000;
 
-/** The compiler needs about 100 MiB, which must not cost the application its life in a small container. */
+/** The compiler needs about 100 MiB, which could get the application killed in a small container. */
 const MIN_MEMORY_BYTES = 2 ** 29;
 
 let loader: ChunkLoader | undefined;

@@ -8,7 +8,7 @@ import { stringsExceed } from "./graph/string-bytes.ts";
 import { explainRevoked, hiddenValueErrors, removedValueErrors } from "./graph/unsupported-value.ts";
 import { ValueWriter } from "./graph/value-writer.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
-import { writeInline } from "./types/view-forms.ts";
+import { writeInline } from "./types/view-encodings.ts";
 import { isPlainBytes } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
@@ -229,7 +229,7 @@ export class Encoder extends ValueWriter {
       if (hiddenValueErrors.has(error)) this.hidden = findHidden(this, value);
       // Retry only if `hidden` lists properties to omit, or if the bad value vanished once read (as in `os.cpus()`).
       if (this.hidden === null && !removedValueErrors.has(error)) throw error;
-      // Or it is bad only in the order of format 2, which may enter a cycle at a reducer instead of at its argument.
+      // The search also finds nothing if the write order of format 2 entered a cycle at a reducer, so use format 1.
       if (removedValueErrors.has(error)) this.format = 1;
     }
     // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.

@@ -68,8 +68,8 @@ export class Reloads {
   }
 
   /**
-   * Old code can start a loop after the reload, because it was waiting or because it restarts its loop. It shows by its
-   * `COPY_NUMBER`. Returns false if a newer copy has started a loop with this key.
+   * Old code can start a loop after the reload, because it was waiting or because it restarts its loop. Its
+   * `COPY_NUMBER` identifies it. Returns false if a newer copy has started a loop with this key.
    */
   admit(key: string, copy: number): boolean {
     const newest = this.#newest.get(key) ?? 0;

@@ -40,7 +40,7 @@ export async function merged(old: unknown, changes: SharedMap | SharedSet, named
   return result;
 }
 
-/** Returns `old` without the keys that `texts` spell. @throws as `checkKeyed`; ERR_PLASMID_NO_KEY if one is missing */
+/** Returns `old` without the keys given as `texts`. @throws as `checkKeyed`; ERR_PLASMID_NO_KEY if one is missing */
 export function withoutSpelled(old: unknown, texts: readonly string[], named: Named): SharedMap | SharedSet {
   const collection = checkKeyed(old, named);
   return collection.without(texts.map(text => findKey(collection, text)));

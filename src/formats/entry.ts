@@ -48,19 +48,19 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
   return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
 }
 
-/** Returns the key of a map or set that a text spells. @throws PlasmidError ERR_PLASMID_NO_KEY */
+/** Returns the key of a map or set that a text stands for. @throws PlasmidError ERR_PLASMID_NO_KEY */
 export function findKey(container: { has(key: Key): boolean }, text: string): Key {
-  const key = keysSpelled(text).find(key => container.has(key));
+  const key = candidateKeys(text).find(key => container.has(key));
   if (key !== undefined) return key;
   throw noKey(`the ${"get" in container ? "map" : "set"} has no key ${JSON.stringify(text)}`);
 }
 
 /** Like `findKey`, but the key may be new. Then it has the type of the collection's first key, if the text allows that. */
 export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
-  const keys = keysSpelled(text);
+  const keys = candidateKeys(text);
   const first = collection.keys().next().value;
   const other = keys[1] ?? text;
-  // In an empty collection, only an array is unmistakable.
+  // An empty collection has no key type, so use a string unless the text is an array.
   if (first === undefined) return typeof other === "object" ? other : text;
   return keys.find(key => collection.has(key)) ?? keys.find(key => typeNameOf(key) === typeNameOf(first)) ?? other;
 }
@@ -69,9 +69,9 @@ function typeNameOf(key: Key): string {
   return typeof key === "object" ? `[${key.map(typeNameOf)}]` : typeof key;
 }
 
-/** The keys that a text can stand for, in order of preference. `17.0` and `17n` reach what the string "17" hides. */
-function keysSpelled(text: string): Key[] {
-  if (text.startsWith("[")) return [text, ...arraysSpelled(text)];
+/** The keys that a text can stand for, in order of preference. `17.0` and `17n` never match the string "17". */
+function candidateKeys(text: string): Key[] {
+  if (text.startsWith("[")) return [text, ...candidateArrays(text)];
   if (text.endsWith("n") && INTEGER.test(text.slice(0, -1))) return [text, BigInt(text.slice(0, -1))];
   const number = Number(text);
   const isPrinted = String(number) === text;
@@ -82,8 +82,8 @@ function keysSpelled(text: string): Key[] {
   return isPrinted || isExact ? [text, BigInt(text), number] : [text, BigInt(text)];
 }
 
-/** An array is spelled in JSON. That prints BigInts as numbers, so they are tried in place of the integers. */
-function arraysSpelled(text: string): Key[] {
+/** An array key is written as JSON. That prints BigInts as numbers, so they are tried in place of the integers. */
+function candidateArrays(text: string): Key[] {
   let key: Key | undefined;
   try {
     key = keyFromJson(parseText(text, String));

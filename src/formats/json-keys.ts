@@ -1,4 +1,4 @@
-/** The keys of maps and members of sets in JSON Lines. Those that JSON lacks are objects, which no key can be. */
+/** The keys of maps and members of sets in JSON Lines. Keys that JSON cannot express are written as objects. */
 import { isArrayKey, isScalarKey, type Key, type ScalarKey } from "../collections/keys.ts";
 
 /** Returns the JSON value that `keyFromJson` reads as `key`: `{ bigint: "17" }` for 17n, `{ number: "NaN" }` for NaN. */

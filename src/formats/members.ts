@@ -15,7 +15,7 @@ export interface MemberOptions {
   readonly key: string | undefined;
   /** Where the array of records is in a JSON value. */
   readonly path: string | undefined;
-  /** Spells an option as the user would, such as `--as map`. */
+  /** Formats an option as the user would write it, such as `--as map`. */
   option(name: string, value?: string): string;
 }
 

@@ -150,7 +150,7 @@ async function* spreadObject(batches: AsyncIterable<Iterable<InputRecord>>): Asy
   yield Object.entries(value as object).map(pair => ({ value: pair, ...place }));
 }
 
-/** A stream is valid without its end marker, but a program that fails after the schema leaves just that. */
+/** Whether the end marker is present. It is optional, but a schema without one suggests that the writer failed. */
 function hasArrowEnd(bytes: Uint8Array): boolean {
   const end = Buffer.from(bytes.subarray(-8)).toString("latin1");
   return end === "\xff\xff\xff\xff\0\0\0\0" || end.endsWith("ARROW1");

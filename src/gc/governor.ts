@@ -51,7 +51,7 @@ export class Governor {
     return Math.max(this.#last.young.endedAt, this.#last.full.endedAt);
   }
 
-  /** Returns the size of the collectable objects with such holders; 0 after a close. */
+  /** Returns the size of the collectable objects whose holders match `heldBy`; 0 after a close. */
   bytesHeld(heldBy: number): number {
     return Math.max(0, this.#segment.core.plasmid_collectable(this.#segment.at, heldBy)) * 1024;
   }
@@ -82,7 +82,7 @@ export class Governor {
     core.plasmid_collection_asked(at);
   }
 
-  /** Serves a request, and does the timer's work if it gets no turn. For calls that take microseconds anyway. */
+  /** Serves a pending request, and polls if a blocked event loop delays the timer. Only for slow calls. */
   serveRequest(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) === 1) this.#serve();

@@ -74,7 +74,7 @@ export function collect(generation: Generation, cause: Cause): Run {
   return lastRuns[generation];
 }
 
-/** Collects on behalf of no open store if that is due, and returns whether it was. The strictest store's mode applies. */
+/** Runs a collection that no particular store needs, if due under the strictest mode. Returns whether it ran. */
 export function collectIfDue(generation: Generation, cause: Cause, facts?: Partial<Situation>): boolean {
   const modes = [...openStores.values()];
   const mode = GC_MODES.findLast(each => modes.includes(each)) ?? defaultMode();

@@ -13,7 +13,7 @@ type Build = (objects: object[], columns: readonly Column[], start: number, end:
 type Shells = (count: number) => object[];
 type Fill = (objects: readonly object[], columns: readonly Column[]) => void;
 
-/** Code is generated for a shape after this many objects, because generating costs as much as handling that many. */
+/** Objects to handle before generated code pays for its compilation. */
 const COMPILED_OBJECTS = 500;
 /**
  * Generated code handles this many rows per call. A value of an unexpected type, such as a rare null, sends the rest of

@@ -53,7 +53,7 @@ function addType(type: Leaf | Composite): void {
 let lacksHeaders = isHeadersLazy;
 for (const type of objectTypes) if (type !== (headers as unknown) || !lacksHeaders) addType(type);
 
-/** Adds the type of Headers to the tables, if that was put off and this prototype may need it. */
+/** Registers the Headers type, which is loaded lazily on some runtimes, if this prototype may need it. */
 function addTypesFor(prototype: object): void {
   if (!lacksHeaders || !("append" in prototype && "forEach" in prototype && "Headers" in globalThis)) return;
   lacksHeaders = false;

@@ -7,8 +7,8 @@ export function definesShape(count: number): boolean {
 }
 
 /**
- * Whether a message may refer to a shape. An object with a shape can take a single byte, which must stand neither for
- * a huge key nor for the 300 bytes that JavaScriptCore needs for an object with an index.
+ * Whether a message may refer to a shape. A reference can be one byte, so it must not expand to a huge key, or to an
+ * object with only an index key, which takes 300 bytes in JavaScriptCore.
  */
 export function isReferable(keys: readonly string[]): boolean {
   for (let i = 0; i < keys.length; i++) {

@@ -60,7 +60,7 @@ export class ReadShapes {
 /** Reads the values of a plain object, and creates it. */
 type ValuesReader = (decoder: ValueDecoder, depth: number) => object;
 
-/** Code is generated after this many objects, because generating it costs as much as handling that many. */
+/** Objects to read before generated code pays for its compilation. */
 const COMPILED_OBJECTS = 200;
 /** The cache is cleared when it has this many shapes. */
 const MAX_CACHED = 2048;

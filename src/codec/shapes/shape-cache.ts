@@ -60,7 +60,7 @@ export class ShapeCache {
     return shape;
   }
 
-  /** Finds or adds a shape. Returns null if it isn't referable, or its bucket has only ordinals from `oldest` on. */
+  /** Finds or adds a shape. Returns null if it isn't referable, or its bucket is full of shapes still in use. */
   add(keys: readonly string[], kind: number, oldest: number): WrittenShape | null {
     const hash = hashKeys(keys);
     const known = this.lookUp(keys, kind, hash);

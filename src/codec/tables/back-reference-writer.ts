@@ -15,7 +15,7 @@ const MIN_SAVED_BYTES = 64;
 const MIN_REPEATED_LENGTH = 4;
 /** Shapes that end before this offset are not recorded, so that small messages pay nothing for the tables. */
 const SHORT_BYTES = 512;
-/** Strings save less, and are recorded from twice that offset; a long one earlier, by this factor of its length. */
+/** Strings are recorded from offset `2 * SHORT_BYTES`, minus this many times their length: long ones save more. */
 const LENGTH_WEIGHT = 8;
 
 /**

@@ -4,9 +4,9 @@ import { type Layout, PendingList } from "./pending-list.ts";
 
 /** Up to this many objects, the memo scans an array instead of hashing. */
 const MAX_LINEAR_SCAN = 32;
-/** Hashing an object costs as much as a few hundred comparisons, so stage 2 is scanned this often before stage 3. */
+/** Scans allowed in stage 2 before stage 3 begins. Hashing an object costs as much as a few hundred comparisons. */
 const MAX_SCANS = 32;
-/** More pending lists are hashed, because each lookup goes through all of them. */
+/** Maximum number of pending lists. Beyond it they are hashed, because each lookup goes through all of them. */
 const MAX_PENDING = 16;
 /** Lists of up to this many objects are emptied and reused, which saves growing them again. */
 const MAX_RETAINED = 1 << 16;

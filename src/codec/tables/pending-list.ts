@@ -1,6 +1,6 @@
 /** A list is scanned this often before it is hashed, which adds at most a quarter to the cost of hashing it. */
 const MAX_SCANS = 64;
-/** What a lookup costs besides its scan, in comparisons; and what it costs if the prototype rules the object out. */
+/** A lookup's fixed cost, in comparisons: for an object with the list's prototype, and for any other. */
 const LOOKUP_COST = 128;
 const OTHER_KIND_COST = 8;
 /** A hit counts as this many scans, because more hits usually follow. */

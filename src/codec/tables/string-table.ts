@@ -25,7 +25,7 @@ const RETRIED_MISSES = 32;
  * a message often has both short labels that repeat and long texts that don't.
  */
 export class StringTable {
-  /** How often the numbers have started again. */
+  /** How many times the string numbers have wrapped around. */
   private round = 0;
   /** By slot: the hash, or 0 if it is free; the string; and its number. */
   private readonly hashes = new Int32Array(SLOTS);
@@ -35,7 +35,7 @@ export class StringTable {
   private readonly takenSlots = new Uint16Array(SLOTS);
   private taken = 0;
   private others: Map<string, number> | null = null;
-  /** By `Math.clz32(length)`: the misses left until a pause or, during one, minus the lookups still to skip. */
+  /** By `Math.clz32(length)`: the misses left until a pause or, if negative, the lookups left to skip. */
   private readonly credits = new Int32Array(32).fill(TOLERATED_MISSES);
   /** A lower bound of the message size, less the share that references have used; see `MAX_EXPANSION`. */
   private allowance = 0;
@@ -104,7 +104,7 @@ export class StringTable {
     return true;
   }
 
-  /** Empties the table, as is necessary when the numbers start again. */
+  /** Empties the table, which is necessary when the numbers wrap around. */
   private forget(round: number): void {
     for (let i = this.taken - 1; i >= 0; i--) {
       const slot = this.takenSlots[i]!;

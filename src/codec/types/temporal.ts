@@ -57,7 +57,7 @@ for (const name of [
   const type = namespace?.[name];
   if (type === undefined) continue;
   const holds = (value: object) => accepts(getterOf(type.prototype, FIELDS[name] ?? "calendarId"), value);
-  const kind = { name, type, holds, ...formOf(name, type) };
+  const kind = { name, type, holds, ...convertersOf(name, type) };
   kinds.set(name, kind);
   kindOfPrototype.set(type.prototype, kind);
 }
@@ -104,7 +104,7 @@ function kindOf(value: object): Kind {
  * Returns the functions that convert a Temporal class to a string and back. Most classes use `toString`. Duration
  * can't, as that merges seconds with smaller units. Nor can ZonedDateTime, whose parsing depends on time zone data.
  */
-function formOf(name: string, type: TemporalClass): Pick<Kind, "write" | "read"> {
+function convertersOf(name: string, type: TemporalClass): Pick<Kind, "write" | "read"> {
   const field = (value: object, key: string) => Reflect.get(type.prototype, key, value) as unknown;
   if (name === "Duration") {
     return {

@@ -37,7 +37,7 @@ import {
   writePart,
   writeShortView,
   writeViewWithBackReference,
-} from "./view-forms.ts";
+} from "./view-encodings.ts";
 
 const uint8Slice = Uint8Array.prototype.slice;
 

@@ -11,7 +11,7 @@ export interface LongReference {
   readonly keys: readonly string[];
 }
 
-/** What the decoder knows about a message. `locate` can't find it out, because it skips packed lists. */
+/** The decoder's tables. `locate` can't rebuild them, because it skips packed lists. */
 export interface PathContext {
   /** Path segment formatters for composite types, indexed by extension code. */
   readonly steps: readonly ({ readonly step: Step } | undefined)[];
