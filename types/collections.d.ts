@@ -1,6 +1,6 @@
 // The public API of plasmid-store/collections, written by `bun run types`.
 
-/** A bound of an ordered query. Among arrays it can be any array, such as the leading elements of a key. */
+/** A bound of an ordered query. For array keys it can be any array, such as a prefix of a key. */
 export type Bound<K extends Key> = K | (K extends ScalarKey ? never : readonly ScalarKey[]);
 
 /** The options for building a SharedMap or SharedSet. */
@@ -500,7 +500,7 @@ type Corrected<T, P> = P extends readonly [infer S, ...infer Rest]
     : readonly [StepsOf<T>, ...Step[]]
   : readonly Step[];
 
-/** A path can't read methods. */
+/** The keys of `T` that are not methods, which a path can't read. */
 type DataKeyOf<T> = keyof {
   [K in keyof T as unknown extends T[K] ? K : T[K] extends (...args: never) => unknown ? never : K]: 0;
 };
@@ -544,7 +544,7 @@ type StepsOf<T> = unknown extends T
 /** What `for await` accepts. */
 type Stream<T> = AsyncIterable<T> | Iterable<T | PromiseLike<T>>;
 
-/** Admits no value. In a parameter's type, it makes the compiler infer `[string, number]` for `["DE", 1]`. */
+/** A type without values. In a parameter's type, it makes the compiler infer `[string, number]` for `["DE", 1]`. */
 type TupleHint = readonly [never];
 
 export {};
