@@ -3,7 +3,8 @@ import { FreedError } from "../../src/base/errors.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { KEY_SPARE_MS } from "../../src/cluster/timeouts.ts";
-import type { ObjectRef } from "../../src/object/ref.ts";
+import { ObjectRef } from "../../src/object/ref.ts";
+import { toRefList } from "../../src/store/remote/remote-refs.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
@@ -36,11 +37,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
   afterAll(() => cluster[Symbol.asyncDispose]());
 
   /** Returns whether the object is still in its home store. The text itself does not keep the object alive. */
-  const lives = (node: TestNode, text: string) => node.store.internals.node.states(wordsOf(text))[0] === 0;
-  const wordsOf = (text: string) => {
-    const [, id, slot] = /^plasmid:(\w{32})@(\d+)/.exec(text)!;
-    return Int32Array.of(Number(slot), ...id!.match(/.{8}/g)!.map(word => Number.parseInt(word, 16) | 0));
-  };
+  const lives = (node: TestNode, text: string) => node.store.internals.node.states([ObjectRef.parse(text)])[0] === 0;
   const untilEvicted = async (node: TestNode, text: string) => {
     await until(() => !lives(node, text) || pinsOf(node, text) === 0);
     await until(() => {
@@ -111,7 +108,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     using link = new LinkClient(home!.address, { node: "00000000000000aa", secret: SECRET, peer: home!.id });
     const ref = a.store.put("kept");
     const pins = () => a.store.holders(ref).filter(({ kind }) => kind === "pin").length;
-    await link.send("/v1/cluster/objects", { refs: new Uint32Array(wordsOf(String(ref))), at: 1 });
+    await link.send("/v1/cluster/objects", { refs: toRefList([ref]), at: 1 });
     expect(pins()).toBe(1);
     await until(() => pins() === 0);
   }, 60_000);

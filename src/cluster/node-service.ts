@@ -29,7 +29,7 @@ import { ObjectReader } from "./objects/serving/object-reader.ts";
 import { ObjectService } from "./objects/serving/object-service.ts";
 import { PayloadSender } from "./objects/serving/payload-sender.ts";
 import { ReadyNotices } from "./objects/serving/ready-notices.ts";
-import { type ClusterSettings, type ErrorLog } from "./settings.ts";
+import type { ClusterSettings, ErrorLog } from "./settings.ts";
 import { COLLECTION_REQUEST_INTERVAL_MS, REFERENCE_UPDATE_INTERVAL_MS } from "./timeouts.ts";
 
 /** A node as shown in status output. */
@@ -101,34 +101,35 @@ export class NodeService {
     // The directory is connected last, once the parts have read the store.
     const directory = () => this.#directory;
 
-    const peers = new Peers(access, { node: this.number, secret, authority });
+    const peers = new Peers({ node: this.number, secret, authority });
     this.link = new LinkServer({ node: this.number, secret });
     this.peers = peers;
     this.locked = new LockedNodes(peers);
 
-    this.held = new HeldReferences(access, peers);
-    this.exported = new ExportedObjects(access);
+    this.held = new HeldReferences(store, peers);
+    this.exported = new ExportedObjects(store);
     this.moved = new MovedObjects(store, peers, this.held);
     this.names = new PublishedNames(store, directory);
     const { held, exported, moved, names, traffic } = this;
-    const copies = new Copies(access, directory);
-    const orphans = new Orphans(access, peers, moved);
+    const copies = new Copies(store, directory);
+    const orphans = new Orphans(store, peers, moved);
     const notices = new FreedNotices(peers);
-    const followers = { held, exported, notices, copies, moved, orphans, published: names };
+    const followers = { held, exported, notices, copies, moved, orphans, names };
     this.#copies = copies;
-    this.#updates = new ReferenceUpdates(access, followers, restartGraceMs + timeouts.peerPinMs);
+    this.#updates = new ReferenceUpdates(followers, restartGraceMs + timeouts.peerPinMs);
 
-    const capacity = () => store.stats().capacity;
-    this.fetcher = new Fetcher(access, peers, held, moved, copies, traffic, capacity, log);
+    this.fetcher = new Fetcher({ store, peers, held, moved, copies, traffic, log }, store.stats().capacity);
     this.reader = new ObjectReader(store, exported, settings.convertInThread);
     this.#ready = new ReadyNotices(store, peers);
     this.objects = new ObjectService({ store, exported, ready: this.#ready, reader: this.reader, traffic });
-    this.sender = new PayloadSender(access, this.reader, traffic);
+    this.sender = new PayloadSender(store, this.reader, traffic);
     this.locations = new Locations(store, peers, copies, directory);
 
     this.departures = new Departures(peers, node => {
       for (const part of [exported, held, notices, moved]) part.forget(node);
-      adoptParts(store, node).catch(error => log("adopting parts failed", error));
+      gateOf(store)
+        .retry(store => adoptParts(store, node))
+        .catch(error => log("adopting parts failed", error));
     });
     peers.onMembership(({ type, node }) => {
       if (type === "joined") held.reset(node.id);
@@ -187,13 +188,12 @@ export class NodeService {
     await this.fetcher.stop();
     await this.#updating.wait();
     this.peers.close();
-    this.#updates.renewPins();
-    const access = nodeAccessOf(this.messages);
-    const isRestarting = restartGraceMs > 0 && access.leaveForRestart(restartGraceMs);
+    this.#updates.renewPins(this.messages);
+    const isRestarting = restartGraceMs > 0 && nodeAccessOf(this.messages).leaveForRestart(restartGraceMs);
     if (isRestarting)
       this.#savedNames.save(this.#directory.publishedNames, this.#directory.nameHistory, restartGraceMs);
     await this.#directory.close(isRestarting ? { restartGraceMs } : {}).catch(() => undefined);
-    if (!isRestarting) access.lock.run(() => this.messages.closed || access.leave());
+    if (!isRestarting) gateOf(this.messages).run(store => store.closed || nodeAccessOf(store).leave());
     this.messages.close();
   }
 
@@ -212,7 +212,7 @@ export class NodeService {
       tasks: this.#settings.tasks,
       place: this.#settings.place,
     };
-    await this.#updates.start();
+    await this.#updates.start(this.messages);
     const membershipLog = new MembershipLog(this.#settings.logEvent);
     this.#directory = await Directory.connect({
       url,
@@ -239,9 +239,9 @@ export class NodeService {
     this.peers.use(this.#directory);
     this.#savedNames.delete();
     for (const [name, text] of this.#directory.adoptedNames) this.names.add(name, text);
-    for (const { words, bytes } of nodeAccessOf(this.messages).copies()) this.#copies.add(words, bytes);
+    for (const { ref, bytes } of nodeAccessOf(this.messages).copies()) this.#copies.add(ref, bytes);
     attachmentOf(this.messages).gc.onRequest = isHint => {
-      // Other nodes would run full collections, which are only for a writer that waits.
+      // The peers would run full collections, which is worth it only if a writer is waiting for space.
       if (!isHint) this.#askForCollections();
     };
     this.fetcher.run().catch(error => this.#log("fetcher stopped", error));
@@ -261,20 +261,22 @@ export class NodeService {
     const lock = gateOf(this.messages);
     this.#updating.add();
     try {
-      this.#updates.renewPins();
+      this.#updates.renewPins(this.messages);
       this.departures.update();
-      if (lock.error !== undefined) return this.locked.announce(this.peers.ids());
-      this.#directory.update({ used: this.messages.stats().used });
-      await this.#updates.run(() => (this.#directory.isAvailable ? this.peers.ids() : undefined));
+      if (lock.error !== undefined) return this.locked.announce();
+      await lock.tryOnce(store => {
+        this.#directory.update({ used: store.stats().used });
+        return this.#updates.run(store, () => (this.#directory.isAvailable ? this.peers.ids() : undefined));
+      });
     } catch (error) {
       if (error instanceof StoreDestroyedError) await this.#leaveWithoutStore();
-      else if (!lock.catches(error)) this.#log("updating remote references failed", error);
+      else this.#log("updating remote references failed", error);
     } finally {
       this.#updating.done();
     }
   }
 
-  // The others then recompute this node's results and take back their tasks, instead of waiting for it.
+  // Leaving at once lets the peers recompute this node's results and take back their tasks, instead of waiting for it.
   async #leaveWithoutStore(): Promise<void> {
     this.#timer?.cancel();
     this.#settings.logEvent("left the cluster", { reason: "its store was destroyed" });

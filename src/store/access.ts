@@ -9,7 +9,7 @@ import type { ObjectRef } from "../object/ref.ts";
 import type { Inspector } from "./admin/inspector.ts";
 import type { Maintenance } from "./admin/maintenance.ts";
 import type { ClusterNames } from "./cluster-client/cluster-names.ts";
-import type { NodeAccess } from "./cluster-node/node-access.ts";
+import type { LockFreeNodeAccess, NodeAccess } from "./cluster-node/node-access.ts";
 import type { StoreInternals } from "./internals.ts";
 import type { PendingReads } from "./read/pending-reads.ts";
 import type { Resolver } from "./read/resolver.ts";
@@ -108,6 +108,8 @@ export function attachmentOf(store: GatedStore): Attachment {
 }
 
 /** Moves objects between the nodes of a cluster. Only a node's server uses it. */
-export function nodeAccessOf(store: Store): NodeAccess {
+export function nodeAccessOf(store: Store): NodeAccess;
+export function nodeAccessOf(store: GatedStore): LockFreeNodeAccess;
+export function nodeAccessOf(store: GatedStore): NodeAccess {
   return partsOf(store).node;
 }

@@ -2,7 +2,7 @@ import { showValue, warnOnce } from "../base/arguments.ts";
 import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
 import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
-import type { RefId } from "../native/ref-id.ts";
+import { type RefId, writeRef } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";
 import { releaseLeases } from "../object/lease-rows.ts";
@@ -10,7 +10,7 @@ import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome, refAt, wea
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
 import { RecentFrees } from "./remote/recent-frees.ts";
-import { RemoteRows } from "./remote/rows.ts";
+import { RemoteRows, remoteRef } from "./remote/remote-refs.ts";
 import { formatTarget, type Target, targetFailure, targetOf } from "./target.ts";
 
 /** Creates the refs of one store, attaches refs that were parsed or created elsewhere, and looks up names. */
@@ -99,10 +99,10 @@ export class Refs {
   // Creates a placeholder for an object on another node; the first read fetches it. Returns a token or an error code.
   #promise(ref: ObjectRef, origin: Origin): number {
     const { core, at, words } = this.#segment;
-    const rows = RemoteRows.of(ref, origin);
+    const rows = new RemoteRows(1).set(0, remoteRef(ref, origin));
     const code = core.plasmid_promise(at, rows.words, 1);
     if (code < 0) return code;
-    words.set(rows.ref(0));
+    writeRef(words, 0, rows.ref(0));
     return rows.field(0, "token");
   }
 

@@ -12,7 +12,7 @@ import type { Converted } from "../../../src/transfer/convert.ts";
 import { TestFolder } from "../../server/serve.ts";
 import { until } from "../../support/until.ts";
 
-const readerOf = (store: Store) => new ObjectReader(store, new ExportedObjects(store.internals.node));
+const readerOf = (store: Store) => new ObjectReader(store, new ExportedObjects(store));
 
 test("a response holds a limited number of refs, and the remaining containers follow in later responses", async () => {
   using folder = new TestFolder();
@@ -126,7 +126,7 @@ describe("for a peer that reads only format 1", () => {
     const ref = store.put(rows);
     const { promise, resolve } = Promise.withResolvers<Converted>();
     const convert = mock(() => promise);
-    const reader = new ObjectReader(messages, new ExportedObjects(messages.internals.node), convert);
+    const reader = new ObjectReader(messages, new ExportedObjects(messages), convert);
     expect((await reader.describe(wordsOf(ref), 1)).objects).toEqual([{ state: "unsealed" }]);
     const converted = encode(rows, { format: 1 });
     resolve({ inband: converted });
@@ -144,7 +144,7 @@ describe("for a peer that reads only format 1", () => {
     const convert = async () => ({
       inband: toFormat1({ inband: encode(rowsOf(20_000)), buffers: [], references: [] }, 100_000),
     });
-    const reader = new ObjectReader(messages, new ExportedObjects(messages.internals.node), convert);
+    const reader = new ObjectReader(messages, new ExportedObjects(messages), convert);
     const failed = { state: "failed" as const, reason: expect.stringContaining("upgrade its reader") };
     expect((await reader.describe(wordsOf(ref), 1)).objects).toEqual([failed]);
   });

@@ -2,23 +2,27 @@
 
 import { expect, test } from "bun:test";
 import { Receiver } from "../../../src/cluster/objects/fetching/receiver.ts";
+import { pendingFetch } from "../../../src/cluster/objects/fetching/sources.ts";
 import { Code } from "../../../src/native/code.ts";
 import { failure } from "../../../src/native/failure.ts";
+import { NO_REF } from "../../../src/object/ref.ts";
+import { remoteRef } from "../../../src/store/remote/remote-refs.ts";
 
 /** Returns the outcomes of receiving an object whose allocation fails with `code`. */
 async function receive(code: number, isMissingAfterwards: boolean): Promise<string[]> {
   const outcomes: string[] = [];
-  const access = {
-    receive: () => Promise.reject(failure(code, {})),
+  const internals = {
+    node: { receive: () => Promise.reject(failure(code, {})) },
     pending: { isPending: () => isMissingAfterwards },
   };
-  const receiver = new Receiver(access as never, null!, null!, null!, () => 1 << 20, new AbortController().signal, {
+  const store = { internals } as never;
+  const receiver = new Receiver({ store } as never, null!, 1 << 20, new AbortController().signal, {
     stored: () => outcomes.push("stored"),
     failed: () => outcomes.push("failed"),
     retry: () => outcomes.push("retry"),
   });
-  const wanted = { words: new Uint32Array(5), remote: new Uint32Array(7), priority: 2, home: "home", retries: 0 };
-  await receiver.receive(wanted, { state: "sealed", inband: 10, buffers: [] } as never, [], "home");
+  const wanted = pendingFetch({ ref: NO_REF, remote: remoteRef(NO_REF, { node: "home", slot: 0 }), priority: 2 });
+  await receiver.receive(store, wanted, { state: "sealed", inband: 10, buffers: [] } as never, [], "home");
   return outcomes;
 }
 

@@ -39,26 +39,26 @@ async function startNode() {
     unpublish: async (name: string) => sent.push(["unpublish", name]) > 0,
     holders: async () => [],
   } as never;
-  const held = new HeldReferences(access, peers);
+  const held = new HeldReferences(store, peers);
   const parts = {
     held,
-    exported: new ExportedObjects(access),
+    exported: new ExportedObjects(store),
     notices: new FreedNotices(peers),
-    copies: new Copies(access, () => directory),
+    copies: new Copies(store, () => directory),
     moved: new MovedObjects(store, peers, held),
     orphans: { onChange() {}, update() {} } as never,
-    published: new PublishedNames(store, () => directory),
+    names: new PublishedNames(store, () => directory),
   };
-  const updates = new ReferenceUpdates(access, parts, 60_000);
-  await updates.start();
+  const updates = new ReferenceUpdates(parts, 60_000);
+  await updates.start(store);
   /** Runs an update, and counts the slots that it read and the objects that it looked up or pinned. */
   async function update() {
     using slots = spyOn(held, "onChange");
     using states = spyOn(access, "states");
     using pins = spyOn(access, "track");
-    await updates.run(() => [PEER]);
+    await updates.run(store, () => [PEER]);
     await Bun.sleep(0);
-    const lookups = states.mock.calls.reduce((sum, [refs]) => sum + refs.length / 5, 0);
+    const lookups = states.mock.calls.reduce((sum, [refs]) => sum + refs.length, 0);
     return { sent: sent.splice(0), work: Math.max(slots.mock.calls.length, lookups, pins.mock.calls.length) };
   }
   return { store, access, update, ...parts };
@@ -81,10 +81,10 @@ test("a holder reads and sends only the refs that have changed", async () => {
 });
 
 test("a home checks only the objects and names that have changed", async () => {
-  const { store, access, exported, published, update } = await startNode();
+  const { store, access, exported, names, update } = await startNode();
   const refs = Array.from({ length: COUNT }, (_, i) => store.put(i));
   exported.add(PEER, 1, wordsOf(...refs));
-  for (const [i, ref] of refs.entries()) published.add(`name ${i}`, String(ref));
+  for (const [i, ref] of refs.entries()) names.add(`name ${i}`, String(ref));
   await update();
   store.free(store.put("of no concern to other nodes"));
   expect(await update()).toEqual({ sent: [], work: 0 });
@@ -103,8 +103,8 @@ test("a home checks only the objects and names that have changed", async () => {
 test("an evicted copy is noticed without checking the others", async () => {
   const { store, access, copies, update } = await startNode();
   const refs = Array.from({ length: COUNT }, (_, i) => store.parse(`plasmid:${idOf(i)}@${i + 1}/${PEER}`));
-  access.fill(wordsOf(...refs), new Int32Array(COUNT).fill(1), new Uint8Array(COUNT));
-  for (const ref of refs) copies.add(wordsOf(ref), 2 ** 20);
+  access.fill(refs, new Int32Array(COUNT).fill(1), new Uint8Array(COUNT));
+  for (const ref of refs) copies.add(ref, 2 ** 20);
   await update();
   store.internals.maintenance.evict(refs[1000]!);
   expect(await update()).toEqual({ sent: [["copies", idOf(1000)]], work: RUN });

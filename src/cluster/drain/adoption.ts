@@ -1,11 +1,18 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError, PlasmidError } from "../../base/errors.ts";
 import { isThisProcess } from "../../base/process-id.ts";
+import type { RefId } from "../../native/ref-id.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
-import { formatNode } from "../../store/remote/origins.ts";
-import { MAX_REFS, REF_WORDS, REMOTE_WORDS } from "../objects/messages.ts";
-import { joinWords, refKey, wordsOfRef } from "../objects/ref-key.ts";
+import {
+  type RefList,
+  type RemoteRef,
+  refKey,
+  remoteText,
+  toRefList,
+  unpackRemoteRefs,
+} from "../../store/remote/remote-refs.ts";
+import { MAX_REFS } from "../objects/messages.ts";
 import { ADOPTION_HOLD_MS, ADOPTION_SLICE_MS } from "../timeouts.ts";
 import {
   type AdoptReply,
@@ -33,8 +40,7 @@ export class Adoption {
   }
 
   async survey(peer: string, body: unknown): Promise<Survey> {
-    const node = this.#node;
-    const { messages: store } = this.#node;
+    const { messages: store, peers, number } = this.#node;
     const needs = await this.#needs(peer, new Set(checkSurveyRequest(body)));
     // Read this first, so that an object that starts to arrive during the scan does not reduce the room.
     const { capacity, used, spillFolders } = store.stats();
@@ -42,9 +48,9 @@ export class Adoption {
     let step = steps.next();
     for (; !step.done; step = steps.next()) await nextTurn();
     const evictable = step.value[0]!.draft.bytes;
-    // These may be the very objects that the peer is about to assign, if it or another node has already started to.
+    // Objects in transit count as room, because they may be the very ones that the peer is about to assign here.
     const arriving = step.value.filter(isThisProcess).reduce((sum, { draft }) => sum + draft.bytes, 0);
-    const { epoch } = node.peers.recordOf(node.number)!;
+    const { epoch } = peers.recordOf(number)!;
     const room = Math.max(0, capacity - used + evictable + arriving);
     return { needs, room, spills: spillFolders > 0, isDraining: this.#isDraining, epoch };
   }
@@ -55,24 +61,20 @@ export class Adoption {
     const slots = pinMs.map(() => 0);
     const deadline = now() + ADOPTION_SLICE_MS;
     try {
-      const indexes = new Map(this.#hold(peer, refs).map((ref, i) => [ref, i]));
+      const indexes = new Map(this.#hold(peer, unpackRemoteRefs(refs)).map((ref, i) => [ref, i]));
       while (indexes.size > 0 && now() < deadline) {
         if (this.#isDraining) return { slots, refusal: "it is being drained too" };
-        const missing = [...indexes].filter(([ref, i]) => {
-          if (!this.#take(peer, ref, pinMs[i]!)) return true;
+        for (const [ref, i] of indexes) {
+          if (!this.#take(peer, ref, pinMs[i]!)) continue;
           slots[i] = ref.slot;
-          return !indexes.delete(ref);
-        });
+          indexes.delete(ref);
+        }
         // Take each object as soon as it arrives. Until then it is a copy, which a full store drops instead of spilling.
-        if (missing.length > 0)
-          await this.#untilArrived(
-            missing.map(([ref]) => ref),
-            deadline,
-          );
+        if (indexes.size > 0) await this.#untilArrived([...indexes.keys()], deadline);
       }
     } catch (error) {
       if (!(error instanceof PlasmidError)) throw error;
-      // The peer finds out by itself that an object has ended, and asks again without it.
+      // A freed object is not a refusal: the peer notices the free, and asks again without the object.
       if (!(error instanceof FreedError)) return { slots, refusal: error.message };
     }
     return { slots };
@@ -80,26 +82,25 @@ export class Adoption {
 
   /** Publishes a draining node's names, except those that have been bound to other objects meanwhile. */
   async adoptNames(body: unknown): Promise<void> {
-    const node = this.#node;
-    const { names: published } = this.#node;
+    const { names, messages: store } = this.#node;
     const adopt = async ({ name, text }: { name: string; text: string }) => {
-      const current = await node.names.lookUp(name);
+      const current = await names.lookUp(name);
       if (current !== undefined && !ObjectRef.parse(current).equals(ObjectRef.parse(text))) return;
-      await node.names.publish(name, text, current !== undefined);
-      await published.keep(name);
+      await names.publish(store, name, text, current !== undefined);
+      await names.keep(store, name);
     };
     await Promise.all(checkNames(body).map(adopt));
   }
 
-  /** Follows moved objects. The new home gets this message last, and may then release them. */
+  /** Follows moved objects. Their new home gets this message after all other nodes, so it can release its hold on them. */
   async moved(peer: string, body: unknown): Promise<void> {
-    const moves = checkMoves(body);
-    // The peer's next survey finds the refs that have stayed.
-    await this.#node.moved.follow(moves, { canStay: true });
+    const moves = unpackRemoteRefs(checkMoves(body));
+    // A ref that stays with the peer shows up in its next survey.
+    await this.#node.moved.follow(this.#node.messages, moves, { canStay: true });
     const held = this.#holds.get(peer)?.refs;
-    for (let at = 0; at < moves.length; at += REMOTE_WORDS) {
-      held?.get(refKey(moves, at))?.[Symbol.dispose]();
-      held?.delete(refKey(moves, at));
+    for (const key of moves.map(refKey)) {
+      held?.get(key)?.[Symbol.dispose]();
+      held?.delete(key);
     }
   }
 
@@ -112,26 +113,25 @@ export class Adoption {
   }
 
   // Reads the store rather than what was reported to the peer, which lags behind and is empty after a restart.
-  async #needs(peer: string, living: ReadonlySet<string>): Promise<Uint32Array> {
+  async #needs(peer: string, living: ReadonlySet<string>): Promise<RefList> {
     const { messages: store, peers } = this.#node;
     const others = new Set(peers.ids().filter(node => node !== peer && living.has(node)));
-    const needs: Uint32Array[] = [];
+    const needs: RefId[] = [];
     for (const batch of nodeAccessOf(store).retainedRemotes()) {
-      needs.push(...batch.filter(ref => !others.has(formatNode(ref[5]!, ref[6]!))));
+      needs.push(...batch.filter(({ node }) => !others.has(node)));
       await nextTurn();
     }
-    return joinWords(needs.slice(0, MAX_REFS), REF_WORDS);
+    return toRefList(needs.slice(0, MAX_REFS));
   }
 
   // Returns a local ref for each of `remotes`, and retains the objects for the peer.
-  #hold(peer: string, remotes: Uint32Array): ObjectRef[] {
+  #hold(peer: string, remotes: readonly RemoteRef[]): ObjectRef[] {
     const { refs, expiry } = this.#holds.get(peer) ?? { refs: new Map<string, ObjectRef>() };
     expiry?.cancel();
     this.#holds.set(peer, { refs, expiry: startTimeout(() => this.#release(peer), ADOPTION_HOLD_MS) });
-    return Array.from({ length: remotes.length / REMOTE_WORDS }, (_, i) => {
-      const remote = remotes.subarray(i * REMOTE_WORDS);
-      return refs.getOrInsertComputed(refKey(remote), () => this.#node.moved.retain(remote));
-    });
+    return remotes.map(remote =>
+      refs.getOrInsertComputed(refKey(remote), () => this.#node.messages.parse(remoteText(remote))),
+    );
   }
 
   #release(peer: string): void {
@@ -142,11 +142,9 @@ export class Adoption {
   // Makes this node the object's home, if it has arrived. Repeating this for the same object is harmless.
   #take(peer: string, ref: ObjectRef, pinMs: number): boolean {
     const { messages: store, moved } = this.#node;
-    const words = wordsOfRef(ref);
     if (pendingOf(store).isPending(ref)) return false;
-    if (!nodeAccessOf(store).rehome(words) && !(refsOf(store).originOf(ref)!.isHere && store.contains(ref)))
-      return false;
-    moved.addAdopted(words, peer);
+    if (!nodeAccessOf(store).rehome(ref) && !(refsOf(store).originOf(ref)!.isHere && store.contains(ref))) return false;
+    moved.addAdopted(ref, peer);
     if (pinMs === Number.POSITIVE_INFINITY) {
       if (!inspectorOf(store).objectInfo(ref)?.pinned.forGood) store.pin(ref);
     } else if (pinMs > nodeAccessOf(store).exports.timeLeft(ref)) {

@@ -1,7 +1,8 @@
 import { pause, race } from "../../base/race.ts";
+import type { EventLog } from "../directory/membership-log.ts";
 import { DRAIN_POLL_MS } from "../timeouts.ts";
 import { Adoption } from "./adoption.ts";
-import { HandOver, type Progress } from "./hand-over.ts";
+import { HandOver, NO_PROGRESS, type Progress } from "./hand-over.ts";
 import type { NodeParts } from "./parts.ts";
 import { DrainFailure } from "./placement.ts";
 
@@ -37,29 +38,20 @@ export interface DrainStatus extends Progress {
   readonly detail?: string;
 }
 
-const NO_PROGRESS: Progress = {
-  movedObjects: 0,
-  movedBytes: 0,
-  remainingObjects: 0,
-  remainingBytes: 0,
-  localObjects: 0,
-  localStructures: 0,
-};
-
 /** Retires the local node. It runs in the server, so it does not depend on the client that has asked for it. */
 export class Drain {
   /** Answers the drains of other nodes. */
   readonly adoption: Adoption;
   readonly #node: NodeParts;
   readonly #tasks: DrainedTasks;
-  readonly #log: (event: string, fields: Record<string, unknown>) => void;
+  readonly #log: EventLog;
   #state: DrainStatus["state"] = "active";
   #detail: string | undefined;
   #progress = NO_PROGRESS;
   #cancel = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
-  constructor(node: NodeParts, tasks: DrainedTasks, log: (event: string, fields: Record<string, unknown>) => void) {
+  constructor(node: NodeParts, tasks: DrainedTasks, log: EventLog) {
     this.adoption = new Adoption(node);
     this.#node = node;
     this.#tasks = tasks;
@@ -97,8 +89,8 @@ export class Drain {
   }
 
   /**
-   * Ends the drain with the server. Resolves to whether the node leaves for good. A drained node gets `ms` for a last
-   * check, and leaves even if that is unfinished, because its machine is about to be switched off.
+   * Call it when the server stops. Resolves to whether the node leaves for good. A drained node gets `ms` for a last
+   * round, and leaves even if that is unfinished, because its machine is about to be switched off.
    */
   async stop(ms: number): Promise<boolean> {
     const wasDrained = this.#state === "drained";

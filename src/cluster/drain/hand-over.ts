@@ -1,11 +1,17 @@
 import { race } from "../../base/race.ts";
-import { idText } from "../../object/ref.ts";
+import type { RefId } from "../../native/ref-id.ts";
+import { unpackRefs } from "../../object/ref.ts";
 import { nodeAccessOf, refsOf } from "../../store/access.ts";
-import { REF_WORDS, REMOTE_WORDS, refsHomedAt } from "../objects/messages.ts";
-import { remoteRef } from "../objects/moves/moved-objects.ts";
+import {
+  type RemoteRef,
+  refsHomedAt,
+  remoteRef,
+  remoteText,
+  toRefList,
+  toRemoteRefList,
+} from "../../store/remote/remote-refs.ts";
 import { isOlderRelease, ObjectSearch } from "../objects/moves/object-search.ts";
 import { ClusterProtocolError } from "../objects/protocol-error.ts";
-import { joinWords, wordsOfRef } from "../objects/ref-key.ts";
 import { Inventory, type Item } from "./inventory.ts";
 import { checkAdoptReply, checkSurvey, DrainPath, type Survey } from "./messages.ts";
 import type { NodeParts } from "./parts.ts";
@@ -18,18 +24,19 @@ const BATCH_BYTES = 16 << 20;
 /** Maximum names per request. Each takes the receiver two commands to the directory. */
 const NAME_BATCH = 256;
 
-/** Counts of a hand-over so far. */
-export interface Progress {
-  movedObjects: number;
-  movedBytes: number;
+/** The counts of a hand-over, at its start. */
+export const NO_PROGRESS = {
+  movedObjects: 0,
+  movedBytes: 0,
   /** The objects known to be left. Containers and running tasks can add more. */
-  remainingObjects: number;
-  remainingBytes: number;
+  remainingObjects: 0,
+  remainingBytes: 0,
   /** Objects that stay behind, because only a local name keeps them. */
-  localObjects: number;
+  localObjects: 0,
   /** Channels and counters, which stay behind too. */
-  localStructures: number;
-}
+  localStructures: 0,
+};
+export type Progress = typeof NO_PROGRESS;
 
 /** An object that has a new home. */
 interface Placed {
@@ -43,19 +50,12 @@ interface Placed {
  * original to the end, so either side can die at any point, and every step can be repeated.
  */
 export class HandOver implements Disposable {
-  readonly progress: Progress = {
-    movedObjects: 0,
-    movedBytes: 0,
-    remainingObjects: 0,
-    remainingBytes: 0,
-    localObjects: 0,
-    localStructures: 0,
-  };
+  readonly progress: Progress = { ...NO_PROGRESS };
   readonly #node: NodeParts;
   readonly #signal: AbortSignal;
   readonly #search: ObjectSearch;
   readonly #placed = new Map<string, Placed>();
-  /** Objects to hand over again: their new home is gone, or has not confirmed their names. No inventory lists those. */
+  /** Objects to hand over again, although no inventory lists them: their new home is gone, or has not taken their names. */
   readonly #unsettled = new Map<string, Item>();
   /** The tokens that retain the originals. */
   readonly #tokens = new Map<string, number>();
@@ -70,24 +70,21 @@ export class HandOver implements Disposable {
   }
 
   /**
-   * Hands over whatever can be now. Returns what is still outstanding, or undefined if there was nothing to do.
+   * Hands over what can be moved now. Returns what is still outstanding, or undefined if there was nothing to do.
    *
    * @throws (rejects) DrainFailure; the signal's reason
    */
   async round(): Promise<string | undefined> {
-    const node = this.#node;
-
+    const { peers } = this.#node;
     const { silent, older } = await this.#survey();
-    const inventory = await Inventory.take(
-      this.#node,
-      [...this.#surveys.values()].map(({ needs }) => needs),
-    );
+    const needs = [...this.#surveys.values()].map(({ needs }) => needs);
+    const inventory = await Inventory.take(this.#node, needs);
     this.#signal.throwIfAborted();
     this.progress.localStructures = inventory.structureCount;
     this.progress.localObjects = inventory.named.filter(
       key => !inventory.items.has(key) && !this.#placed.has(key),
     ).length;
-    const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => node.peers.nameOf(peer));
+    const stuck = older.filter(peer => inventory.dependents.has(peer)).map(peer => peers.nameOf(peer));
     if (stuck.length > 0)
       throw new DrainFailure(
         `${stuck.join(", ")} must be upgraded first: release 0.2 cannot follow the objects that it needs`,
@@ -96,14 +93,14 @@ export class HandOver implements Disposable {
       isDraining ? [] : [{ node, epoch, spills, room }],
     );
     const items = this.#due(inventory, silent);
-    const waiting = silent.length > 0 ? `node ${silent.map(peer => node.peers.nameOf(peer)).join(", ")}` : undefined;
+    const waiting = silent.length > 0 ? `node ${silent.map(peer => peers.nameOf(peer)).join(", ")}` : undefined;
     const moves = [...inventory.forwarded, ...(await this.#trace(inventory.absent))];
     await this.#announce(moves);
     try {
       await this.#moveNames(inventory.foreignNames, targets);
       for (let next = items; next.length > 0; ) next = await this.#move(next, targets);
     } catch (error) {
-      // A node that is restarting may have the room that the others lack.
+      // Don't give up while a node is silent: it may be restarting, and have the room that the others lack.
       if (!(error instanceof DrainFailure) || waiting === undefined) throw error;
     }
     if (waiting !== undefined) return waiting;
@@ -153,14 +150,14 @@ export class HandOver implements Disposable {
   }
 
   // Returns the new homes of objects that an earlier drain has moved.
-  async #trace(absent: readonly Uint32Array[]): Promise<Uint32Array[]> {
+  async #trace(absent: readonly RefId[]): Promise<RemoteRef[]> {
     const found = await this.#search.findAll(absent);
     return found.flatMap(({ home }, i) => (home === undefined ? [] : [remoteRef(absent[i]!, home)]));
   }
 
   // Hands objects over, and returns the local objects that they contain.
   async #move(candidates: readonly Item[], targets: readonly Target[]): Promise<Item[]> {
-    const found = await this.#search.findAll(candidates.map(({ ref }) => wordsOfRef(ref)));
+    const found = await this.#search.findAll(candidates.map(({ ref }) => ref));
     this.#signal.throwIfAborted();
     for (const [i, { isFreed }] of found.entries()) if (isFreed) this.#node.messages.free(candidates[i]!.ref);
     const isLive = candidates.map(item => this.#retain(item));
@@ -168,12 +165,8 @@ export class HandOver implements Disposable {
     const fresh = items.filter(({ key }) => !this.#placed.has(key));
     this.progress.remainingObjects = fresh.length;
     this.progress.remainingBytes = bytesOf(fresh);
-    const plan = assign(
-      items,
-      found.filter((_, i) => isLive[i]),
-      targets,
-      this.#refusals,
-    );
+    const whereabouts = found.filter((_, i) => isLive[i]);
+    const plan = assign(items, whereabouts, targets, this.#refusals);
     const moveAll = async ([target, assigned]: [Target, Item[]]) => {
       for (const batch of batchesOf(assigned)) if (!(await this.#moveBatch(batch, target))) return;
     };
@@ -183,48 +176,49 @@ export class HandOver implements Disposable {
     return await this.#contentsOf(fresh.filter(({ key, isContainer }) => isContainer && this.#placed.has(key)));
   }
 
-  // Returns false if the object has ended.
+  // Returns false if the object was freed or lost.
   #retain({ key, ref }: Item): boolean {
-    const access = nodeAccessOf(this.#node.messages);
     if (!this.#node.messages.contains(ref)) return false;
-    const token = this.#tokens.get(key) ?? access.refs.retain(ref);
+    const token = this.#tokens.get(key) ?? refsOf(this.#node.messages).retain(ref);
     if (token >= 0) this.#tokens.set(key, token);
     return token >= 0;
   }
 
   // Returns false if the node refuses an object.
   async #moveBatch(batch: readonly Item[], target: Target): Promise<boolean> {
-    const node = this.#node;
-    const { messages: store } = this.#node;
+    const { messages: store, peers } = this.#node;
     for (let left = batch; left.length > 0; ) {
-      const refs = nodeAccessOf(store).remoteWords(left.map(({ ref }) => ref));
+      const refs = toRemoteRefList(nodeAccessOf(store).remoteRefsOf(left.map(({ ref }) => ref)));
       const request = { refs, pinMs: left.map(({ pinMs }) => pinMs) };
       const { slots, refusal } = checkAdoptReply(await this.#send(target.node, DrainPath.ADOPT, request));
       if (slots.length !== left.length) throw new ClusterProtocolError(`expected ${left.length} slots`);
+      const adopted = left.map((item, i) => ({
+        item,
+        move: remoteRef(item.ref, { node: target.node, slot: slots[i]! }),
+      }));
       await this.#commit(
-        left.flatMap((item, i) => (slots[i] === 0 ? [] : [{ item, slot: slots[i]! }])),
+        adopted.filter(({ move }) => move.slot !== 0),
         target,
       );
       left = left.filter(({ ref }, i) => slots[i] === 0 && store.contains(ref));
       if (refusal === undefined) continue;
       for (const { key } of left)
-        this.#refusals.getOrInsert(key, new Map()).set(target.node, `${node.peers.nameOf(target.node)}: ${refusal}`);
+        this.#refusals.getOrInsert(key, new Map()).set(target.node, `${peers.nameOf(target.node)}: ${refusal}`);
       return false;
     }
     return true;
   }
 
   // Points names and refs at the objects that a node has adopted.
-  async #commit(adopted: readonly { item: Item; slot: number }[], target: Target): Promise<void> {
-    const { node } = target;
+  async #commit(adopted: readonly { item: Item; move: RemoteRef }[], target: Target): Promise<void> {
     // Record the placement first. If the node dies with a name that it has just taken, the name is published again.
-    const names = adopted.flatMap(({ item, slot }) =>
-      this.#place(item, target).map(name => ({ name, text: `plasmid:${idText(item.ref)}@${slot}/${node}` })),
+    const names = adopted.flatMap(({ item, move }) =>
+      this.#place(item, target).map(name => ({ name, text: remoteText(move) })),
     );
     await this.#moveNames(names, [target]);
     for (const { item } of adopted) this.#unsettled.delete(item.key);
-    const moves = adopted.map(({ item, slot }) => remoteRef(wordsOfRef(item.ref), { node, slot }));
-    await this.#announce(moves, node);
+    const moves = adopted.map(({ move }) => move);
+    await this.#announce(moves, target.node);
   }
 
   // Returns the object's names, including those that an earlier home has taken.
@@ -232,7 +226,7 @@ export class HandOver implements Disposable {
     const { key, ref } = given;
     const earlier = this.#placed.get(key)?.item ?? this.#unsettled.get(key);
     const item = { ...given, names: [...new Set([...(earlier?.names ?? []), ...given.names])] };
-    this.#node.moved.addGiven(wordsOfRef(ref), target.node);
+    this.#node.moved.addGiven(ref, target.node);
     if (!this.#placed.has(key)) this.#count(item);
     this.#placed.set(key, { item, target });
     this.#unsettled.set(key, item);
@@ -248,7 +242,6 @@ export class HandOver implements Disposable {
 
   async #moveNames(names: readonly { name: string; text: string }[], [target]: readonly Target[]): Promise<void> {
     if (names.length > 0 && target === undefined) throw new DrainFailure("no other node can take the published names");
-    const node = this.#node;
     const { names: published } = this.#node;
     for (let from = 0; from < names.length; from += NAME_BATCH) {
       const batch = names.slice(from, from + NAME_BATCH);
@@ -256,14 +249,14 @@ export class HandOver implements Disposable {
       await this.#send(target!.node, DrainPath.ADOPT_NAMES, batch);
       // A local program may have published the name again meanwhile.
       const unchanged = batch.filter(({ name }, i) => published.texts.get(name) === before[i]);
-      await Promise.all(unchanged.map(({ name }) => node.names.unpublish(name)));
+      await Promise.all(unchanged.map(({ name }) => published.unpublish(name)));
     }
   }
 
   // Notifies all nodes of new homes, and `last` after the others. The next survey finds a node that has missed it.
-  async #announce(moves: readonly Uint32Array[], last?: string): Promise<void> {
+  async #announce(moves: readonly RemoteRef[], last?: string): Promise<void> {
     if (moves.length === 0) return;
-    const message = joinWords(moves, REMOTE_WORDS);
+    const message = toRemoteRefList(moves);
     const others = [...this.#surveys.keys()].filter(node => node !== last);
     await Promise.allSettled(others.map(node => this.#send(node, DrainPath.MOVED, message)));
     if (last !== undefined) await this.#send(last, DrainPath.MOVED, message);
@@ -273,17 +266,10 @@ export class HandOver implements Disposable {
   async #contentsOf(containers: readonly Item[]): Promise<Item[]> {
     const inventory = new Inventory(this.#node);
     for (const batch of batchesOf(containers)) {
-      const { objects } = await this.#node.reader.describe(
-        joinWords(
-          batch.map(({ ref }) => wordsOfRef(ref)),
-          REF_WORDS,
-        ),
-      );
-      for (const answer of objects) {
-        const refs = answer.state === "sealed" ? refsHomedAt(this.#node.number, answer.references) : [];
-        for (let at = 0; at < refs.length; at += REF_WORDS)
-          inventory.addNeeded(Uint32Array.from(refs.slice(at, at + REF_WORDS)));
-      }
+      const { objects } = await this.#node.reader.describe(toRefList(batch.map(({ ref }) => ref)));
+      for (const answer of objects)
+        if (answer.state === "sealed")
+          for (const ref of unpackRefs(refsHomedAt(this.#node.number, answer.references))) inventory.addNeeded(ref);
     }
     return [...inventory.items.values()].filter(({ key }) => !this.#placed.has(key));
   }

@@ -1,10 +1,9 @@
 import { TimeSlice } from "../../base/time-slice.ts";
-import { ObjectRef, parsedOriginOf } from "../../object/ref.ts";
+import type { RefId } from "../../native/ref-id.ts";
+import { ObjectRef, parsedOriginOf, weakCopyOf } from "../../object/ref.ts";
 import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
-import { REF_WORDS } from "../objects/messages.ts";
-import { remoteRef } from "../objects/moves/moved-objects.ts";
+import { type RefList, type RemoteRef, refCount, refIn, refKey, remoteRef } from "../../store/remote/remote-refs.ts";
 import { isKeeper } from "../objects/names/name-keepers.ts";
-import { refKey, wordsOfRef } from "../objects/ref-key.ts";
 import { DRAIN_SLICE_MS } from "../timeouts.ts";
 import type { NodeParts } from "./parts.ts";
 
@@ -20,17 +19,17 @@ export interface Item {
   readonly pinMs: number;
   /** Its published names. */
   readonly names: string[];
-  /** Whether another node still counts on this node for it. */
+  /** Whether another node still expects to fetch it from here. */
   isNeeded: boolean;
 }
 
 /** What a draining node has to hand over, at one point in time. */
 export class Inventory {
   readonly items = new Map<string, Item>();
-  /** Objects that others expect here although they are on a third node, as refs that name that node. */
-  readonly forwarded: Uint32Array[] = [];
+  /** Objects that others expect here, but whose home is a third node. */
+  readonly forwarded: RemoteRef[] = [];
   /** Objects that others expect here, but that this node no longer has. They may have been handed over earlier. */
-  readonly absent: Uint32Array[] = [];
+  readonly absent: RefId[] = [];
   /** Published names of objects on other nodes. */
   readonly foreignNames: { name: string; text: string }[] = [];
   /** The nodes for which objects are pinned. */
@@ -47,14 +46,14 @@ export class Inventory {
     this.#node = node;
   }
 
-  /** Lists the objects in `needs` (five words each), the pinned objects, and those with published names. */
-  static async take(node: NodeParts, needs: readonly Uint32Array[]): Promise<Inventory> {
+  /** Lists the objects in `needs`, the pinned objects, and those with published names. */
+  static async take(node: NodeParts, needs: readonly RefList[]): Promise<Inventory> {
     const { messages: store, names: published } = node;
     const inventory = new Inventory(node);
     const slice = new TimeSlice(DRAIN_SLICE_MS);
     for (const refs of needs) {
-      for (let at = 0; at < refs.length; at += REF_WORDS) {
-        inventory.addNeeded(refs.subarray(at, at + REF_WORDS));
+      for (let i = 0; i < refCount(refs); i++) {
+        inventory.addNeeded(refIn(refs, i));
         if (slice.isOver()) await slice.yield();
       }
     }
@@ -71,36 +70,33 @@ export class Inventory {
       const ref = ObjectRef.parse(text);
       const dependents = node.exported.neededBy(ref);
       for (const peer of dependents) inventory.dependents.add(peer);
-      if (dependents.length > 0) inventory.addNeeded(wordsOfRef(ref));
+      if (dependents.length > 0) inventory.addNeeded(ref);
       else if (pins > Number(pinned.byName)) inventory.#addLocal(ref);
-      else if (!isKeeper(name)) inventory.named.push(refKey(wordsOfRef(ref)));
+      else if (!isKeeper(name)) inventory.named.push(refKey(ref));
     }
     return inventory;
   }
 
-  /** Adds an object that another node needs. `words` holds its id, and a slot that may be wrong. */
-  addNeeded(words: Uint32Array): void {
+  /** Adds an object that another node needs. The slot of `ref` may be wrong. */
+  addNeeded(ref: RefId): void {
     const { messages: store, peers } = this.#node;
-    const access = nodeAccessOf(store);
-    const ref = access.refs.borrowAt(words);
     const origin = refsOf(store).originOf(ref)!;
-    if (!origin.isHere && peers.isAlive(origin.node)) return void this.forwarded.push(remoteRef(words, origin));
+    if (!origin.isHere && peers.isAlive(origin.node)) return void this.forwarded.push(remoteRef(ref, origin));
     // The object's home is gone, so the copy here may be the last one.
-    if (!origin.isHere) access.rehome(words);
+    if (!origin.isHere) nodeAccessOf(store).rehome(ref);
     const item = this.#addLocal(ref);
     if (item !== undefined) item.isNeeded = true;
-    else if (!this.unsealed.has(refKey(words))) this.absent.push(words);
+    else if (!this.unsealed.has(refKey(ref))) this.absent.push(ref);
   }
 
   // Returns undefined unless this node is the object's home and has it.
-  #addLocal(given: ObjectRef): Item | undefined {
+  #addLocal(given: RefId): Item | undefined {
     const { messages: store } = this.#node;
-    const words = wordsOfRef(given);
-    const key = refKey(words);
+    const key = refKey(given);
     const { isHere, slot } = refsOf(store).originOf(given)!;
     if (!isHere || this.items.has(key)) return this.items.get(key);
     if (pendingOf(store).isPending(given)) return void this.unsealed.add(key);
-    const ref = refsOf(store).borrowAt(words.with(0, slot));
+    const ref = refsOf(store).borrow(weakCopyOf(given, null, slot));
     const info = inspectorOf(store).objectInfo(ref);
     if (info?.state !== "sealed" && info?.state !== "spilled") return undefined;
     const pinMs = info.pinned.forGood ? Number.POSITIVE_INFINITY : nodeAccessOf(store).exports.timeLeft(ref);

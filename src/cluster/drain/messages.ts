@@ -1,6 +1,8 @@
 /** Messages that a draining node sends to the others. */
+
 import * as is from "../../rpc/schema.ts";
-import { isRefs, REF_WORDS, REMOTE_WORDS } from "../objects/messages.ts";
+import { remoteRefCount } from "../../store/remote/remote-refs.ts";
+import { isRefList, isRemoteRefList } from "../objects/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
 
 export const DrainPath = {
@@ -16,8 +18,8 @@ export const checkSurveyRequest = validator("the living nodes", is.array(is.stri
 /** A node's reply to `SURVEY`: what it needs, and what it can take. */
 export type Survey = is.Shape<typeof isSurvey>;
 const isSurvey = is.object({
-  /** The objects that it retains and whose home is the asking node, or a node that has left. */
-  needs: isRefs(REF_WORDS),
+  /** The objects that it retains whose home is either the draining node or a node that has left. */
+  needs: isRefList,
   /** Bytes of memory that are free, evictable, or reserved for objects that are still arriving. */
   room: is.count,
   spills: is.boolean,
@@ -30,11 +32,11 @@ export const checkAdoptRequest = validator(
   "objects to adopt",
   is.where(
     is.object({
-      refs: isRefs(REMOTE_WORDS),
+      refs: isRemoteRefList,
       /** How long each object must stay pinned: 0, milliseconds, or Infinity. */
       pinMs: is.array(is.union(is.count, is.oneOf(Number.POSITIVE_INFINITY))),
     }),
-    ({ refs, pinMs }) => refs.length === pinMs.length * REMOTE_WORDS,
+    ({ refs, pinMs }) => remoteRefCount(refs) === pinMs.length,
   ),
 );
 
@@ -51,4 +53,4 @@ export const checkAdoptReply = validator("the slots of adopted objects", isAdopt
 export const checkNames = validator("names to adopt", is.array(is.object({ name: is.string, text: is.string })));
 
 /** Refs that name the new homes of their objects. */
-export const checkMoves = validator("moved objects", isRefs(REMOTE_WORDS));
+export const checkMoves = validator("moved objects", isRemoteRefList);

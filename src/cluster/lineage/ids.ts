@@ -1,8 +1,8 @@
 import { Code } from "../../native/code.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { REF_WORDS } from "../../native/ref-id.ts";
+import { type ObjectRef, refAt, unpackRefs } from "../../object/ref.ts";
 import { inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { REF_WORDS } from "../objects/messages.ts";
 import { Use } from "./messages.ts";
 
 /** Converts ids from `idText` to refs of five words each. Their slots are 0, which finds any result by its id. */
@@ -26,7 +26,7 @@ export function usesOf(store: Store, ids: readonly string[]): Uint8Array {
     const info = ref && inspectorOf(store).objectInfo(ref);
     return info !== undefined && info.pins + info.contained + info.leases + info.handles > 0;
   };
-  return Uint8Array.from(nodeAccessOf(store).states(wordsOfIds(ids)), (code, i) => {
+  return Uint8Array.from(nodeAccessOf(store).states(unpackRefs(wordsOfIds(ids))), (code, i) => {
     if (code === Code.FREED) return Use.FREED;
     // The entry of a pending result lasts only while something refers to it.
     return code === Code.NOT_SEALED || (code !== Code.LOST && isRetained(ids[i]!)) ? Use.REFERENCED : Use.NONE;

@@ -1,14 +1,13 @@
 import { coalesced, startTimeout } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
-import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
-import { gateOf, maintenanceOf, nodeAccessOf, refsOf } from "../../store/access.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
+import { gateOf, maintenanceOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { Failure } from "../../tasks/protocol/failure.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
 import type { NodeService } from "../node-service.ts";
 import { LOST_INPUT_POLL_MS, REFUSAL_TTL_MS } from "../timeouts.ts";
@@ -63,8 +62,7 @@ export class Lineage {
       this.#recomputer = new Recomputer(node, store, host, this.#records, this.#search, log);
       host.observer = this.#records;
     }
-    node.fetcher.explainLoss = words => {
-      const ref = refsOf(store).borrowAt(words);
+    node.fetcher.explainLoss = ref => {
       gateOf(store)
         .retry(() => this.#recover(ref))
         .catch(error => log("recovering a lost object failed", { reason: String(error) }));
@@ -139,9 +137,8 @@ export class Lineage {
 
   #apply(ref: ObjectRef, home: string, outcome: Outcome): void {
     const access = nodeAccessOf(this.#store);
-    const words = wordsOf(ref);
-    if (outcome === undefined) access.reportMissing(words);
-    else if ("at" in outcome) access.redirect(words, outcome.at);
+    if (outcome === undefined) access.reportMissing(ref);
+    else if ("at" in outcome) access.redirect(ref, outcome.at);
     else if ("silentOwner" in outcome)
       this.#reject(
         ref,
@@ -149,7 +146,7 @@ export class Lineage {
         "",
         `node ${this.#node.peers.nameOf(outcome.silentOwner)}, which submitted its task, is gone`,
       );
-    else if (outcome.refusal.cause === "freed") access.pending.fail(refAt(words), Code.FREED);
+    else if (outcome.refusal.cause === "freed") pendingOf(this.#store).fail(ref, Code.FREED);
     else this.#reject(ref, home, outcome.task, reasonOf(outcome.refusal));
   }
 

@@ -4,7 +4,6 @@ import * as is from "../../rpc/schema.ts";
 import { inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { isJobOptions, type JobOptions } from "../../tasks/protocol/messages.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Derivation } from "./graph.ts";
 import { isId } from "./messages.ts";
@@ -67,7 +66,7 @@ export function recipeOf(
   call: TaskCall,
   accepts: (bytes: number, refCount: number) => boolean,
 ): Recipe | undefined {
-  const length = nodeAccessOf(messages).copy(wordsOf(call.args), 0, scratch, 0);
+  const length = nodeAccessOf(messages).copy(call.args, scratch, 0);
   if (length >= 0) {
     const list = { inband: scratch.slice(0, length), buffers: NONE, references: NONE };
     return accepts(length, call.results.length) ? withList(call, list, length) : undefined;

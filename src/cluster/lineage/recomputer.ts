@@ -7,7 +7,6 @@ import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
 import type { NodeService } from "../node-service.ts";
 import { RECOMPUTED_HOLD_MS } from "../timeouts.ts";
@@ -198,7 +197,7 @@ export class Recomputer {
         ? { cause: "lostInput", task, detail: this.#node.peers.nameOf(home) }
         : { cause: "freedInput", task };
     if ("refusal" in outcome) return refusalFor(task, outcome.refusal);
-    if (outcome.at.node !== this.#node.number) nodeAccessOf(this.#store).redirect(wordsOf(ref), outcome.at);
+    if (outcome.at.node !== this.#node.number) nodeAccessOf(this.#store).redirect(ref, outcome.at);
     return undefined;
   }
 
@@ -240,7 +239,7 @@ export class Recomputer {
       // A result that this process still has to create would be lost for good when it exits.
       for (const [ref, home] of homes)
         lock.run(() => {
-          if (!store.closed && refsOf(store).originOf(ref)?.isHere) nodeAccessOf(store).redirect(wordsOf(ref), home);
+          if (!store.closed && refsOf(store).originOf(ref)?.isHere) nodeAccessOf(store).redirect(ref, home);
         });
       freeArguments(store, args);
       inNextTurn(() => this.#release([args, ...results, ...(near === undefined ? [] : [near])]));
@@ -258,11 +257,7 @@ export class Recomputer {
       return isFreed ? pending.promise() : pending.promise(refAt(wordsOfIds([id])));
     }
     const home = refsOf(this.#store).originOf(ref)!;
-    if (
-      (failed.has(home.node) || this.#isGone(home.node)) &&
-      !home.isHere &&
-      nodeAccessOf(this.#store).redirect(wordsOf(ref))
-    ) {
+    if ((failed.has(home.node) || this.#isGone(home.node)) && !home.isHere && nodeAccessOf(this.#store).redirect(ref)) {
       homes.set(ref, home);
       return ref;
     }

@@ -1,5 +1,7 @@
 /** Messages about objects between nodes. Every field is validated: a peer may be faulty or run another version. */
+
 import * as is from "../../rpc/schema.ts";
+import { refCount, remoteRefCount } from "../../store/remote/remote-refs.ts";
 import { ClusterProtocolError, validator } from "./protocol-error.ts";
 
 /** Maximum refs per request. */
@@ -8,15 +10,28 @@ export const MAX_REFS = 1_048_576;
 /** Objects up to this size are sent inline, in the reply that describes them. */
 export const INLINE_BYTES = 65_536;
 
-/** Length in 32-bit words of a ref that names its node: slot (1 word), object id (4) and node id (2). */
-export const REMOTE_WORDS = 7;
+/** Length of the checksum that follows each chunk of a payload. */
+export const SUM_BYTES = 8;
 
-/** Length in 32-bit words of a ref without a node id: slot (1 word) and object id (4). */
-export const REF_WORDS = 5;
+const isPacked = (countOf: (list: Uint32Array) => number) =>
+  is.where(
+    is.instanceOf<Uint32Array>(Uint32Array),
+    list => Number.isInteger(countOf(list)) && countOf(list) <= MAX_REFS,
+  );
+export const isRefList = isPacked(refCount);
+export const isRemoteRefList = isPacked(remoteRefCount);
 
-export const isRefs = (words: number) =>
-  is.where(is.instanceOf<Uint32Array>(Uint32Array), ({ length }) => length % words === 0 && length / words <= MAX_REFS);
-const refs = isRefs(REF_WORDS);
+/** A request for an object's bytes, which are too many to be inlined. */
+export interface PayloadRequest {
+  /** The object's slot on the source node, or 0 if unknown. */
+  readonly slot: number;
+  /** The object id, as 32 hexadecimal digits. */
+  readonly id: string;
+  /** The message format. Copies of an object in different formats have different bytes. */
+  readonly format: number;
+  /** Offset to resume from, a multiple of CHUNK_BYTES. */
+  readonly from: number;
+}
 
 const isSealed = is.object({
   state: is.oneOf("sealed"),
@@ -26,8 +41,8 @@ const isSealed = is.object({
   buffers: is.array(is.count),
   /** The format of the encoded value. Default: 1. */
   format: is.optional(is.count),
-  /** The refs that the value contains, seven words each. */
-  references: isRefs(REMOTE_WORDS),
+  /** The refs that the value contains. */
+  references: isRemoteRefList,
   /** The encoded value and the buffers, if they are small. */
   payload: is.optional(is.instanceOf<Uint8Array>(Uint8Array)),
 });
@@ -56,7 +71,7 @@ const isPackedAnswers = is.object({
 });
 const checkPackedAnswers = validator("descriptions of objects", isPackedAnswers);
 
-/** `POST /v1/cluster/references`: refs to objects on the receiving node, five words each. */
+/** `POST /v1/cluster/references`: refs to objects on the receiving node. */
 export type ReferencesRequest = is.Shape<typeof isReferencesRequest>;
 const isReferencesRequest = is.object({
   /** Sequence number of the sender's request. */
@@ -64,12 +79,12 @@ const isReferencesRequest = is.object({
   /** True if `add` and `cache` list all of the sender's refs. */
   whole: is.boolean,
   /** Objects that the sender needs. */
-  add: refs,
+  add: isRefList,
   /** Objects of which the sender has only evictable copies. The sender wants a notice when they are freed. */
-  cache: refs,
-  drop: refs,
+  cache: isRefList,
+  drop: isRefList,
   /** Objects that the sender has freed cluster-wide. */
-  free: refs,
+  free: isRefList,
 });
 export const checkReferencesRequest = validator("an update of references", isReferencesRequest);
 
@@ -79,28 +94,17 @@ export const checkReferencesRequest = validator("an update of references", isRef
  */
 export const checkObjectsRequest = validator(
   "a request for objects",
-  is.object({ refs, at: is.count, format: is.optional(is.count) }),
+  is.object({ refs: isRefList, at: is.count, format: is.optional(is.count) }),
 );
 
 /**
  * Validates `POST /v1/cluster/freed` and `.../ready`, which list the sender's freed or newly sealed objects. The first
- * may also list versions of collections, and their parts, that have `ended` without a free.
+ * may also list, in `ended`, the versions of collections and their parts that are gone without having been freed.
  */
-export const checkRefsMessage = validator("a list of refs", is.object({ refs, ended: is.optional(refs) }));
-
-/** Selects the refs to one node's objects from `remotes` (seven words each), and returns them as five words each. */
-export function refsHomedAt(node: string, remotes: Uint32Array): Uint32Array {
-  if (remotes.length === 0) return remotes;
-  const low = Number.parseInt(node.slice(8), 16);
-  const high = Number.parseInt(node.slice(0, 8), 16);
-  const refs = new Uint32Array((remotes.length / REMOTE_WORDS) * REF_WORDS);
-  let count = 0;
-  for (let at = 0; at < remotes.length; at += REMOTE_WORDS) {
-    if (remotes[at + 5] !== low || remotes[at + 6] !== high) continue;
-    for (let word = 0; word < REF_WORDS; word++) refs[count++] = remotes[at + word]!;
-  }
-  return refs.subarray(0, count);
-}
+export const checkRefsMessage = validator(
+  "a list of refs",
+  is.object({ refs: isRefList, ended: is.optional(isRefList) }),
+);
 
 const NO_REFERENCES = new Uint32Array(0);
 

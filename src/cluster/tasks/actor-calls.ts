@@ -1,12 +1,11 @@
 import type { ObjectRef } from "../../object/ref.ts";
+import { refKey } from "../../store/remote/remote-refs.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { Failure } from "../../tasks/protocol/failure.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
 import type { NodeService } from "../node-service.ts";
-import { refKey } from "../objects/ref-key.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
@@ -49,14 +48,14 @@ export class ActorCalls {
     const sent = { number, actor: address.number, method, args: String(args), result: String(result) };
     const call = { number, node, method, args, result, end, isSent: false, cancels: 0, isCancelDue: false };
     this.#calls.set(number, call);
-    this.#byResult.set(refKey(wordsOf(result)), call);
+    this.#byResult.set(refKey(result), call);
     if (!this.#unsent.has(node)) queueMicrotask(() => void this.#send(node));
     this.#unsent.getOrInsert(node, []).push(sent);
   }
 
   /** Cancels the call that produces `result`, if there is one. */
   cancel(result: ObjectRef): void {
-    const call = this.#byResult.get(refKey(wordsOf(result)));
+    const call = this.#byResult.get(refKey(result));
     if (call === undefined) return;
     call.cancels++;
     call.isCancelDue = true;
@@ -65,7 +64,7 @@ export class ActorCalls {
 
   /** Resolves when the call that produces `result` finishes. Undefined if there is no such call. */
   ended(result: ObjectRef): Promise<void> | undefined {
-    return this.#calls.size === 0 ? undefined : this.#byResult.get(refKey(wordsOf(result)))?.end.promise;
+    return this.#calls.size === 0 ? undefined : this.#byResult.get(refKey(result))?.end.promise;
   }
 
   /** Handles a peer's report of finished calls. */
@@ -137,7 +136,7 @@ export class ActorCalls {
 
   #end({ number, args, result, end }: Call): void {
     this.#calls.delete(number);
-    this.#byResult.delete(refKey(wordsOf(result)));
+    this.#byResult.delete(refKey(result));
     for (const ref of [args, result]) this.#host.release(ref);
     end.resolve();
   }

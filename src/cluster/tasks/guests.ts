@@ -8,7 +8,6 @@ import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { receivedOptions } from "../../tasks/protocol/messages.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
@@ -154,10 +153,7 @@ export class Guests {
       const layout = { inband: sent.args.length, buffers: [], references: [] };
       const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS };
       const lock = gateOf(store);
-      const object = await lock.retry(
-        () => nodeAccessOf(store).receive(Uint32Array.from(wordsOf(args)), layout, options),
-        { signal },
-      );
+      const object = await lock.retry(() => nodeAccessOf(store).receive(args, layout, options), { signal });
       object.fill(sent.args);
       await lock.retry(() => object.seal());
       return;
@@ -230,11 +226,11 @@ export class Guests {
     const holdings = this.#holdings.get(guest);
     if (holdings === undefined) return;
     const { call, results } = holdings;
-    const access = nodeAccessOf(this.#parts.store);
-    for (const [i, words] of call.results.map(wordsOf).entries()) {
+    const { store } = this.#parts;
+    for (const [i, ref] of call.results.entries()) {
       const [slot] = (guest.grant.call as SentCall).results[i]!;
-      if (!hasStarted) access.redirect(words, { node: guest.client.owner, slot });
-      else if (access.pending.isPending(refAt(words))) access.pending.fail(refAt(words), Code.LOST);
+      if (!hasStarted) nodeAccessOf(store).redirect(ref, { node: guest.client.owner, slot });
+      else if (pendingOf(store).isPending(ref)) pendingOf(store).fail(ref, Code.LOST);
     }
     this.#forget(holdings);
     // A running job keeps the lost entries. Without them, what it stores would reach the next attempt's results by ID.

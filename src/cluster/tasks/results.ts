@@ -7,7 +7,6 @@ import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
-import { wordsOf } from "../../tasks/protocol/ref-words.ts";
 import type { NodeService } from "../node-service.ts";
 import { RESULT_FETCH_WINDOW_MS, RESULT_HOLD_MS, RESULT_HOLD_POLL_MS } from "../timeouts.ts";
 import type { SentResults } from "./task-messages.ts";
@@ -16,7 +15,6 @@ import type { SentResults } from "./task-messages.ts";
 const INLINE_BYTES = 4096;
 
 const scratch = new Uint8Array(INLINE_BYTES);
-const WORDS = new Uint32Array(5);
 const LENGTH = new Int32Array(1);
 
 /**
@@ -24,23 +22,21 @@ const LENGTH = new Int32Array(1);
  * in format 3 must be fetched, which converts it for a node of 0.3.
  */
 export function readInline(store: Store, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
-  const length = nodeAccessOf(store).copy(wordsOf(ref), 0, scratch, usedBytes);
+  const length = nodeAccessOf(store).copy(ref, scratch, usedBytes);
   if (length < 0 || formatOf(scratch, usedBytes, usedBytes + length) === ENVELOPE_FORMAT) return undefined;
   return scratch.slice(usedBytes, usedBytes + length);
 }
 
 /** Fulfils a pending object with what `readInline` returned. Returns false if it cannot, as in a full store. */
 export function writeInline(store: Store, ref: ObjectRef, bytes: Uint8Array): boolean {
-  WORDS.set(wordsOf(ref));
   LENGTH[0] = bytes.length;
-  return nodeAccessOf(store).fill(WORDS, LENGTH, bytes)[0] === 0;
+  return nodeAccessOf(store).fill([ref], LENGTH, bytes)[0] === 0;
 }
 
 /** Creates a pending result under the ID that the calling node chose. It may already have waiters here. */
 export function promiseResult(store: Store, ref: ObjectRef): ObjectRef {
   const result = pendingOf(store).promise(weakCopyOf(ref, null, 0));
-  if (refsOf(store).originOf(result)?.node !== nodeAccessOf(store).number)
-    nodeAccessOf(store).redirect(wordsOf(result));
+  if (refsOf(store).originOf(result)?.node !== nodeAccessOf(store).number) nodeAccessOf(store).redirect(result);
   return result;
 }
 
@@ -55,7 +51,7 @@ export function collectResults(store: Store, results: readonly ObjectRef[], node
     const value = sent[i] ?? 0;
     if (typeof value !== "number" && writeInline(store, results[i]!, value)) continue;
     if (typeof value !== "number") isStored = false;
-    nodeAccessOf(store).redirect(wordsOf(results[i]!), { node, slot: typeof value === "number" ? value : 0 });
+    nodeAccessOf(store).redirect(results[i]!, { node, slot: typeof value === "number" ? value : 0 });
   }
   return isStored;
 }

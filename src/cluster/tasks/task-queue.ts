@@ -250,7 +250,7 @@ export class TaskQueue implements ClusterQueue {
         break;
       case "streaming":
         gateOf(store).run(() =>
-          nodeAccessOf(store).redirect(wordsOf(effect.job.call.results[1]!), { node: effect.node, slot: 0 }),
+          nodeAccessOf(store).redirect(effect.job.call.results[1]!, { node: effect.node, slot: 0 }),
         );
         break;
       case "collect":

@@ -98,7 +98,7 @@ function routesFor(path: string): ServerRoute[] {
         const { ref, replace } = await readPublication(call.request, call.context);
         await checkPreconditions(call);
         // For a create-only request, never replace. If two such requests race, the cluster directory rejects one.
-        await node.names.publish(nameOf(call), ref, replace && !isCreateOnly(call.request));
+        await node.names.publish(node.messages, nameOf(call), ref, replace && !isCreateOnly(call.request));
         call.response.writeHead(204).end();
       },
     },

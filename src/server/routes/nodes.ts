@@ -57,7 +57,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   },
   [FIND_PATH]: {
     about: "Returns which objects this node has, for a node that cannot get them from their home.",
-    answer: (node, _, message) => node.moved.find(message),
+    answer: (node, _, message) => node.moved.find(node.messages, message),
   },
   [FREE_MOVED_PATH]: {
     about: "Frees objects that have moved to or from this node.",

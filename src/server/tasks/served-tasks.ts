@@ -103,7 +103,7 @@ export class ServedTasks {
     this.#taskNode = new TaskNode(node, this.#stores.get(store), log);
     const host = this.#hosts.get(store);
     if (host === undefined) return;
-    node.fetcher.expectsSpace = () => host.scheduler.isComputing;
+    node.fetcher.receiver.expectsSpace = () => host.scheduler.isComputing;
     const parts = { node, store: this.#stores.get(store), host, code: this.#code! };
     this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode, log);
     host.placement = this.#cluster;

@@ -3,6 +3,7 @@ import { envelopeOf } from "../../codec/wire/envelope.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { Item, Span, u64 } from "../../native/layout.ts";
 import type { Destination } from "../../native/receive.ts";
+import { type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Items } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -28,8 +29,8 @@ export class ArrivingObject {
   /** Keeps the draft's memory mapped. */
   #memory: ArrayBuffer | undefined;
 
-  /** `words` holds the slot and id of this store's placeholder for the object. */
-  constructor(segment: Segment, words: Uint32Array, layout: ArrivingLayout) {
+  /** `ref` is this store's placeholder for the object. */
+  constructor(segment: Segment, ref: RefId, layout: ArrivingLayout) {
     this.#segment = segment;
     this.#layout = layout;
     const { references } = layout;
@@ -37,7 +38,7 @@ export class ArrivingObject {
     items.words[Item.inbandBytes >> 2] = layout.inband;
     if (layout.buffers.length > 0) items.reserve(layout.buffers);
     this.#items = items;
-    items.words.set(words, Item.ref >> 2);
+    writeRef(items.words, Item.ref >> 2, ref);
   }
 
   /** Allocates space for the object, in memory or in a spill file. Returns the core's result code. */

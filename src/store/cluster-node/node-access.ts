@@ -1,17 +1,17 @@
 import { MAX_TIMER_MS, startInterval } from "../../base/clock.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
-import { Exchange, Home, Item, setU64 } from "../../native/layout.ts";
+import { Exchange, Home, Item, setU64, u64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
+import { packRefs, REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
 import { type ObjectRef, type Origin, refAt } from "../../object/ref.ts";
 import { ptr } from "../../runtime/ffi.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
-import { RemoteRows } from "../remote/rows.ts";
+import { nodeAt, packHome, type RemoteRef, RemoteRows, remoteRef, toRefList } from "../remote/remote-refs.ts";
 import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
-import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
@@ -28,10 +28,9 @@ const copyRange = Buffer.prototype.copy as (this: Uint8Array, ...range: [Uint8Ar
 
 /** A request for an object that this store does not have. */
 export interface FetchRequest {
-  /** The ref in this store: slot and id. */
-  readonly words: Uint32Array;
-  /** The ref as sent between nodes: the slot on the node that created the object, the id, and that node's number. */
-  readonly remote: Uint32Array;
+  /** The object's placeholder in this store. */
+  readonly ref: ObjectRef;
+  readonly remote: RemoteRef;
   /** 2 if a reader is waiting for the object, 1 for a prefetch. */
   readonly priority: number;
 }
@@ -46,35 +45,32 @@ interface NodeParts {
   readonly exports: Exports;
 }
 
+/** The operations that never throw a LockTimeoutError: they need no lock, postpone themselves, or return a code. */
+export type LockFreeNodeAccess = Pick<
+  NodeAccess,
+  | ("number" | "uptimeMs" | "leaveForRestart" | "renewPeerPins" | "collectAll" | "reportMissing" | "free")
+  | ("requests" | "fetch" | "copy" | "fill" | "download" | "upload" | "memory" | "checksum")
+>;
+
 /** Store operations used only by the server of a cluster node. */
 export class NodeAccess {
   readonly changes: SlotChanges;
-  readonly lock: LockGate;
-  readonly refs: Refs;
-  readonly pending: PendingObjects;
   readonly exports: Pick<Exports, "pin" | "timeLeft">;
   readonly #segment: Segment;
-  readonly #waits: WaitQueue;
-  readonly #reclaimer: SpaceReclaimer;
-  readonly #gc: Governor;
+  readonly #parts: NodeParts;
   readonly #requested = new RemoteRows(ROWS);
   readonly #item = new Uint32Array(Item.size / 4);
 
-  constructor({ segment, waits, reclaimer, gc, refs, pending, exports }: NodeParts) {
-    this.changes = new SlotChanges(segment);
-    this.lock = waits.lock;
-    this.#segment = segment;
-    this.#waits = waits;
-    this.#reclaimer = reclaimer;
-    this.#gc = gc;
-    this.refs = refs;
-    this.pending = pending;
-    this.exports = exports;
+  constructor(parts: NodeParts) {
+    this.changes = new SlotChanges(parts.segment);
+    this.exports = parts.exports;
+    this.#segment = parts.segment;
+    this.#parts = parts;
   }
 
   /** The number that identifies this node in its cluster; undefined before `join`. */
   get number(): string | undefined {
-    return this.refs.origins.node;
+    return this.#parts.refs.origins.node;
   }
 
   /** Returns the time since the machine booted, which is the same in every time namespace. */
@@ -99,7 +95,7 @@ export class NodeAccess {
    */
   leaveForRestart(graceMs: number): boolean {
     const code = this.#segment.core.plasmid_server_restart(this.#segment.at, graceMs);
-    // If the lock is stuck, only the local programs are not told. To them it looks like a crash.
+    // If the lock is stuck, the restart goes ahead without notice to the local processes. To them it looks like a crash.
     return code === 1 || code === Code.LOCK_TIMEOUT;
   }
 
@@ -114,72 +110,69 @@ export class NodeAccess {
       count = this.#segment.check(core.plasmid_requests(at, rows.words, ROWS));
       return count > 0;
     };
-    await this.#waits.until(poll, { signal });
-    return Array.from({ length: count }, (_, i) => {
-      const remote = new Uint32Array(7);
-      rows.get(i, remote, 0);
-      return { words: rows.ref(i), remote, priority: rows.field(i, "priority") };
+    await this.#parts.waits.until(poll, { signal });
+    const requestOf = (i: number) => ({
+      ref: rows.ref(i),
+      remote: rows.remote(i),
+      priority: rows.field(i, "priority"),
     });
+    return Array.from({ length: count }, (_, i) => requestOf(i));
   }
 
-  prefetch({ slot, a, b, c, d }: ObjectRef): void {
-    const { core, at } = this.#segment;
-    this.#segment.check(core.plasmid_request(at, slot, a, b, c, d, 1));
+  prefetch(ref: RefId): void {
+    this.#segment.check(this.#segment.byRef.request(ref, 1));
   }
 
   /** Requests objects, and waits until each has arrived or ended. @throws (rejects) the reason why one can't be fetched */
-  async fetch(refs: readonly ObjectRef[], signal: AbortSignal): Promise<void> {
-    const { core, at } = this.#segment;
+  async fetch(refs: readonly RefId[], signal: AbortSignal): Promise<void> {
     let missing = refs;
     const poll = () => {
-      missing = missing.filter(
-        ({ slot, a, b, c, d }) => this.#segment.check(core.plasmid_watch(at, slot, a, b, c, d)) !== 0,
-      );
+      missing = missing.filter(ref => this.#segment.check(this.#segment.byRef.watch(ref)) !== 0);
       return missing.length === 0;
     };
-    await this.#waits.until(poll, { signal });
+    await this.#parts.waits.until(poll, { signal });
   }
 
   /**
-   * Calls `use` with a local ref for each remote ref in `remotes` (seven words each), and retains the objects
-   * meanwhile. A missing object gets an entry to be fetched later. A new object can't contain refs to freed or lost
-   * ones, so `use` gets stand-ins for those, which are marked as freed or lost afterwards.
+   * Calls `use` with a local ref for each of `remotes`, and retains the objects meanwhile. A missing object gets a
+   * placeholder, to be fetched later. A new object can't contain refs to freed or lost ones, so `use` gets stand-ins
+   * for those, which are marked as freed or lost afterwards.
    */
-  async holding<R>(remotes: Uint32Array, use: (refs: ObjectRef[]) => Promise<R>): Promise<R> {
+  async holding<R>(remotes: readonly RemoteRef[], use: (refs: ObjectRef[]) => Promise<R>): Promise<R> {
     const { core, at } = this.#segment;
     const tokens: number[] = [];
     const refs: ObjectRef[] = [];
-    const ended: { words: Uint32Array; code: number }[] = [];
+    const ended: { ref: RefId; code: number }[] = [];
     let failure = 0;
     try {
-      for (let from = 0; from < remotes.length; from += ROWS * 7) {
-        const count = Math.min(ROWS, (remotes.length - from) / 7);
+      for (let from = 0; from < remotes.length; from += ROWS) {
+        const count = Math.min(ROWS, remotes.length - from);
         const rows = new RemoteRows(count);
-        for (let i = 0; i < count; i++) rows.set(i, remotes, from + i * 7);
+        for (let i = 0; i < count; i++) rows.set(i, remotes[from + i]!);
         core.plasmid_promise(at, rows.words, count);
         for (let i = 0; i < count; i++) {
-          const code = rows.status(i);
+          const code = rows.field(i, "status");
           const hasEnded = code === Code.FREED || code === Code.LOST;
-          const [found, at] = hasEnded ? [this.#promisePlaceholder(), 0] : [rows, i];
-          const [token, words] = [found.field(at, "token"), found.ref(at)];
+          const [found, at] = hasEnded ? [this.#promiseStandIn(), 0] : [rows, i];
+          const [token, ref] = [found.field(at, "token"), found.ref(at)];
           if (token !== 0) tokens.push(token);
-          refs.push(this.refs.borrowAt(words));
-          if (hasEnded) ended.push({ words, code });
+          refs.push(this.#parts.refs.borrow(ref));
+          if (hasEnded) ended.push({ ref, code });
           else if (failure === 0) failure = code;
         }
         this.#segment.check(failure);
       }
       return await use(refs);
     } finally {
-      for (const { words, code } of ended) this.pending.fail(refAt(words), code);
+      for (const { ref, code } of ended) this.#parts.pending.fail(ref, code);
       for (const token of tokens) core.plasmid_forget(at, token);
     }
   }
 
   /** Copies a small object without buffers or refs into `to`. Returns its length, or -1 for any other object. */
-  copy(refs: ArrayLike<number>, at: number, to: Uint8Array, offset: number): number {
-    const { core, at: store, counts, data } = this.#segment;
-    const bytes = core.plasmid_peek(store, refs[at]!, refs[at + 1]!, refs[at + 2]!, refs[at + 3]!, refs[at + 4]!);
+  copy(ref: RefId, to: Uint8Array, offset: number): number {
+    const { byRef, counts, data } = this.#segment;
+    const bytes = byRef.peek(ref);
     if (bytes < 0 || counts[Exchange.buffers >> 2] !== 0 || bytes > to.length - offset) return -1;
     // Avoids `subarray`, which would cost as much as the copy.
     return copyRange.call(data, to, offset, 0, bytes);
@@ -189,56 +182,46 @@ export class NodeAccess {
     return SpilledFile.open(this.#segment, ref);
   }
 
-  /** Converts local refs to the form that is sent between nodes, seven words each. */
-  remoteWords(references: readonly ObjectRef[]): Uint32Array {
-    const { core, at } = this.#segment;
-    const words = new Uint32Array(references.length * 7);
-    const home = new Uint32Array(Home.size / 4);
-    core.plasmid_node(at, home);
-    const [low, high] = [home[0]!, home[1]!];
-    for (const [i, { slot, a, b, c, d }] of references.entries()) {
-      const code = this.#segment.checkLock(core.plasmid_home_of(at, slot, a, b, c, d, home));
-      const isLocal = code < 0 || (home[0] === 0 && home[1] === 0);
-      const row = i * 7;
-      words[row] = isLocal ? slot : home[Home.slot >> 2]!;
-      words[row + 1] = a;
-      words[row + 2] = b;
-      words[row + 3] = c;
-      words[row + 4] = d;
-      words[row + 5] = isLocal ? low : home[0]!;
-      words[row + 6] = isLocal ? high : home[1]!;
-    }
-    return words;
+  /** Adds to each local ref the home of its object. */
+  remoteRefsOf(refs: readonly RefId[]): RemoteRef[] {
+    const self = this.#parts.refs.origins.id;
+    const home = packHome();
+    return refs.map(ref => {
+      const isLocal = this.#segment.checkLock(this.#segment.byRef.homeOf(ref, home)) < 0 || u64(home, Home.node) === 0;
+      return remoteRef(
+        ref,
+        isLocal ? { node: self, slot: ref.slot } : { node: nodeAt(home), slot: home[Home.slot >> 2]! },
+      );
+    });
   }
 
   /**
-   * Stores objects received from another node; they must have no buffers or refs. `refs` has five words per object, and
-   * `payload` their concatenated bytes. A negative length skips an object. Returns a code for each object: 0, or the
-   * reason why it was not stored.
+   * Stores objects received from another node; they must have no buffers or refs. `payload` holds their concatenated
+   * bytes, and a negative length skips an object. Returns a code for each object: 0, or why it was not stored.
    */
-  fill(refs: Uint32Array, lengths: Int32Array, payload: Uint8Array): Int32Array {
+  fill(refs: readonly RefId[], lengths: Int32Array, payload: Uint8Array): Int32Array {
     const { core, at } = this.#segment;
     const codes = new Int32Array(lengths.length).fill(Code.NOT_SEALED);
     if (payload.length === 0) return codes;
-    core.plasmid_fulfil_many(at, refs, lengths, payload, lengths.length, codes);
+    core.plasmid_fulfil_many(at, toRefList(refs), lengths, payload, lengths.length, codes);
     for (let i = 0, from = 0; i < lengths.length; from += Math.max(0, lengths[i++]!)) {
       if (codes[i] !== Code.INVALID) continue;
-      codes[i] = this.#fulfilViaDraft(refs.subarray(i * 5, i * 5 + 5), payload.subarray(from, from + lengths[i]!));
+      codes[i] = this.#fulfilViaDraft(refs[i]!, payload.subarray(from, from + lengths[i]!));
     }
     return codes;
   }
 
   /** Allocates an incoming object, waiting for space if needed. @throws StoreFullError, FreedError, ObjectLostError */
   async receive(
-    words: Uint32Array,
+    ref: RefId,
     layout: ArrivingLayout,
     options: WaitOptions & { timeoutMs: number },
   ): Promise<ArrivingObject> {
-    const object = new ArrivingObject(this.#segment, words, layout);
+    const object = new ArrivingObject(this.#segment, ref, layout);
     let code = object.create();
     if (SpaceReclaimer.isOutOfSpace(code)) {
       const bytes = layout.buffers.reduce((sum, length) => sum + length, layout.inband);
-      code = await this.#reclaimer.reclaimOrOverflow(onDisk => object.create(onDisk), bytes, options);
+      code = await this.#parts.reclaimer.reclaimOrOverflow(onDisk => object.create(onDisk), bytes, options);
     }
     this.#segment.check(code);
     return object;
@@ -256,7 +239,7 @@ export class NodeAccess {
       return code !== undefined;
     };
     try {
-      await this.#waits.until(poll, { signal });
+      await this.#parts.waits.until(poll, { signal });
     } finally {
       receive.end();
     }
@@ -283,7 +266,7 @@ export class NodeAccess {
     };
     const timer = startInterval(poll, UPLOAD_PROGRESS_INTERVAL_MS);
     try {
-      await this.#waits.until(poll, { signal });
+      await this.#parts.waits.until(poll, { signal });
     } finally {
       timer.cancel();
       send.end();
@@ -304,63 +287,54 @@ export class NodeAccess {
     return sum;
   }
 
-  /** Fails the reads that are waiting for an object with LOST. Later ones request it again, as its node may return. */
-  reportMissing(words: ArrayLike<number>): void {
-    const { core, at } = this.#segment;
-    this.#whenUnlocked(() => core.plasmid_missing(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!));
+  /** Fails the waiting reads of an object with LOST. Later reads request it again, because its node may return. */
+  reportMissing(ref: RefId): void {
+    this.#whenUnlocked(() => this.#segment.byRef.missing(ref));
   }
 
   /**
    * Sets the node (`home`) from which a missing object is fetched. Without `home`, this process must create the object
    * itself. Returns false if the object is no longer needed or is already in this store.
    */
-  redirect(words: ArrayLike<number>, home?: Origin): boolean {
-    const { core, at } = this.#segment;
-    const code = core.plasmid_redirect(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, homeRow(home));
-    return this.#segment.checkLock(code) === 0;
+  redirect(ref: RefId, home?: Origin): boolean {
+    return this.#segment.checkLock(this.#segment.byRef.redirect(ref, packHome(home))) === 0;
   }
 
   /**
    * Records that a remote object has moved to `home`. Without `home`, the local copy becomes an object of this node.
    * Returns false if the object is not remote, or if that copy is missing.
    */
-  rehome(words: ArrayLike<number>, home?: Origin): boolean {
-    const { core, at } = this.#segment;
-    const code = core.plasmid_rehome(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, homeRow(home));
-    return this.#segment.checkLock(code) === 0;
+  rehome(ref: RefId, home?: Origin): boolean {
+    return this.#segment.checkLock(this.#segment.byRef.rehome(ref, packHome(home))) === 0;
   }
 
-  /** Yields batches of the remote objects that something retains, as refs of seven words. */
-  *retainedRemotes(): Generator<Uint32Array[], void> {
+  /** Yields batches of the remote objects that something on this node retains. */
+  *retainedRemotes(): Generator<RemoteRef[], void> {
     for (const { rows, count } of this.#remoteRows()) {
-      const batch: Uint32Array[] = [];
-      for (let i = 0; i < count; i++) {
-        if (rows.field(i, "kept") === 0) continue;
-        batch.push(new Uint32Array(7));
-        rows.get(i, batch.at(-1)!, 0);
-      }
+      const batch: RemoteRef[] = [];
+      for (let i = 0; i < count; i++) if (rows.field(i, "kept") !== 0) batch.push(rows.remote(i));
       yield batch;
     }
   }
 
   /** Yields the remote objects that have a local copy. */
-  *copies(): Generator<{ words: Uint32Array; bytes: number }, void> {
+  *copies(): Generator<{ ref: ObjectRef; bytes: number }, void> {
     for (const { rows, count } of this.#remoteRows()) {
       for (let i = 0; i < count; i++) {
-        const words = rows.ref(i);
-        const info = objectInfoOf(this.#segment, this.refs.borrowAt(words));
-        if (info?.state === "sealed" || info?.state === "spilled") yield { words, bytes: info.bytes };
+        const ref = rows.ref(i);
+        const info = objectInfoOf(this.#segment, ref);
+        if (info?.state === "sealed" || info?.state === "spilled") yield { ref, bytes: info.bytes };
       }
     }
   }
 
-  /** Returns the state of each ref (five words each): 0, or a code such as FREED. @throws LockTimeoutError */
-  states(refs: Int32Array): Int32Array {
+  /** Returns the state of each object: 0, or a code such as FREED. */
+  states(refs: readonly RefId[]): Int32Array {
     const { core, at } = this.#segment;
-    const states = new Int32Array(refs.length / 5);
+    const states = new Int32Array(refs.length);
     for (let from = 0; from < states.length; from += ROWS) {
       const some = states.subarray(from, from + ROWS);
-      this.#segment.check(core.plasmid_states(at, refs.subarray(from * 5), some.length, some));
+      this.#segment.check(core.plasmid_states(at, packRefs(refs.slice(from, from + ROWS)), some.length, some));
       if (some.includes(Code.LOCK_TIMEOUT)) throw this.#segment.failure(Code.LOCK_TIMEOUT);
     }
     return states;
@@ -368,19 +342,13 @@ export class NodeAccess {
 
   /**
    * Makes `changes` report an object's removal. Given `isNeeded`, also pins or unpins it for other nodes. Returns its
-   * slot, or undefined if it is gone. @throws LockTimeoutError
+   * slot, or undefined if it is gone.
    */
-  track(words: ArrayLike<number>, isNeeded?: boolean): number | undefined {
-    const { core, at } = this.#segment;
+  track(ref: RefId, isNeeded?: boolean): number | undefined {
     const pin = isNeeded === undefined ? PeerPin.UNCHANGED : isNeeded ? PeerPin.SET : PeerPin.CLEAR;
-    const code = core.plasmid_track(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!, pin);
+    const code = this.#segment.byRef.track(ref, pin);
     const isGone = code === Code.FREED || code === Code.LOST || code === Code.DESTROYED;
     return isGone ? undefined : this.#segment.check(code);
-  }
-
-  /** Returns the node that this store counts as an object's home. @throws LockTimeoutError */
-  homeOf(words: Uint32Array): string | undefined {
-    return this.refs.origins.originOf(this.refs.borrowAt(words))?.node;
   }
 
   /** Makes the pins for other nodes last for `ttlMs` from now, even if this process exits. */
@@ -391,28 +359,27 @@ export class NodeAccess {
   /** Asks all processes of this store, including this one, to collect garbage because another node needs space. */
   collectAll(): void {
     this.#segment.core.plasmid_request_collection(this.#segment.at);
-    this.#gc.serveRequest();
+    this.#parts.gc.serveRequest();
   }
 
   /** Frees the local copy of an object. */
-  free(words: ArrayLike<number>): void {
-    const { core, at } = this.#segment;
-    this.#whenUnlocked(() => core.plasmid_free(at, words[0]!, words[1]!, words[2]!, words[3]!, words[4]!));
+  free(ref: RefId): void {
+    this.#whenUnlocked(() => this.#segment.byRef.free(ref));
   }
 
   // Makes a call whose result does not matter, but which must not be skipped because the lock is stuck.
   #whenUnlocked(call: () => number): void {
-    this.lock.run(() => this.#segment.checkLock(call()));
+    this.#parts.waits.lock.run(() => this.#segment.checkLock(call()));
   }
 
   // Stores a large received object in two steps, create and seal, so the core copies it without holding its lock.
-  #fulfilViaDraft(words: Uint32Array, payload: Uint8Array): number {
+  #fulfilViaDraft(ref: RefId, payload: Uint8Array): number {
     const { core, at } = this.#segment;
     const item = this.#item;
     setU64(item, Item.inband, ptr(payload));
     item[Item.inbandBytes >> 2] = payload.length;
     item[Item.flags >> 2] = ItemFlag.REMOTE;
-    item.set(words, Item.ref >> 2);
+    writeRef(item, Item.ref >> 2, ref);
     const draft = core.plasmid_create(at, item);
     if (draft < 0) return draft;
     const token = this.#segment.sealOrDiscard(draft);
@@ -432,17 +399,10 @@ export class NodeAccess {
   }
 
   // Creates an empty entry with a random id, to stand in for a freed or lost object.
-  #promisePlaceholder(): RemoteRows {
-    const { core, at } = this.#segment;
-    const rows = new RemoteRows(1);
-    const id = crypto.getRandomValues(new Uint32Array(4));
-    rows.set(0, Uint32Array.of(0, ...id, 1, 0), 0);
-    this.#segment.check(core.plasmid_promise(at, rows.words, 1));
+  #promiseStandIn(): RemoteRows {
+    const id = refAt(crypto.getRandomValues(new Uint32Array(REF_WORDS)));
+    const rows = new RemoteRows(1).set(0, remoteRef(id, { node: "1".padStart(16, "0"), slot: 0 }));
+    this.#segment.check(this.#segment.core.plasmid_promise(this.#segment.at, rows.words, 1));
     return rows;
   }
-}
-
-/** Returns a `plasmid_home`. Node 0 is this store. */
-function homeRow({ node, slot }: Origin = { node: "0".repeat(16), slot: 0 }): Uint32Array {
-  return Uint32Array.of(Number.parseInt(node.slice(8), 16), Number.parseInt(node.slice(0, 8), 16), slot, 0);
 }

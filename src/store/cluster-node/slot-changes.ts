@@ -1,6 +1,7 @@
 import { Kept, ObjectState } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import { RemoteRows } from "../remote/rows.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { newCursor, type RemoteRef, RemoteRows } from "../remote/remote-refs.ts";
 
 /** Rows per native call, which holds the lock. */
 const ROWS = 256;
@@ -10,15 +11,15 @@ const FREED = ObjectState.indexOf("freed");
 /** "kept": something on this node retains it. "cached": it is only an evictable copy. */
 export type RemoteUse = "kept" | "cached" | "freed";
 
-/** The current content of a slot that may have changed. It is valid only during the call that receives it. */
+/** The current content of a slot that may have changed. The object is reused for the next slot, also its `remote`. */
 export interface SlotChange {
   slot: number;
   /** Undefined unless the slot holds an object of another node. */
   use: RemoteUse | undefined;
-  /** If `use` is set: the ref as sent between nodes, seven words. */
-  readonly remote: Uint32Array;
-  /** If the object has a peer pin: its slot and id. */
-  pinned: Uint32Array | undefined;
+  /** Meaningful only if `use` is set. */
+  readonly remote: RemoteRef;
+  /** The object, if it is pinned for other nodes. */
+  pinned: ObjectRef | undefined;
 }
 
 /** Reads which slots have changed in ways that concern other nodes. A new server gets all slots once. */
@@ -50,13 +51,13 @@ export class SlotChanges {
   *#pass(report: (change: SlotChange) => void): Generator<void, void> {
     const { core, at } = this.#segment;
     const rows = this.#rows;
-    const change: SlotChange = { slot: 0, use: undefined, remote: new Uint32Array(7), pinned: undefined };
+    const change: SlotChange = { slot: 0, use: undefined, remote: newCursor(), pinned: undefined };
     for (;;) {
       const count = this.#segment.check(core.plasmid_changes(at, this.#cursor, rows.words, ROWS));
       for (let i = 0; i < count; i++) {
         const kept = rows.field(i, "kept");
-        rows.get(i, change.remote, 0);
-        const isRemote = change.remote[5] !== 0 || change.remote[6] !== 0;
+        const isRemote = rows.isRemote(i);
+        if (isRemote) rows.remote(i, change.remote);
         const use = rows.field(i, "state") === FREED ? "freed" : kept & Kept.LOCALLY ? "kept" : "cached";
         change.slot = rows.field(i, "ref");
         change.use = isRemote ? use : undefined;

@@ -2,12 +2,12 @@ import { startTimeout, type Timeout } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { REMOTE_FREE_HOLD_MS } from "../timeouts.ts";
 
-/** Each takes a slot of the object table. */
+/** Maximum entries retained. Each takes a slot of the object table. */
 const MAX_HELD = 1024;
 
 /**
- * Holds the local entries of other nodes' objects for a while after they were freed. The server passes a free on when it
- * next reads the table, and would find nothing if the entry had come and gone since its last reading.
+ * Retains the local entries of other nodes' objects for a while after they were freed. The server learns of such frees
+ * by scanning the object table, and would miss an entry that was created and removed between two scans.
  */
 export class RecentFrees {
   readonly #held: ObjectRef[] = [];

@@ -148,6 +148,17 @@ export class LockGate<S = unknown> {
     }
   }
 
+  /** Runs asynchronous `work` that can't be repeated from its start. Resolves to false if it runs into the stuck lock. */
+  async tryOnce(work: (store: S) => Promise<unknown>): Promise<boolean> {
+    try {
+      await work(this.#store);
+      return true;
+    } catch (error) {
+      if (this.catches(error)) return false;
+      throw error;
+    }
+  }
+
   /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError at the limit */
   async retry<T>(work: (store: S) => T | Promise<T>, limit: RetryLimit = {}): Promise<T> {
     const { timeoutMs = Infinity, stalledMs = Infinity, signal } = limit;

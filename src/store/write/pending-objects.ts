@@ -8,7 +8,7 @@ import { releaseParts } from "../../object/parts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { privateCopy } from "../../object/snapshot.ts";
 import type { Refs } from "../refs.ts";
-import { RemoteRows } from "../remote/rows.ts";
+import { RemoteRows } from "../remote/remote-refs.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { Writer } from "./writer.ts";

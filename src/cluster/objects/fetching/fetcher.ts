@@ -12,20 +12,14 @@ import {
 } from "../../../base/errors.ts";
 import { WaitGroup } from "../../../base/wait-group.ts";
 import { Code } from "../../../native/code.ts";
-import { refAt } from "../../../object/ref.ts";
-import type { FetchRequest, NodeAccess } from "../../../store/cluster-node/node-access.ts";
-import { formatNode } from "../../../store/remote/origins.ts";
-import type { ErrorLog } from "../../settings.ts";
+import type { ObjectRef } from "../../../object/ref.ts";
+import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../../store/access.ts";
+import { forEachRef, type RefList, refKey, unpackRemoteRefs } from "../../../store/remote/remote-refs.ts";
+import type { Store } from "../../../store/store.ts";
 import { FETCH_BACKOFF_MS, SILENT_NODE_RETRY_MS } from "../../timeouts.ts";
-import { type ObjectAnswer, type PackedAnswers, REF_WORDS, unpackAnswers } from "../messages.ts";
-import type { MovedObjects } from "../moves/moved-objects.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { Traffic } from "../peers/traffic.ts";
-import { joinWords, refKey } from "../ref-key.ts";
-import type { Copies } from "../references/copies.ts";
-import type { HeldReferences } from "../references/held-references.ts";
+import { type ObjectAnswer, type PackedAnswers, unpackAnswers } from "../messages.ts";
 import { Receiver, type Sealed } from "./receiver.ts";
-import { type PendingFetch, Sources } from "./sources.ts";
+import { type FetchParts, type PendingFetch, pendingFetch, Sources } from "./sources.ts";
 
 /** Maximum objects requested per message. */
 const BATCH = 256;
@@ -42,24 +36,13 @@ const MAX_READY_NOTICES = 10_000;
 /** Result codes which mean that a fetch is no longer needed: the object is gone, or is already in the store. */
 const ENDED: ReadonlySet<number> = new Set([Code.FREED, Code.LOST, Code.ALREADY_SEALED]);
 
-export interface FetcherStats {
-  readonly waiting: number;
-  readonly running: number;
-  readonly bytesRunning: number;
-  readonly fetched: number;
-  readonly fetchedBytes: number;
-  readonly failed: number;
-}
-
 /** Fetches the remote objects that local processes are waiting for. */
 export class Fetcher {
-  readonly #access: NodeAccess;
-  readonly #peers: Peers;
-  readonly #held: HeldReferences;
+  readonly #parts: FetchParts;
   readonly #sources: Sources;
-  readonly #receiver: Receiver;
-  readonly #traffic: Traffic;
+  readonly receiver: Receiver;
   readonly #stop = new AbortController();
+  /** By home node: the fetches that have yet to be requested, and the number of unanswered messages. */
   readonly #queues = new Map<string, PendingFetch[]>();
   readonly #messages = new Map<string, number>();
   /** For each object whose fetch is waiting to be retried, a function that retries it immediately. */
@@ -68,92 +51,56 @@ export class Fetcher {
   readonly #ready = new Set<string>();
   #payloadBytes = 0;
   readonly #running = new WaitGroup();
-  #fetched = 0;
-  #fetchedBytes = 0;
-  #failed = 0;
-
-  readonly #log: ErrorLog;
+  readonly #counts = { fetched: 0, fetchedBytes: 0, failed: 0 };
 
   /** Called for a lost object. If it returns true, it will recover the object or fail its readers. */
-  explainLoss: (words: ArrayLike<number>) => boolean = () => false;
+  explainLoss: (ref: ObjectRef) => boolean = () => false;
 
-  /** `capacity` is a function because the store can grow. */
-  constructor(
-    access: NodeAccess,
-    peers: Peers,
-    held: HeldReferences,
-    moved: MovedObjects,
-    copies: Copies,
-    traffic: Traffic,
-    capacity: () => number,
-    log: ErrorLog,
-  ) {
-    this.#traffic = traffic;
-    this.#log = log;
-    this.#access = access;
-    this.#peers = peers;
-    this.#held = held;
+  /** `capacity` is the size of the store. */
+  constructor(parts: FetchParts, capacity: number) {
     const { signal } = this.#stop;
-    this.#sources = new Sources(access, peers, held, moved, signal);
-    this.#receiver = new Receiver(access, peers, this.#sources, traffic, capacity, signal, {
-      stored: ({ words }, bytes) => {
-        this.#fetched++;
-        this.#fetchedBytes += bytes;
-        copies.add(words, bytes);
+    this.#parts = parts;
+    this.#sources = new Sources(parts, signal);
+    this.receiver = new Receiver(parts, this.#sources, capacity, signal, {
+      stored: ({ ref }, bytes) => {
+        this.#counts.fetched++;
+        this.#counts.fetchedBytes += bytes;
+        parts.copies.add(ref, bytes);
       },
       failed: (wanted, error) => this.#fail(wanted, error),
       retry: wanted => this.#retryLater(wanted, FETCH_BACKOFF_MS.max),
     });
   }
 
-  /** See `Receiver.expectsSpace`. */
-  set expectsSpace(check: () => boolean) {
-    this.#receiver.expectsSpace = check;
-  }
-
-  get stats(): FetcherStats {
-    return {
-      waiting: this.#queues.values().reduce((sum, queue) => sum + queue.length, 0),
-      running: this.#running.count,
-      bytesRunning: this.#receiver.bytesRunning,
-      fetched: this.#fetched,
-      fetchedBytes: this.#fetchedBytes,
-      failed: this.#failed,
-    };
+  get stats() {
+    const waiting = this.#queues.values().reduce((sum, queue) => sum + queue.length, 0);
+    return { waiting, running: this.#running.count, bytesRunning: this.receiver.bytesRunning, ...this.#counts };
   }
 
   /** Serves the fetch requests of local processes until `stop` is called. */
   async run(): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
-      let requests: FetchRequest[];
       try {
-        requests = await this.#access.requests(signal);
+        for (const request of await nodeAccessOf(this.#parts.store).requests(signal))
+          this.#enqueue(pendingFetch(request));
       } catch (error) {
         if (signal.aborted || error instanceof StoreDestroyedError) return;
-        this.#log("reading fetch requests failed", error);
+        this.#parts.log("reading fetch requests failed", error);
         await sleep(FETCH_BACKOFF_MS.max);
-        continue;
-      }
-      let home = "";
-      for (const [i, { words, remote, priority }] of requests.entries()) {
-        // Reuse the previous request's node id if possible: consecutive objects usually come from the same node.
-        const before = requests[i - 1]?.remote;
-        if (before?.[5] !== remote[5] || before?.[6] !== remote[6]) home = formatNode(remote[5]!, remote[6]!);
-        this.#enqueue({ words, remote, priority, home, retries: 0 });
       }
     }
   }
 
-  /** Immediately retries objects that have become available. `refs` has five words per object. */
-  retry(refs: Uint32Array): void {
+  /** Immediately retries objects that have become available. */
+  retry(refs: RefList): void {
     if (this.#ready.size > MAX_READY_NOTICES) this.#ready.clear();
-    for (let at = 0; at < refs.length; at += REF_WORDS) {
-      const key = refKey(refs, at);
+    forEachRef(refs, ref => {
+      const key = refKey(ref);
       const ask = this.#retries.get(key);
       if (ask === undefined) this.#ready.add(key);
       else ask();
-    }
+    });
   }
 
   /** Immediately retries all objects, because a node has joined or left. */
@@ -204,43 +151,44 @@ export class Fetcher {
       answers = await this.#sources.describe(home, home, batch);
     } catch (error) {
       if (!(error instanceof NodeUnavailableError || error instanceof AbortedError))
-        this.#log(`invalid reply from node ${home}`, error);
+        this.#parts.log(`invalid reply from node ${home}`, error);
       for (const wanted of batch) {
         wanted.silentSince ??= since;
-        void this.#settle(wanted, this.#tryOtherHolders(wanted));
+        void this.#settle(wanted, store => this.#tryOtherHolders(store, wanted));
       }
       return;
     }
     const left = this.#fillSmall(home, batch, answers);
     if (left.length === 0) return;
     const unpacked = unpackAnswers(answers);
-    for (const i of left) void this.#settle(batch[i]!, this.#handleAnswer(batch[i]!, unpacked[i]!, home));
+    for (const i of left)
+      void this.#settle(batch[i]!, store => this.#handleAnswer(store, batch[i]!, unpacked[i]!, home));
   }
 
   // Stores a reply's small objects directly, bypassing the limit on concurrent transfers. Returns the indexes of the
   // objects that still need to be handled one by one.
   #fillSmall(home: string, batch: readonly PendingFetch[], { small, payload }: PackedAnswers): number[] {
-    const refs = joinWords(
-      batch.map(({ words }) => words),
-      REF_WORDS,
-    );
+    const refs = batch.map(({ ref }) => ref);
     const left: number[] = [];
     let bytes = 0;
-    this.#access.fill(refs, small, payload).forEach((code, i) => {
-      if (code === 0) {
-        this.#fetched++;
-        bytes += small[i]!;
-      } else if (!ENDED.has(code)) left.push(i);
-    });
+    nodeAccessOf(this.#parts.store)
+      .fill(refs, small, payload)
+      .forEach((code, i) => {
+        if (code === 0) {
+          this.#counts.fetched++;
+          bytes += small[i]!;
+        } else if (!ENDED.has(code)) left.push(i);
+      });
     this.#running.done(batch.length - left.length);
-    this.#fetchedBytes += bytes;
-    this.#traffic.addReceived(home, bytes);
+    this.#counts.fetchedBytes += bytes;
+    this.#parts.traffic.addReceived(home, bytes);
     return left;
   }
 
-  async #settle(wanted: PendingFetch, work: Promise<void>): Promise<void> {
+  // Runs the rest of a fetch. After a stuck lock, the fetch starts over, because the peer's answer may be outdated by then.
+  async #settle(wanted: PendingFetch, work: (store: Store) => Promise<void>): Promise<void> {
     try {
-      await work;
+      if (!(await gateOf(this.#parts.store).tryOnce(work)) && !this.#stop.signal.aborted) this.#retryLater(wanted, 0);
     } catch (error) {
       this.#fail(wanted, error);
     } finally {
@@ -252,33 +200,34 @@ export class Fetcher {
   #fail(wanted: PendingFetch, error: unknown): void {
     // On shutdown, leave the fetch request in the store, so that the next server handles it.
     if (this.#stop.signal.aborted) return;
-    const { lock } = this.#access;
-    lock.run(lock.catches(error) ? () => this.#retryLater(wanted, 0) : () => this.#report(wanted, error));
+    this.#counts.failed++;
+    gateOf(this.#parts.store).run(store => this.#report(store, wanted, error));
   }
 
-  #report(wanted: PendingFetch, error: unknown): void {
-    this.#failed++;
+  #report(store: Store, wanted: PendingFetch, error: unknown): void {
     const code = codeOf(error);
     // Don't fail an object that has arrived or moved meanwhile, unless the error says that it was freed.
-    if (code !== Code.FREED && this.#sources.current(wanted) !== wanted) return;
+    if (code !== Code.FREED && this.#sources.current(store, wanted) !== wanted) return;
     if (code !== Code.FREED && code !== Code.LOST) {
       // Don't record a failed prefetch: a later reader would get this error instead of a fresh attempt.
       if (wanted.priority < 2) return;
-      this.#log("fetching an object failed", error);
+      this.#parts.log("fetching an object failed", error);
     }
-    if (code !== Code.LOST) this.#access.pending.fail(refAt(wanted.words), code);
-    else if (!this.explainLoss(wanted.words)) this.#access.reportMissing(wanted.words);
+    if (code !== Code.LOST) pendingOf(store).fail(wanted.ref, code);
+    else if (!this.explainLoss(refsOf(store).borrow(wanted.ref))) nodeAccessOf(store).reportMissing(wanted.ref);
   }
 
-  async #handleAnswer(wanted: PendingFetch, answer: ObjectAnswer, source: string): Promise<void> {
+  async #handleAnswer(store: Store, wanted: PendingFetch, answer: ObjectAnswer, source: string): Promise<void> {
     wanted.silentSince = undefined;
-    if (answer.state !== "sealed") return await this.#miss(wanted, answer);
-    const { references, payload } = answer;
-    const bytes = payload?.length ?? 0;
+    if (answer.state !== "sealed") return await this.#miss(store, wanted, answer);
+    const references = unpackRemoteRefs(answer.references);
+    const bytes = answer.payload?.length ?? 0;
     this.#payloadBytes += bytes;
     try {
-      await this.#held.during(references, () =>
-        this.#access.holding(references, children => this.#receiver.receive(wanted, answer, children, source)),
+      await this.#parts.held.during(references, () =>
+        nodeAccessOf(store).holding(references, children =>
+          this.receiver.receive(store, wanted, answer, children, source),
+        ),
       );
     } finally {
       const wasFull = this.#payloadBytes >= MAX_PAYLOAD_BYTES;
@@ -287,29 +236,27 @@ export class Fetcher {
     }
   }
 
-  async #miss(wanted: PendingFetch, answer: Exclude<ObjectAnswer, Sealed>): Promise<void> {
+  async #miss(store: Store, wanted: PendingFetch, answer: Exclude<ObjectAnswer, Sealed>): Promise<void> {
     if (answer.state === "failed") throw new NodeUnavailableError(`the object's node cannot read it: ${answer.reason}`);
     if (answer.state === "freed") throw new FreedError("the object was freed on its node");
-    if (answer.state === "lost") await this.#tryOtherHolders(wanted, true);
+    if (answer.state === "lost") await this.#tryOtherHolders(store, wanted, true);
     else this.#retryLater(wanted, FETCH_BACKOFF_MS.max);
   }
 
   // Tries other holders, because the home node has lost the object or does not respond.
-  async #tryOtherHolders(wanted: PendingFetch, isLost = false): Promise<void> {
+  async #tryOtherHolders(store: Store, wanted: PendingFetch, isLost = false): Promise<void> {
     const { home } = wanted;
     // Retry the object's home node once, before asking the other nodes.
-    if (!isLost && wanted.retries === 0 && this.#peers.isServing(home)) {
-      this.#retryLater(wanted, FETCH_BACKOFF_MS.initial);
-      return;
-    }
-    const found = await this.#sources.findElsewhere(wanted, isLost);
-    if (found !== undefined) return await this.#handleAnswer(wanted, found.answer, found.node);
-    if (this.#sources.current(wanted) !== wanted) this.#retryLater(wanted, 0);
-    else this.#retryLater(wanted, this.#peers.isRestarting(home) ? FETCH_BACKOFF_MS.max : SILENT_NODE_RETRY_MS);
+    if (!isLost && wanted.retries === 0 && this.#parts.peers.isServing(home))
+      return this.#retryLater(wanted, FETCH_BACKOFF_MS.initial);
+    const found = await this.#sources.findElsewhere(store, wanted, isLost);
+    if (found !== undefined) return await this.#handleAnswer(store, wanted, found.answer, found.node);
+    if (this.#sources.current(store, wanted) !== wanted) this.#retryLater(wanted, 0);
+    else this.#retryLater(wanted, this.#parts.peers.isRestarting(home) ? FETCH_BACKOFF_MS.max : SILENT_NODE_RETRY_MS);
   }
 
   #retryLater(wanted: PendingFetch, maxPauseMs: number): void {
-    const key = refKey(wanted.words);
+    const key = refKey(wanted.ref);
     // A retry is already scheduled.
     if (this.#retries.has(key)) return;
     const delayMs = backoffDelay(FETCH_BACKOFF_MS, wanted.retries++);
@@ -317,8 +264,8 @@ export class Fetcher {
     const again = () => {
       timer.cancel();
       this.#retries.delete(key);
-      this.#access.lock.run(() => {
-        const current = this.#stop.signal.aborted ? undefined : this.#sources.current(wanted);
+      gateOf(this.#parts.store).run(store => {
+        const current = this.#stop.signal.aborted ? undefined : this.#sources.current(store, wanted);
         if (current !== undefined) this.#enqueue(current);
       });
     };

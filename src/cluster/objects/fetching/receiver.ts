@@ -3,9 +3,10 @@ import { now, sleep } from "../../../base/clock.ts";
 import { AlreadySealedError, FreedError, NotSealedError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import { isFull } from "../../../native/failure.ts";
-import { type ObjectRef, refAt } from "../../../object/ref.ts";
+import { idText, type ObjectRef } from "../../../object/ref.ts";
+import { gateOf, nodeAccessOf, pendingOf } from "../../../store/access.ts";
 import type { ArrivingObject } from "../../../store/cluster-node/arriving-object.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import type { Store } from "../../../store/store.ts";
 import {
   FETCH_BEHIND_TASKS_MS,
   FETCH_SPACE_SLICE_MS,
@@ -14,9 +15,8 @@ import {
   SILENT_NODE_RETRY_MS,
 } from "../../timeouts.ts";
 import type { ObjectAnswer } from "../messages.ts";
-import type { Peers } from "../peers/peers.ts";
-import type { Traffic } from "../peers/traffic.ts";
-import { idOf, type PendingFetch, type Sources } from "./sources.ts";
+import { download } from "./download.ts";
+import type { FetchParts, PendingFetch, Sources } from "./sources.ts";
 
 /** Fraction of the store's capacity that objects still being downloaded may occupy. */
 const FETCH_SHARE = 0.5;
@@ -25,15 +25,18 @@ const FETCH_SHARE = 0.5;
 const SPREAD_BYTES = 4 << 20;
 
 /**
- * Errors after which an object that is still missing is requested again. An earlier fetch of it is unfinished and may
- * still fail, or has finished and its copy was evicted at once; or an object that it contains has disappeared.
+ * Errors of an allocation that has lost a race, after which a missing object is requested again. An earlier fetch of it
+ * is still running, or its copy was evicted at once, or an object that it contains has disappeared.
  */
 const RACES = [NotSealedError, AlreadySealedError, FreedError, ObjectLostError];
+
+/** Maximum arrivals that `Refetches` remembers. Only the recent ones matter. */
+const MAX_ARRIVALS = 1024;
 
 export type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
 /** How a transfer can end. */
-export interface Outcomes {
+interface Outcomes {
   stored(wanted: PendingFetch, bytes: number): void;
   failed(wanted: PendingFetch, error: unknown): void;
   /** The object must be requested again. */
@@ -42,11 +45,8 @@ export interface Outcomes {
 
 /** Stores the objects that other nodes have described: waits for space, and downloads their payloads. */
 export class Receiver {
-  readonly #access: NodeAccess;
-  readonly #peers: Peers;
+  readonly #parts: FetchParts;
   readonly #sources: Sources;
-  readonly #traffic: Traffic;
-  readonly #capacity: () => number;
   readonly #signal: AbortSignal;
   readonly #outcomes: Outcomes;
   readonly #transfers: Budget;
@@ -55,23 +55,12 @@ export class Receiver {
   /** Whether running tasks may still release space. Until then, a wait for space does not time out. */
   expectsSpace: () => boolean = () => false;
 
-  constructor(
-    access: NodeAccess,
-    peers: Peers,
-    sources: Sources,
-    traffic: Traffic,
-    capacity: () => number,
-    signal: AbortSignal,
-    outcomes: Outcomes,
-  ) {
-    this.#access = access;
-    this.#peers = peers;
+  constructor(parts: FetchParts, sources: Sources, capacity: number, signal: AbortSignal, outcomes: Outcomes) {
+    this.#parts = parts;
     this.#sources = sources;
-    this.#traffic = traffic;
-    this.#capacity = capacity;
     this.#signal = signal;
     this.#outcomes = outcomes;
-    this.#transfers = new Budget(capacity() * FETCH_SHARE);
+    this.#transfers = new Budget(capacity * FETCH_SHARE);
   }
 
   /** Total size of the objects that are being received. */
@@ -80,10 +69,16 @@ export class Receiver {
   }
 
   /** Allocates and fills an object. In a full store it retries in short waits, so that small objects can go first. */
-  async receive(wanted: PendingFetch, answer: Sealed, references: ObjectRef[], source: string): Promise<void> {
+  async receive(
+    store: Store,
+    wanted: PendingFetch,
+    answer: Sealed,
+    references: ObjectRef[],
+    source: string,
+  ): Promise<void> {
     const { inband, buffers } = answer;
-    const bytes = buffers.reduce((sum, length) => sum + length, inband);
-    const holdMs = this.#refetches.holdMsOf(idOf(wanted));
+    const bytes = bytesOf(answer);
+    const holdMs = this.#refetches.holdMsOf(idText(wanted.ref));
     const start = now();
     let end = start + timeouts.fetchSpaceMs;
     for (;;) {
@@ -93,45 +88,36 @@ export class Receiver {
       const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#signal };
       try {
         const filled = await this.#transfers.run(bytes, wanted.priority, async () => {
-          const object = await this.#access.receive(wanted.words, { inband, buffers, references }, options);
-          return (await this.#download(object, wanted, answer, bytes, source)) ? object : undefined;
+          const object = await nodeAccessOf(store).receive(wanted.ref, { inband, buffers, references }, options);
+          return (await this.#fill(object, wanted, answer, source)) ? object : undefined;
         });
-        // This is outside the budget, which the transfers of its parts need.
+        // Wait for the object's parts outside the budget, because their own transfers need it.
         if (filled !== undefined) await this.#complete(filled, wanted, bytes, holdMs);
         return;
       } catch (error) {
         // The object is no longer wanted, or is already here.
-        if (!this.#access.pending.isPending(refAt(wanted.words))) return;
+        if (!pendingOf(store).isPending(wanted.ref)) return;
         if (RACES.some(type => error instanceof type)) return this.#outcomes.retry(wanted);
-        if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > this.#capacity()) throw error;
+        if (!isFull(error) || left <= FETCH_SPACE_SLICE_MS || bytes > store.stats().capacity) throw error;
       }
     }
   }
 
   // Returns false if the draft has been discarded.
-  async #download(
-    object: ArrivingObject,
-    wanted: PendingFetch,
-    answer: Sealed,
-    bytes: number,
-    source: string,
-  ): Promise<boolean> {
+  async #fill(object: ArrivingObject, wanted: PendingFetch, answer: Sealed, source: string): Promise<boolean> {
     try {
-      if (answer.payload === undefined) {
-        if (!(await this.#fill(object, wanted, bytes, answer.format ?? 1, source))) {
-          object.abort();
-          this.#outcomes.retry(wanted);
-          return false;
-        }
-      } else {
+      if (answer.payload !== undefined) {
         object.fill(answer.payload);
-        this.#traffic.addReceived(source, bytes);
+        this.#parts.traffic.addReceived(source, answer.payload.length);
+        return true;
       }
-      return true;
+      if (await this.#download(object, wanted, answer, source)) return true;
+      object.abort();
+      this.#outcomes.retry(wanted);
     } catch (error) {
       this.#fail(object, wanted, error);
-      return false;
     }
+    return false;
   }
 
   #fail(object: ArrivingObject, wanted: PendingFetch, error: unknown): void {
@@ -144,67 +130,68 @@ export class Receiver {
     try {
       // Whoever waits for the object expects to read it without another transfer.
       const parts = object.parts();
-      if (parts.length > 0) await this.#access.fetch(parts, this.#signal);
+      if (parts.length > 0) await nodeAccessOf(this.#parts.store).fetch(parts, this.#signal);
     } catch (error) {
       return this.#fail(object, wanted, error);
     }
     try {
-      await this.#access.lock.retry(() => object.seal(holdMs), { signal: this.#signal });
+      await gateOf(this.#parts.store).retry(() => object.seal(holdMs), { signal: this.#signal });
     } catch {
       // The object, or an object that it contains, is gone. Any process still waiting will request it again.
       object.abort();
       return;
     }
-    this.#refetches.onArrival(idOf(wanted), holdMs);
+    this.#refetches.onArrival(idText(wanted.ref), holdMs);
     this.#outcomes.stored(wanted, bytes);
   }
 
   // Downloads the payload, switching to another node if one fails. If all of them fail, it tries them again. Returns
   // false if the fetch must start over, so that its draft takes no space while the object is awaited or searched for.
-  async #fill(
-    object: ArrivingObject,
-    wanted: PendingFetch,
-    bytes: number,
-    format: number,
-    source: string,
-  ): Promise<boolean> {
-    const signal = this.#signal;
-    const id = idOf(wanted);
+  async #download(object: ArrivingObject, wanted: PendingFetch, answer: Sealed, source: string): Promise<boolean> {
+    const { store, peers, traffic } = this.#parts;
+    const [id, bytes, format] = [idText(wanted.ref), bytesOf(answer), answer.format ?? 1];
     const destinations = object.destinations();
     let from = 0;
     // A popular object soon has copies on other nodes, so pick a source at random.
-    const sources = [source, ...(bytes >= SPREAD_BYTES ? await this.#peers.holders(id) : [])];
+    const sources = [source, ...(bytes >= SPREAD_BYTES ? await peers.holders(id) : [])];
     let next = sources[Math.floor(Math.random() * sources.length)];
     for (;;) {
       const before = from;
       const tried = new Set<string>();
       while (next !== undefined) {
         tried.add(next);
-        const slot = next === wanted.home ? wanted.remote[0]! : 0;
-        const reached = await this.#peers.download(next, { slot, id, format, destinations, from, bytes }, signal);
-        this.#traffic.addReceived(next, reached - from);
+        const slot = next === wanted.home ? wanted.remote.slot : 0;
+        const reached = await download(
+          store,
+          peers,
+          next,
+          { slot, id, format, destinations, from, bytes },
+          this.#signal,
+        );
+        traffic.addReceived(next, reached - from);
         if (reached === bytes) return true;
         if (reached > from) wanted.silentSince = undefined;
         from = reached;
-        next = [wanted.home, ...(await this.#peers.holders(id))].find(other => !tried.has(other));
+        next = [wanted.home, ...(await peers.holders(id))].find(other => !tried.has(other));
       }
-      if (!this.#peers.isServing(wanted.home)) return false;
+      if (!peers.isServing(wanted.home)) return false;
       this.#sources.checkSilence(wanted);
       if (from === before) await sleep(SILENT_NODE_RETRY_MS);
-      const answer = await this.#sources.describeOne(wanted.home, wanted);
+      const again = await this.#sources.describeOne(wanted.home, wanted);
       // The node is not silent, but cannot read its store for now.
-      if (answer?.state === "unsealed") wanted.silentSince = undefined;
-      if (answer?.state === "freed") throw new FreedError("the object was freed on its node");
-      if (answer?.state === "lost" && tried.size === 1) return false;
+      if (again?.state === "unsealed") wanted.silentSince = undefined;
+      if (again?.state === "freed") throw new FreedError("the object was freed on its node");
+      if (again?.state === "lost" && tried.size === 1) return false;
       // The home has a copy in an earlier format, so it cannot continue this download.
-      if (answer?.state === "sealed" && (answer.format ?? 1) < format) return false;
+      if (again?.state === "sealed" && (again.format ?? 1) < format) return false;
       next = wanted.home;
     }
   }
 }
 
-/** The most arrivals that are remembered. Only the recent ones matter. */
-const MAX_ARRIVALS = 1024;
+function bytesOf({ inband, buffers }: Sealed): number {
+  return buffers.reduce((sum, length) => sum + length, inband);
+}
 
 /**
  * Detects copies that are evicted before their readers get to them. A full store evicts copies first, so fetches that
@@ -214,7 +201,7 @@ class Refetches {
   /** By object, oldest first. */
   readonly #arrivals = new Map<string, { readonly at: number; readonly holdMs: number }>();
 
-  /** Call it when a fetch begins. Returns how long the object must stay after its arrival, in milliseconds. */
+  /** Call it when a fetch begins. Returns how long to protect the copy from eviction, which doubles with each refetch. */
   holdMsOf(key: string): number {
     const last = this.#arrivals.get(key);
     if (last === undefined || now() - last.at > last.holdMs + REFETCH_WINDOW_MS) return 0;

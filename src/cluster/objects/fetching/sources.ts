@@ -2,23 +2,31 @@ import { now } from "../../../base/clock.ts";
 import { FreedError, NodeUnavailableError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
-import { idText, refAt } from "../../../object/ref.ts";
-import type { FetchRequest, NodeAccess } from "../../../store/cluster-node/node-access.ts";
-import { formatNode } from "../../../store/remote/origins.ts";
+import { idText, weakCopyOf } from "../../../object/ref.ts";
+import { type GatedStore, nodeAccessOf, pendingOf } from "../../../store/access.ts";
+import type { FetchRequest } from "../../../store/cluster-node/node-access.ts";
+import { refsHomedAt, remoteRef, toRefList } from "../../../store/remote/remote-refs.ts";
+import type { Store } from "../../../store/store.ts";
+import type { ErrorLog } from "../../settings.ts";
 import { HOLDER_LOOKUP_TIMEOUT_MS, MIN_SEARCH_INTERVAL_MS } from "../../timeouts.ts";
-import {
-  checkObjectAnswers,
-  type ObjectAnswer,
-  type PackedAnswers,
-  REF_WORDS,
-  refsHomedAt,
-  unpackAnswers,
-} from "../messages.ts";
-import { type MovedObjects, remoteRef } from "../moves/moved-objects.ts";
+import { checkObjectAnswers, type ObjectAnswer, type PackedAnswers, unpackAnswers } from "../messages.ts";
+import type { MovedObjects } from "../moves/moved-objects.ts";
 import { ObjectSearch } from "../moves/object-search.ts";
 import type { Peers } from "../peers/peers.ts";
-import { joinWords } from "../ref-key.ts";
+import type { Traffic } from "../peers/traffic.ts";
+import type { Copies } from "../references/copies.ts";
 import type { HeldReferences } from "../references/held-references.ts";
+
+/** The parts of a node that fetching uses. */
+export interface FetchParts {
+  readonly store: GatedStore;
+  readonly peers: Peers;
+  readonly held: HeldReferences;
+  readonly moved: MovedObjects;
+  readonly copies: Copies;
+  readonly traffic: Traffic;
+  readonly log: ErrorLog;
+}
 
 export interface PendingFetch extends FetchRequest {
   readonly home: string;
@@ -33,8 +41,12 @@ export interface PendingFetch extends FetchRequest {
   /** When the first search among the other nodes began. */
   missingSince?: number;
   nextSearchAt?: number;
-  /** Since when the searches have lacked a node's reply. */
+  /** When a search first went without some node's reply. */
   unansweredSince?: number;
+}
+
+export function pendingFetch({ ref, remote, priority }: FetchRequest): PendingFetch {
+  return { ref, remote, priority, home: remote.node, retries: 0 };
 }
 
 /** A node's description of an object that it has. */
@@ -45,19 +57,15 @@ interface Described {
 
 /** Asks other nodes for objects, and decides when to stop waiting for one that does not respond. */
 export class Sources {
-  readonly #access: NodeAccess;
+  readonly #parts: FetchParts;
   readonly #peers: Peers;
-  readonly #held: HeldReferences;
-  readonly #moved: MovedObjects;
   readonly #search: ObjectSearch;
   readonly #signal: AbortSignal;
 
-  constructor(access: NodeAccess, peers: Peers, held: HeldReferences, moved: MovedObjects, signal: AbortSignal) {
-    this.#access = access;
-    this.#moved = moved;
-    this.#search = new ObjectSearch(peers);
-    this.#peers = peers;
-    this.#held = held;
+  constructor(parts: FetchParts, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#peers = parts.peers;
+    this.#search = new ObjectSearch(parts.peers);
     this.#signal = signal;
   }
 
@@ -71,39 +79,37 @@ export class Sources {
 
   async describe(node: string, home: string, batch: readonly PendingFetch[]): Promise<PackedAnswers> {
     const isHome = node === home;
-    const refs = joinWords(
-      batch.map(({ remote }) => remote),
-      REF_WORDS,
-    );
-    const at = this.#held.next();
-    const message = { refs: isHome ? refs : withoutSlots(refs), at, format: ENVELOPE_FORMAT };
+    const { held } = this.#parts;
+    // A slot is valid only on the object's home node.
+    const refs = toRefList(batch.map(({ remote }) => (isHome ? remote : weakCopyOf(remote, null, 0))));
+    const at = held.next();
+    const message = { refs, at, format: ENVELOPE_FORMAT };
     const options = { timeoutMs: timeouts.fetchAnswerMs, signal: this.#signal };
     try {
       const answers = await this.#peers.send(node, "/v1/cluster/objects", message, options);
       const checked = checkObjectAnswers(answers, batch.length);
-      if (isHome) this.#held.markReported(home, at, refs);
+      if (isHome) held.markReported(home, at, refs);
       // The objects may contain refs to other objects of that node. By replying, it has registered those refs for us.
       for (const answer of checked.objects) {
         if (answer.state === "sealed" && answer.references.length > 0)
-          this.#held.markReported(node, at, refsHomedAt(node, answer.references));
+          held.markReported(node, at, refsHomedAt(node, answer.references));
       }
       return checked;
     } catch (error) {
       // The node may have registered our refs despite the error, so send it our full list of refs next time.
-      this.#held.reset(node);
+      held.reset(node);
       if (isHome && error instanceof NodeUnavailableError) for (const wanted of batch) wanted.silence = error;
       throw error;
     }
   }
 
   /** Returns the fetch with the object's current home, or undefined if it no longer comes from another node. */
-  current(wanted: PendingFetch): PendingFetch | undefined {
-    const { words, priority } = wanted;
-    if (!this.#access.pending.isPending(refAt(words))) return undefined;
-    const remote = this.#access.remoteWords([this.#access.refs.borrowAt(words)]);
-    const home = formatNode(remote[5]!, remote[6]!);
-    if (home === wanted.home) return wanted;
-    return home === this.#access.number ? undefined : { words, remote, priority, home, retries: 0 };
+  current(store: Store, wanted: PendingFetch): PendingFetch | undefined {
+    const { ref, priority } = wanted;
+    if (!pendingOf(store).isPending(ref)) return undefined;
+    const remote = nodeAccessOf(store).remoteRefsOf([ref])[0]!;
+    if (remote.node === wanted.home) return wanted;
+    return remote.node === nodeAccessOf(store).number ? undefined : pendingFetch({ ref, remote, priority });
   }
 
   /**
@@ -112,7 +118,7 @@ export class Sources {
    *
    * @throws FreedError, ObjectLostError, NodeUnavailableError
    */
-  async findElsewhere(wanted: PendingFetch, isLost: boolean): Promise<Described | undefined> {
+  async findElsewhere(store: Store, wanted: PendingFetch, isLost: boolean): Promise<Described | undefined> {
     const { home } = wanted;
     wanted.missingSince ??= now();
     const since = wanted.missingSince;
@@ -120,14 +126,14 @@ export class Sources {
     if (isGone || now() >= (wanted.nextSearchAt ?? 0)) {
       // Search less and less often: a restart can take a minute, with thousands of objects waiting.
       wanted.nextSearchAt = now() + Math.max(MIN_SEARCH_INTERVAL_MS, now() - since);
-      const listed = await this.#describeAny(await this.#peers.holders(idOf(wanted)), wanted);
+      const listed = await this.#describeAny(await this.#peers.holders(idText(wanted.ref)), wanted);
       if (listed !== undefined) return listed;
       const mayHaveMoved = this.#peers.mayHaveDrained(home);
       const timeoutMs = mayHaveMoved ? timeouts.fetchAnswerMs : HOLDER_LOOKUP_TIMEOUT_MS;
       const found = await this.#search.find(wanted.remote, home, timeoutMs);
       if (found.isFreed) throw new FreedError("the object was freed on another node");
       const next = found.home ?? (isGone ? found.drainingHome : undefined);
-      if (next !== undefined) return void (await this.#moved.follow(remoteRef(wanted.words, next)));
+      if (next !== undefined) return void (await this.#parts.moved.follow(store, [remoteRef(wanted.ref, next)]));
       const copy = await this.#describeAny(found.copies, wanted);
       if (copy !== undefined) return copy;
       if (isGone && mayHaveMoved && this.#expectsReply(found.silent, wanted)) return undefined;
@@ -138,7 +144,7 @@ export class Sources {
     return undefined;
   }
 
-  /** Gives up if the object's node has been silent for too long without a reason. @throws NodeUnavailableError */
+  /** Gives up if the object's node has been silent for too long, unless it is restarting. @throws NodeUnavailableError */
   checkSilence(wanted: PendingFetch): void {
     this.#signal.throwIfAborted();
     if (wanted.silentSince === undefined || this.#peers.isRestarting(wanted.home)) wanted.silentSince = now();
@@ -162,16 +168,4 @@ export class Sources {
     }
     return undefined;
   }
-}
-
-export function idOf({ remote }: PendingFetch): string {
-  const [, a, b, c, d] = remote;
-  return idText({ a: a!, b: b!, c: c!, d: d! });
-}
-
-/** Returns a copy of `refs` with the slot numbers zeroed, because a slot is valid only on the object's home node. */
-function withoutSlots(refs: Uint32Array): Uint32Array {
-  const found = refs.slice();
-  for (let i = 0; i < found.length; i += REF_WORDS) found[i] = 0;
-  return found;
 }

@@ -1,13 +1,13 @@
 import { nextTurn } from "../../../base/clock.ts";
 import { race } from "../../../base/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
+import type { RefId } from "../../../native/ref-id.ts";
 import type { Origin } from "../../../object/ref.ts";
 import { LinkError } from "../../../rpc/link-error.ts";
 import * as is from "../../../rpc/schema.ts";
-import { REF_WORDS } from "../messages.ts";
+import { toRefList } from "../../../store/remote/remote-refs.ts";
 import type { Peers } from "../peers/peers.ts";
 import { ClusterProtocolError, validator } from "../protocol-error.ts";
-import { joinWords } from "../ref-key.ts";
 
 export const FIND_PATH = "/v1/cluster/find";
 
@@ -28,9 +28,9 @@ const checkFindReply = validator("the result of a search", isFindReply);
 
 /** What the other nodes have replied about one object. */
 export interface Whereabouts {
-  /** A node in service that has become the object's home. */
+  /** A node that has become the object's home, and is not draining. */
   home?: Origin;
-  /** A home that is about to leave. */
+  /** A node that has become its home, but is draining too. */
   drainingHome?: Origin;
   readonly copies: string[];
   isFreed?: true;
@@ -39,7 +39,7 @@ export interface Whereabouts {
 }
 
 interface Query {
-  readonly words: ArrayLike<number>;
+  readonly ref: RefId;
   /** Called as soon as the object is found, and when all nodes have replied. */
   readonly resolve: (found: Whereabouts) => void;
   readonly found: Whereabouts;
@@ -56,7 +56,7 @@ export function isOlderRelease(error: unknown): boolean {
  */
 export class ObjectSearch {
   readonly #peers: Peers;
-  /** The queries of the current turn, by the node that failed to deliver them. */
+  /** The queries of the current turn, grouped by the home that failed to deliver their objects. */
   readonly #batches = new Map<string, { queries: Query[]; silent: Set<string> }>();
 
   constructor(peers: Peers) {
@@ -64,7 +64,7 @@ export class ObjectSearch {
   }
 
   /** Asks all nodes except `home`. Resolves as soon as one has the object, or with what is known after `timeoutMs`. */
-  find(words: ArrayLike<number>, home: string, timeoutMs: number): Promise<Whereabouts> {
+  find(ref: RefId, home: string, timeoutMs: number): Promise<Whereabouts> {
     const { queries, silent } = this.#batches.getOrInsertComputed(home, () => {
       const batch = { queries: [], silent: this.#others(home) };
       void nextTurn().then(() => {
@@ -75,14 +75,14 @@ export class ObjectSearch {
     });
     const found = { copies: [], silent };
     const { promise, resolve } = Promise.withResolvers<Whereabouts>();
-    queries.push({ words, resolve, found });
+    queries.push({ ref, resolve, found });
     return race(promise, { timeoutMs, onTimeout: () => found });
   }
 
   /** Like `find` for several objects, but waits for every node's reply. */
-  async findAll(objects: readonly ArrayLike<number>[], home?: string): Promise<Whereabouts[]> {
+  async findAll(objects: readonly RefId[], home?: string): Promise<Whereabouts[]> {
     const silent = this.#others(home);
-    const queries = objects.map((words): Query => ({ words, resolve: () => {}, found: { copies: [], silent } }));
+    const queries = objects.map((ref): Query => ({ ref, resolve: () => {}, found: { copies: [], silent } }));
     await this.#askAll(queries, silent);
     return queries.map(({ found }) => found);
   }
@@ -106,10 +106,7 @@ export class ObjectSearch {
   }
 
   async #ask(node: string, queries: readonly Query[]): Promise<void> {
-    const refs = joinWords(
-      queries.map(({ words }) => words),
-      REF_WORDS,
-    );
+    const refs = toRefList(queries.map(({ ref }) => ref));
     const reply = await this.#peers.send(node, FIND_PATH, { refs }, { timeoutMs: timeouts.fetchAnswerMs });
     const { holdings, isDraining } = checkFindReply(reply);
     if (holdings.length !== queries.length) throw new ClusterProtocolError(`expected ${queries.length} results`);

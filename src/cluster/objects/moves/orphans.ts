@@ -1,18 +1,15 @@
 import { nextTurn, now } from "../../../base/clock.ts";
 import { FreedError, NotSealedError, ObjectLostError } from "../../../base/errors.ts";
 import { isPart } from "../../../codec/wire/envelope.ts";
-import { type EncodedValue } from "../../../object/item.ts";
-import { type ObjectRef, refAt } from "../../../object/ref.ts";
-import { gateOf, inspectorOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import type { EncodedValue } from "../../../object/item.ts";
+import type { ObjectRef } from "../../../object/ref.ts";
+import { type GatedStore, gateOf, inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../../store/access.ts";
 import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
-import { formatNode } from "../../../store/remote/origins.ts";
-import { type Store } from "../../../store/store.ts";
+import { type RemoteRef, refKey, remoteRef } from "../../../store/remote/remote-refs.ts";
+import type { Store } from "../../../store/store.ts";
 import { MIN_SEARCH_INTERVAL_MS } from "../../timeouts.ts";
-import { REMOTE_WORDS } from "../messages.ts";
 import type { Peers } from "../peers/peers.ts";
-import { joinWords, refKey, wordsOfRef } from "../ref-key.ts";
-import { type MovedObjects, remoteRef } from "./moved-objects.ts";
+import type { MovedObjects } from "./moved-objects.ts";
 import { ObjectSearch } from "./object-search.ts";
 
 /**
@@ -20,19 +17,20 @@ import { ObjectSearch } from "./object-search.ts";
  * them too, but until then the ref would neither keep its object nor be able to free it.
  */
 export class Orphans {
-  readonly #access: NodeAccess;
+  readonly #store: GatedStore;
   readonly #peers: Peers;
   readonly #moved: MovedObjects;
   readonly #search: ObjectSearch;
-  /** The refs to search for, seven words each. */
-  readonly #pending = new Map<string, Uint32Array>();
-  /** Drained nodes whose objects may have been reported to them too late for the hand-over. */
-  readonly #departed = new Set<string>();
-  readonly #freed: Uint32Array[] = [];
+  /** The refs to search for. */
+  readonly #pending = new Map<string, RemoteRef>();
+  /** Orphans that were freed here, and whose new homes must learn of that. */
+  readonly #freed: RemoteRef[] = [];
+  /** Whether a drained node has left. Its hand-over has missed any ref that was reported to it too late. */
+  #needsScan = false;
   #nextSearchAt = 0;
 
-  constructor(access: NodeAccess, peers: Peers, moved: MovedObjects) {
-    this.#access = access;
+  constructor(store: GatedStore, peers: Peers, moved: MovedObjects) {
+    this.#store = store;
     this.#peers = peers;
     this.#moved = moved;
     this.#search = new ObjectSearch(peers);
@@ -40,70 +38,64 @@ export class Orphans {
 
   onChange({ use, remote }: SlotChange): void {
     if (use === undefined || !this.#isOrphan(remote)) return;
-    if (use === "freed") this.#freed.push(remote.slice());
-    else this.#pending.set(refKey(remote), remote.slice());
+    if (use === "freed") this.#freed.push({ ...remote });
+    else this.#pending.set(refKey(remote), { ...remote });
   }
 
   nodeLeft(node: string): void {
-    if (this.#peers.mayHaveDrained(node)) this.#departed.add(node);
+    this.#needsScan ||= this.#peers.mayHaveDrained(node);
   }
 
-  /** Passes frees on, and starts a search for the pending refs unless one is running. */
+  /** Broadcasts the frees of orphans, and starts searching for the new homes of the others. One search runs at a time. */
   update(): void {
     for (const remote of this.#freed.splice(0)) if (this.#isOrphan(remote)) this.#moved.freeEverywhere(remote);
-    if (now() >= this.#nextSearchAt && this.#pending.size + this.#departed.size > 0) void this.#run();
-  }
-
-  async #run(): Promise<void> {
+    if (now() < this.#nextSearchAt || (this.#pending.size === 0 && !this.#needsScan)) return;
     this.#nextSearchAt = Number.POSITIVE_INFINITY;
-    try {
-      if (this.#departed.size > 0) await this.#scan();
-      await this.#searchPending();
-    } catch {
-      // The store is closed, or its lock is stuck. A get searches again.
-    }
-    this.#nextSearchAt = this.#pending.size === 0 ? 0 : now() + MIN_SEARCH_INTERVAL_MS;
+    // A search that fails, as in a closed store, is not repeated: a get starts its own.
+    void gateOf(this.#store)
+      .tryOnce(store => this.#searchPending(store))
+      .catch(() => undefined)
+      .then(() => (this.#nextSearchAt = this.#pending.size === 0 ? 0 : now() + MIN_SEARCH_INTERVAL_MS));
   }
 
-  async #scan(): Promise<void> {
-    this.#departed.clear();
-    for (const batch of this.#access.retainedRemotes()) {
+  async #scan(store: Store): Promise<void> {
+    this.#needsScan = false;
+    for (const batch of nodeAccessOf(store).retainedRemotes()) {
       for (const remote of batch) if (this.#isOrphan(remote)) this.#pending.set(refKey(remote), remote);
       await nextTurn();
     }
   }
 
-  async #searchPending(): Promise<void> {
+  async #searchPending(store: Store): Promise<void> {
+    if (this.#needsScan) await this.#scan(store);
     const orphans = [...this.#pending.values()].filter(remote => this.#isOrphan(remote));
     this.#pending.clear();
-    const moves: Uint32Array[] = [];
+    const moves: RemoteRef[] = [];
     for (const [i, { home, silent }] of (await this.#search.findAll(orphans)).entries()) {
       const remote = orphans[i]!;
       if (home !== undefined) moves.push(remoteRef(remote, home));
-      else if (silent.size > 0 && this.#access.pending.isPending(refAt(remote)))
-        this.#pending.set(refKey(remote), remote);
+      else if (silent.size > 0 && pendingOf(store).isPending(remote)) this.#pending.set(refKey(remote), remote);
     }
-    await this.#moved.follow(joinWords(moves, REMOTE_WORDS));
+    await this.#moved.follow(store, moves);
   }
 
-  #isOrphan(remote: Uint32Array): boolean {
-    const home = formatNode(remote[5]!, remote[6]!);
-    return !this.#peers.isAlive(home) && this.#peers.mayHaveDrained(home);
+  #isOrphan({ node }: RemoteRef): boolean {
+    return !this.#peers.isAlive(node) && this.#peers.mayHaveDrained(node);
   }
 }
 
 /**
- * Makes this node the home of the parts that it has copied from a node that is gone. A version that was derived here
- * needs them, and a full store would drop mere copies. `store` must have been opened with `openMessages`.
+ * Makes this node the home of the collection parts that it has copied from a node that is gone. Versions that were
+ * derived here need them, and a full store would drop mere copies. `store` must have been opened with `openMessages`.
  */
 export async function adoptParts(store: Store, gone: string): Promise<void> {
+  if (store.closed) return;
   const access = nodeAccessOf(store);
-  const adopt = (remote: Uint32Array) => {
-    const ref = refsOf(store).localRef(access.refs.borrowAt(remote));
-    if (ref !== undefined && isUsedPart(store, ref)) access.rehome(wordsOfRef(ref));
-  };
   for (const batch of access.retainedRemotes()) {
-    for (const remote of batch) if (formatNode(remote[5]!, remote[6]!) === gone) gateOf(store).run(() => adopt(remote));
+    for (const remote of batch) {
+      const ref = remote.node === gone ? refsOf(store).localRef(remote) : undefined;
+      if (ref !== undefined && isUsedPart(store, ref)) access.rehome(ref);
+    }
     await nextTurn();
     if (store.closed) return;
   }

@@ -4,8 +4,8 @@ import { idText, type ObjectRef } from "../../../object/ref.ts";
 import type { Store } from "../../../store/store.ts";
 
 /**
- * A name that a node has adopted in a drain keeps its object through a small container with a local name. A plain pin
- * would not tell a restarted server that it has to end with the name.
+ * A keeper is a small container with a local name. It retains the object of a published name that this node has adopted
+ * in a drain. A plain pin would not do, because a restarted server could not tell that it must go with the name.
  */
 const PREFIX = "plasmid/published/";
 

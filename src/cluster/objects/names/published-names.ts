@@ -1,11 +1,9 @@
 import { now } from "../../../base/clock.ts";
 import { Code } from "../../../native/code.ts";
 import { idText, ObjectRef, parsedOriginOf } from "../../../object/ref.ts";
-import { nodeAccessOf, refsOf } from "../../../store/access.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
-import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
+import { type GatedStore, gateOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { Store } from "../../../store/store.ts";
-import { type Directory } from "../../directory/directory.ts";
+import type { Directory } from "../../directory/directory.ts";
 import { PUBLISHED_OBJECT_POLL_MS } from "../../timeouts.ts";
 import { TrackedObjects } from "../references/tracked-objects.ts";
 import { addKeeper, removeKeeper } from "./name-keepers.ts";
@@ -15,24 +13,21 @@ type NameDirectory = Pick<Directory, "publish" | "unpublish" | "lookUp" | "waitF
 interface Named {
   readonly name: string;
   readonly ref: ObjectRef;
-  readonly words: Uint32Array;
   nextCheckAt: number;
 }
 
 /** The names that this node has published. The name of a local object is removed once the object is gone. */
 export class PublishedNames {
-  readonly #store: Store;
-  readonly #access: NodeAccess;
+  readonly #store: GatedStore;
   readonly #directory: () => NameDirectory;
   readonly #texts = new Map<string, string>();
   /** The names of local objects. */
   readonly #names = new Map<string, Named>();
-  readonly #tracked: TrackedObjects<Named>;
+  readonly tracked: TrackedObjects<Named>;
 
-  constructor(store: Store, directory: () => NameDirectory) {
+  constructor(store: GatedStore, directory: () => NameDirectory) {
     this.#store = store;
-    this.#access = nodeAccessOf(store);
-    this.#tracked = new TrackedObjects(this.#access);
+    this.tracked = new TrackedObjects(store);
     this.#directory = directory;
   }
 
@@ -42,12 +37,11 @@ export class PublishedNames {
   }
 
   /** Publishes a cluster-wide name. @throws NameTakenError, DirectoryUnavailableError */
-  async publish(name: string, text: string, replace: boolean): Promise<void> {
+  async publish(store: Store, name: string, text: string, replace: boolean): Promise<void> {
     ObjectRef.parse(text);
     // The name of an object that is gone can be reused without waiting for the next update.
     const named = this.#names.get(name);
-    if (named !== undefined && hasEnded(this.#access.states(Int32Array.from(named.words))[0]!))
-      await this.unpublish(name);
+    if (named !== undefined && hasEnded(nodeAccessOf(store).states([named.ref])[0]!)) await this.unpublish(name);
     await this.#directory().publish(name, text, { replace });
     this.add(name, text);
   }
@@ -72,47 +66,44 @@ export class PublishedNames {
   /** Records a name that the directory already lists for this node. */
   add(name: string, text: string): void {
     const ref = ObjectRef.parse(text);
-    // Publishing the same object again must not end its keeper.
+    // Publishing the same object again must not remove its keeper.
     if (this.#names.get(name)?.ref.equals(ref)) return;
     this.delete(name);
     this.#texts.set(name, text);
-    if (parsedOriginOf(ref)?.node !== this.#access.number) return;
-    const named = { name, ref, words: Uint32Array.of(ref.slot, ref.a, ref.b, ref.c, ref.d), nextCheckAt: 0 };
+    if (parsedOriginOf(ref)?.node !== nodeAccessOf(this.#store).number) return;
+    const named = { name, ref, nextCheckAt: 0 };
     this.#names.set(name, named);
-    this.#tracked.track(named);
+    this.tracked.track(named);
   }
 
-  /** Keeps a name's local object alive until the name ends. @throws (rejects) StoreFullError */
-  async keep(name: string): Promise<void> {
+  /** Keeps a name's local object alive until the name is withdrawn. @throws (rejects) StoreFullError */
+  async keep(store: Store, name: string): Promise<void> {
     const named = this.#names.get(name);
     if (named === undefined) return;
-    await addKeeper(this.#store, name, refsOf(this.#store).parse(String(named.ref)));
-    if (!this.#names.get(name)?.ref.equals(named.ref)) removeKeeper(this.#store, name, named.ref);
+    await addKeeper(store, name, refsOf(store).borrow(named.ref));
+    if (!this.#names.get(name)?.ref.equals(named.ref)) removeKeeper(store, name, named.ref);
   }
 
   delete(name: string): void {
     const named = this.#names.get(name);
     if (named !== undefined) {
-      this.#tracked.delete(named);
-      this.#access.lock.run(() => removeKeeper(this.#store, name, named.ref));
+      this.tracked.delete(named);
+      gateOf(this.#store).run(store => removeKeeper(store, name, named.ref));
     }
     this.#texts.delete(name);
     this.#names.delete(name);
   }
 
-  onChange({ slot }: SlotChange): void {
-    this.#tracked.slotChanged(slot);
-  }
-
   /** Unpublishes names whose objects are gone. */
-  update(): void {
-    for (const [named, state] of this.#tracked.takeChanged())
+  update(store: Store): void {
+    for (const [named, state] of this.tracked.takeChanged(store))
       if (hasEnded(state)) this.#end(named, state).catch(() => undefined);
   }
 
   async #end(named: Named, code: number): Promise<void> {
+    // The name of a lost object stays for as long as another node has a copy.
     if (code === Code.LOST) {
-      this.#tracked.recheck(named);
+      this.tracked.recheck(named);
       if (now() < named.nextCheckAt) return;
       named.nextCheckAt = now() + PUBLISHED_OBJECT_POLL_MS;
       if ((await this.#directory().holders(idText(named.ref))).length > 0) return;

@@ -32,7 +32,7 @@ export class SavedNames {
   /** Keeps the names for at least `ttlMs`. */
   save(names: readonly PublishedName[], history: NameHistory, ttlMs: number): void {
     if (names.length + history.withdrawn.length === 0) return;
-    // A server of 0.3 skips the item that is no name.
+    // The history shares the array with the names, because a 0.3 server skips any item that is not a name.
     const text = JSON.stringify([history, ...names]);
     this.#use("saving", store => store.put(text, { name: this.#name, replace: true }).export({ ttlMs }));
   }

@@ -31,7 +31,7 @@ export class Departures {
     startTimeout(check, timeouts.nodeGoneMs);
   }
 
-  /** Catches the nodes that requested objects after they had left, because no second report of their leaving follows. */
+  /** Forgets the nodes that sent a message after they were unlisted. The directory does not report them a second time. */
   update(): void {
     for (const [node, messageAt] of this.#lastMessageAt)
       if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.isGone(node, messageAt)) this.#forget(node);

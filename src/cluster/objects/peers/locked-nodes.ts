@@ -14,11 +14,11 @@ export class LockedNodes {
     this.#peers = peers;
   }
 
-  /** Call it regularly while this node is locked. */
-  announce(nodes: readonly string[]): void {
+  /** Tells the other nodes that this store's lock is stuck. Call it regularly for as long as it is. */
+  announce(): void {
     if (now() - this.#sentAt < LOCKED_NOTICE_INTERVAL_MS) return;
     this.#sentAt = now();
-    for (const node of nodes) this.#peers.send(node, LOCKED_PATH, null).catch(() => undefined);
+    for (const node of this.#peers.ids()) this.#peers.send(node, LOCKED_PATH, null).catch(() => undefined);
   }
 
   add(node: string): void {

@@ -2,10 +2,9 @@ import { now, sleep } from "../../../base/clock.ts";
 import { AbortedError, NodeUnavailableError } from "../../../base/errors.ts";
 import { race } from "../../../base/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
 import type { Directory } from "../../directory/directory.ts";
-import { type MembershipEvent } from "../../directory/members.ts";
-import { type ClusterNode, type NodeState } from "../../directory/node.ts";
+import type { MembershipEvent } from "../../directory/members.ts";
+import type { ClusterNode, NodeState } from "../../directory/node.ts";
 import { LinkClient, type LinkOptions, type RequestOptions } from "../../link/link-client.ts";
 import {
   HOLDER_LOOKUP_TIMEOUT_MS,
@@ -13,22 +12,12 @@ import {
   MIN_RENEWAL_INTERVAL_MS,
   PEER_REQUEST_TIMEOUT_MS,
 } from "../../timeouts.ts";
-import { type Download, streamedDownload } from "./streamed-download.ts";
 
 /** Maximum number of unknown node ids remembered. */
 const MAX_UNKNOWN_NODES = 1000;
 
-/**
- * The path of an object's payload. The format is in the path, because a 0.2 node would ignore a parameter, and
- * send its copy in format 1.
- */
-function pathOf({ id, format, slot, from }: Download): string {
-  return `/v1/cluster/objects/${id}${format === 1 ? "" : `/${format}`}?slot=${slot}&from=${from}`;
-}
-
 /** Sends requests to the other nodes of the cluster, and tracks whether they are alive. */
 export class Peers {
-  readonly #access: NodeAccess;
   readonly #options: LinkOptions;
   readonly #links = new Map<string, { epoch: string; client: LinkClient }>();
   /** The nodes that have left, with the monotonic time at which they did. */
@@ -40,8 +29,7 @@ export class Peers {
   readonly #listeners = new Set<(event: MembershipEvent) => void>();
   #directory: Directory | undefined;
 
-  constructor(access: NodeAccess, options: LinkOptions) {
-    this.#access = access;
+  constructor(options: LinkOptions) {
     this.#options = options;
   }
 
@@ -109,15 +97,14 @@ export class Peers {
     return this.isAlive(node) && !this.isRestarting(node);
   }
 
-  /** Whether the node may have handed objects over. That is possible for any node that left before this one joined. */
+  /** Whether the node may have handed objects over in a drain. Assumed for a node that left before this one joined. */
   mayHaveDrained(node: string): boolean {
     return this.isAlive(node) ? this.isDraining(node) : (this.#left.get(node)?.wasDraining ?? true);
   }
 
   /** The other nodes that the directory lists. */
   ids(): string[] {
-    const own = this.#access.number;
-    return this.#directory?.nodes().flatMap(({ id }) => (id === own ? [] : [id])) ?? [];
+    return this.#directory?.nodes().flatMap(({ id }) => (id === this.#options.node ? [] : [id])) ?? [];
   }
 
   /** Whether the node is known to be permanently gone. Only a node list fetched at or after `since` is trusted. */
@@ -132,13 +119,13 @@ export class Peers {
     return time - left >= timeouts.nodeGoneMs;
   }
 
-  /** How long a fetch retries a silent node: until it would be known to be gone if it had died. */
+  /** How long a fetch retries a silent node: long enough for a dead node to be declared gone. */
   silenceLimitMs(node: string): number {
     const timeoutMs = this.#directory?.timeoutOf(node) ?? timeouts.nodeLifeMs;
     return Math.min(timeoutMs + timeouts.fetchSilenceMs + timeouts.nodeGoneMs, timeouts.maxFetchSilenceMs);
   }
 
-  /** Whether a node has been silent for `limitMs`. An outage of the directory restarts this time, like the node's timeout. */
+  /** Whether a node has been silent for `limitMs`. A directory outage restarts the count, as it does the node's timeout. */
   isOverdue(node: string, silentSince: number, limitMs = this.silenceLimitMs(node)): boolean {
     const restartedAt = Math.min(this.#directory?.contactChangedAt ?? 0, silentSince + MAX_SILENCE_EXTENSION_MS);
     return now() - Math.max(silentSince, restartedAt) >= limitMs;
@@ -155,7 +142,7 @@ export class Peers {
 
   /** Sends a message and returns the reply. @throws NodeUnavailableError */
   async send(node: string, path: string, body: unknown, options: RequestOptions = {}): Promise<unknown> {
-    const link = this.#linkTo(node);
+    const link = this.linkTo(node);
     const { timeoutMs = PEER_REQUEST_TIMEOUT_MS, signal } = options;
     const onTimeout = () => {
       // The connection may be dead without having been closed, so replace it.
@@ -169,30 +156,12 @@ export class Peers {
     return await race(link.send(path, body), { timeoutMs, onTimeout, signal, onAbort });
   }
 
-  /** Downloads a payload. Returns the offset up to which it is verified, which is short of the end if `node` failed. */
-  async download(node: string, download: Download, signal: AbortSignal): Promise<number> {
-    const path = pathOf(download);
-    try {
-      const link = this.#linkTo(node);
-      if (link.isEncrypted) {
-        const open = (signal: AbortSignal) => link.open("GET", path, signal);
-        return await streamedDownload(this.#access, open, download, signal);
-      }
-      const { host, port, text } = await link.requestText("GET", path);
-      const { destinations, from: offset } = download;
-      return await this.#access.download({ host, port, request: text, destinations, offset }, signal);
-    } catch (error) {
-      if (error instanceof NodeUnavailableError) return download.from;
-      throw error;
-    }
-  }
-
   /** Returns the other live nodes that have fetched a copy of an object. The node that created it is not listed. */
   async holders(id: string): Promise<string[]> {
     try {
       // If the directory is slow, report no copies and let the caller use the home node.
       const nodes = (await race(this.#directory?.holders(id), { timeoutMs: HOLDER_LOOKUP_TIMEOUT_MS })) ?? [];
-      return nodes.map(node => node.id).filter(node => node !== this.#access.number);
+      return nodes.map(node => node.id).filter(node => node !== this.#options.node);
     } catch {
       return [];
     }
@@ -203,7 +172,8 @@ export class Peers {
     this.#links.clear();
   }
 
-  #linkTo(id: string): LinkClient {
+  /** Returns the connection to a node. @throws NodeUnavailableError if the directory does not list it */
+  linkTo(id: string): LinkClient {
     const node = this.recordOf(id);
     if (node === undefined) throw new NodeUnavailableError(`the directory does not list the node ${id}`);
     const known = this.#links.get(id);

@@ -1,7 +1,7 @@
-import { idText } from "../../../object/ref.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
-import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
-import { type Directory } from "../../directory/directory.ts";
+import { idText, type ObjectRef } from "../../../object/ref.ts";
+import type { GatedStore } from "../../../store/access.ts";
+import type { Store } from "../../../store/store.ts";
+import type { Directory } from "../../directory/directory.ts";
 import { TrackedObjects } from "./tracked-objects.ts";
 
 /** Only copies of at least this size are listed in the directory. */
@@ -11,28 +11,28 @@ type CopyDirectory = Pick<Directory, "addCopies" | "dropCopies">;
 
 interface Copy {
   readonly id: string;
-  readonly words: Uint32Array;
+  readonly ref: ObjectRef;
 }
 
 /** Local copies of large remote objects, which this node can serve on behalf of their home nodes. */
 export class Copies {
   readonly #directory: () => CopyDirectory;
   readonly #copies = new Map<string, Copy>();
-  readonly #tracked: TrackedObjects<Copy>;
+  readonly tracked: TrackedObjects<Copy>;
 
-  constructor(access: NodeAccess, directory: () => CopyDirectory) {
-    this.#tracked = new TrackedObjects(access);
+  constructor(store: GatedStore, directory: () => CopyDirectory) {
+    this.tracked = new TrackedObjects(store);
     this.#directory = directory;
   }
 
-  /** Lists a copy in the directory, unless it is small. `words` holds the object's local slot and its id. */
-  add(words: Uint32Array, bytes: number): void {
+  /** Lists a copy in the directory, unless it is small. */
+  add(ref: ObjectRef, bytes: number): void {
     if (bytes < MIN_LISTED_BYTES) return;
-    const id = idText({ a: words[1]!, b: words[2]!, c: words[3]!, d: words[4]! });
-    const copy = { id, words };
+    const id = idText(ref);
+    const copy = { id, ref };
     this.#delete(id);
     this.#copies.set(id, copy);
-    this.#tracked.add(copy);
+    this.tracked.add(copy);
     this.#directory().addCopies([id]);
   }
 
@@ -40,13 +40,9 @@ export class Copies {
     return this.#copies.has(id);
   }
 
-  onChange({ slot }: SlotChange): void {
-    this.#tracked.slotChanged(slot);
-  }
-
   /** Removes copies from the directory once they are no longer in the store. */
-  update(): void {
-    const gone = this.#tracked.takeChanged().flatMap(([{ id }, state]) => (state === 0 ? [] : [id]));
+  update(store: Store): void {
+    const gone = this.tracked.takeChanged(store).flatMap(([{ id }, state]) => (state === 0 ? [] : [id]));
     if (gone.length === 0) return;
     for (const id of gone) this.#delete(id);
     this.#directory().dropCopies(gone);
@@ -54,7 +50,7 @@ export class Copies {
 
   #delete(id: string): void {
     const copy = this.#copies.get(id);
-    if (copy !== undefined) this.#tracked.delete(copy);
+    if (copy !== undefined) this.tracked.delete(copy);
     this.#copies.delete(id);
   }
 }

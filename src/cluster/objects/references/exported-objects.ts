@@ -1,10 +1,11 @@
 import { ObjectLostError } from "../../../base/errors.ts";
 import { Code } from "../../../native/code.ts";
-import type { ObjectRef } from "../../../object/ref.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
-import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
-import { REF_WORDS, type ReferencesRequest } from "../messages.ts";
-import { joinWords, refKey, wordsOfRef } from "../ref-key.ts";
+import type { RefId } from "../../../native/ref-id.ts";
+import { type ObjectRef, unpackRefs, weakCopyOf } from "../../../object/ref.ts";
+import { type GatedStore, gateOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
+import { forEachRef, type RefList, refKey, toRefList } from "../../../store/remote/remote-refs.ts";
+import type { Store } from "../../../store/store.ts";
+import type { ReferencesRequest } from "../messages.ts";
 import { TrackedObjects } from "./tracked-objects.ts";
 
 /** Records that a peer references or caches a local object. */
@@ -18,36 +19,36 @@ interface Interest {
 
 interface Exported {
   readonly key: string;
-  readonly words: Uint32Array;
+  readonly ref: ObjectRef;
   /** One entry per peer. This is an array because creating a Map per object would take longer than the fetch. */
   interests: readonly Interest[];
   /** Whether the store reports the object's removal. */
   isTracked: boolean;
   isPinned: boolean;
-  /** Whether it is a version of a collection, or something that one contains. */
+  /** Whether it is a version of a collection, or an object that such a version contains. */
   isVersion?: true;
 }
 
 /** Tracks the local objects that peers know about. An object that peers need has one pin for all of them. */
 export class ExportedObjects {
-  readonly #access: NodeAccess;
+  readonly #store: GatedStore;
   readonly #objects = new Map<string, Exported>();
   readonly #byNode = new Map<string, Set<Exported>>();
-  readonly #tracked: TrackedObjects<Exported>;
+  readonly tracked: TrackedObjects<Exported>;
   /** Objects that a previous server pinned. They stay pinned until the peers have had time to report their refs. */
   readonly #inherited = new Set<Exported>();
   /** Objects whose pins in the store may not match their interests yet. */
   readonly #unsynced = new Set<Exported>();
   readonly #restoring = new Set<string>();
-  /** The versions that are gone, by the peers that may still cache them. */
-  readonly #ended = new Map<string, Uint32Array[]>();
+  /** For `takeEnded`. */
+  readonly #ended = new Map<string, RefId[]>();
   /** For each peer, the sequence number of its last full list of references. Older requests are obsolete. */
   readonly #fullListAt = new Map<string, number>();
   #pinned = 0;
 
-  constructor(access: NodeAccess) {
-    this.#access = access;
-    this.#tracked = new TrackedObjects(access);
+  constructor(store: GatedStore) {
+    this.#store = store;
+    this.tracked = new TrackedObjects(store);
   }
 
   get size(): number {
@@ -61,7 +62,7 @@ export class ExportedObjects {
 
   /** Returns the peers on whose behalf this object is pinned. */
   neededBy(ref: ObjectRef): string[] {
-    const object = this.#objects.get(refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]));
+    const object = this.#objects.get(refKey(ref));
     return object?.isPinned ? object.interests.flatMap(({ node, keeps }) => (keeps ? [node] : [])) : [];
   }
 
@@ -71,18 +72,18 @@ export class ExportedObjects {
   }
 
   /** Records that a peer needs the objects in `refs` or, if `keeps` is false, only caches them. Skips lost objects. */
-  add(node: string, at: number, refs: Uint32Array, keeps = true): void {
+  add(node: string, at: number, refs: RefList, keeps = true): void {
     const alone = [{ node, at, keeps }];
-    for (let i = 0; i < refs.length; i += REF_WORDS) {
-      const key = refKey(refs, i);
+    forEachRef(refs, ref => {
+      const key = refKey(ref);
       const known = this.#objects.get(key);
-      if (((known && interestOf(known, node))?.at ?? this.#fullListAt.get(node) ?? -1) > at) continue;
-      const object = known ?? this.#create(key, refs.slice(i, i + REF_WORDS));
+      if (((known && interestOf(known, node))?.at ?? this.#fullListAt.get(node) ?? -1) > at) return;
+      const object = known ?? this.#create(key, weakCopyOf(ref));
       object.interests = object.interests.length === 0 ? alone : [...withoutNode(object, node), ...alone];
       this.#byNode.getOrInsertComputed(node, () => new Set()).add(object);
       this.#unsynced.add(object);
-    }
-    this.#access.lock.run(this.#sync);
+    });
+    this.#syncPins();
   }
 
   /** Applies a peer's changes. Requests can arrive out of order, so an older one must never undo a newer one. */
@@ -91,44 +92,42 @@ export class ExportedObjects {
     this.add(node, at, cache, false);
     if (whole && at > (this.#fullListAt.get(node) ?? -1)) {
       this.#fullListAt.set(node, at);
-      // The listed objects now have this request's number, or a later one.
+      // Drop whatever the list lacks. The listed objects have just got this request's number, or have a later one.
       for (const object of this.#byNode.get(node) ?? []) this.#drop(object, node, at - 1);
     }
-    for (let i = 0; i < drop.length; i += REF_WORDS) this.#drop(this.#objects.get(refKey(drop, i)), node, at);
-    for (let i = 0; i < free.length; i += REF_WORDS) this.#access.free(free.subarray(i, i + REF_WORDS));
-    this.#access.lock.run(this.#sync);
+    forEachRef(drop, ref => this.#drop(this.#objects.get(refKey(ref)), node, at));
+    for (const ref of unpackRefs(free)) nodeAccessOf(this.#store).free(ref);
+    this.#syncPins();
   }
 
-  /** Makes `takeEnded` report these objects, if they are exported. */
-  markVersions(refs: Uint32Array): void {
-    for (let i = 0; i < refs.length; i += REF_WORDS) {
-      const object = this.#objects.get(refKey(refs, i));
-      if (object !== undefined) object.isVersion = true;
-    }
+  /** Makes `takeEnded` report this object, if it is exported. */
+  markVersion(ref: RefId): void {
+    const object = this.#objects.get(refKey(ref));
+    if (object !== undefined) object.isVersion = true;
   }
 
   /**
-   * Returns the versions and parts that `takeFreed` has found gone without a free, grouped by the peers to notify. A
-   * cached copy of a version would keep its parts pinned here.
+   * Returns the versions of collections, and their parts, that `takeFreed` found evicted, grouped by the peers to notify.
+   * The peers should evict their copies too, because a copy of a version keeps its parts pinned here.
    */
-  takeEnded(): Map<string, Uint32Array> {
-    const ended = joined(this.#ended);
+  takeEnded(): Map<string, RefList> {
+    const ended = packed(this.#ended);
     this.#ended.clear();
     return ended;
   }
 
   /** Pins local objects until the next server of this store has learned which of them the peers need. */
   pinForNextServer(refs: readonly ObjectRef[]): void {
-    this.#access.lock.run(() => {
-      for (const ref of refs) this.#access.track(wordsOfRef(ref), true);
+    gateOf(this.#store).run(store => {
+      for (const ref of refs) nodeAccessOf(store).track(ref, true);
     });
   }
 
   /** Takes over the pin that a previous server left on an object. */
-  inherit(words: Uint32Array): void {
-    const object = this.#create(refKey(words), words);
+  inherit(ref: ObjectRef): void {
+    const object = this.#create(refKey(ref), ref);
     object.isTracked = true;
-    this.#tracked.add(object);
+    this.tracked.add(object);
     this.#setPinned(object, true);
     this.#inherited.add(object);
   }
@@ -142,7 +141,7 @@ export class ExportedObjects {
   releaseInherited(): void {
     for (const object of this.#inherited) this.#unsynced.add(object);
     this.#inherited.clear();
-    this.#access.lock.run(this.#sync);
+    this.#syncPins();
   }
 
   /**
@@ -150,7 +149,7 @@ export class ExportedObjects {
    * must not report that as a free: readers would get the wrong error, and peers would free their intact copies.
    */
   async restoring(ref: ObjectRef, restore: () => Promise<unknown>): Promise<void> {
-    const key = refKey([ref.slot, ref.a, ref.b, ref.c, ref.d]);
+    const key = refKey(ref);
     this.#restoring.add(key);
     try {
       await restore();
@@ -167,25 +166,21 @@ export class ExportedObjects {
   forget(node: string): void {
     this.#fullListAt.delete(node);
     for (const object of this.#byNode.get(node) ?? []) this.#drop(object, node, Number.POSITIVE_INFINITY);
-    this.#access.lock.run(this.#sync);
-  }
-
-  onChange({ slot }: SlotChange): void {
-    this.#tracked.slotChanged(slot);
+    this.#syncPins();
   }
 
   /** Forgets the objects that are gone. Returns the freed ones, grouped by the peers to notify. */
-  takeFreed(): Map<string, Uint32Array> {
-    const freed = new Map<string, Uint32Array[]>();
-    for (const [object, state] of this.#tracked.takeChanged()) {
+  takeFreed(store: Store): Map<string, RefList> {
+    const freed = new Map<string, RefId[]>();
+    for (const [object, state] of this.tracked.takeChanged(store)) {
       if (state === Code.LOST && this.#restoring.has(object.key)) {
         // The object is being restored from disk, and that may have failed. Decide once it is over.
-        this.#tracked.recheck(object);
+        this.tracked.recheck(object);
       } else if (state === Code.FREED || state === Code.LOST) {
         // Notify peers of a free, but not of an eviction, which leaves their copies valid. Pinned objects are never
         // evicted, so a pinned object that is gone was freed.
         const notices = state === Code.FREED || object.isPinned ? freed : object.isVersion && this.#ended;
-        if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.words);
+        if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.ref);
         this.#remove(object);
       } else {
         // The object may have been lost and promised again, which gives it a new entry without a pin.
@@ -193,41 +188,33 @@ export class ExportedObjects {
         this.#unsynced.add(object);
       }
     }
-    this.#access.lock.run(this.#sync);
-    return joined(freed);
+    this.#syncPins();
+    return packed(freed);
   }
 
-  readonly #sync = (): void => {
-    for (const object of this.#unsynced) {
-      const isNeeded = this.#inherited.has(object) || this.#isNeededByPeer(object);
-      if (!object.isTracked || isNeeded !== object.isPinned) this.#pin(object, isNeeded);
-      if (object.interests.length === 0 && !isNeeded) this.#remove(object);
-      this.#unsynced.delete(object);
-    }
-  };
-
-  // After a recomputation, two nodes can each count the other as an object's home. Their pins would retain each other.
-  #isNeededByPeer({ words, interests }: Exported): boolean {
-    if (!interests.some(({ keeps }) => keeps)) return false;
-    const home = this.#access.homeOf(words);
-    return interests.some(({ node, keeps }) => keeps && node !== home);
+  #syncPins(): void {
+    gateOf(this.#store).run(store => {
+      for (const object of this.#unsynced) {
+        const isNeeded = this.#inherited.has(object) || isNeededByPeer(store, object);
+        if (!object.isTracked || isNeeded !== object.isPinned) this.#pin(store, object, isNeeded);
+        if (object.interests.length === 0 && !isNeeded) this.#remove(object);
+        this.#unsynced.delete(object);
+      }
+    });
   }
 
-  #pin(object: Exported, isNeeded: boolean): void {
-    const slot = this.#access.track(object.words, isNeeded);
-    if (slot === undefined) {
-      this.#tracked.recheck(object);
-      return;
-    }
+  #pin(store: Store, object: Exported, isNeeded: boolean): void {
+    const slot = nodeAccessOf(store).track(object.ref, isNeeded);
+    if (slot === undefined) return this.tracked.recheck(object);
     this.#setPinned(object, isNeeded);
     if (object.isTracked) return;
     object.isTracked = true;
-    object.words[0] = slot;
-    this.#tracked.add(object);
+    object.ref.slot = slot;
+    this.tracked.add(object);
   }
 
   #untrack(object: Exported): void {
-    this.#tracked.delete(object);
+    this.tracked.delete(object);
     object.isTracked = false;
   }
 
@@ -236,8 +223,8 @@ export class ExportedObjects {
     object.isPinned = isPinned;
   }
 
-  #create(key: string, words: Uint32Array): Exported {
-    const object = { key, words, interests: [], isTracked: false, isPinned: false };
+  #create(key: string, ref: ObjectRef): Exported {
+    const object = { key, ref, interests: [], isTracked: false, isPinned: false };
     this.#objects.set(key, object);
     return object;
   }
@@ -266,8 +253,16 @@ export class ExportedObjects {
   }
 }
 
-function joined(lists: ReadonlyMap<string, Uint32Array[]>): Map<string, Uint32Array> {
-  return new Map([...lists].map(([node, list]) => [node, joinWords(list, REF_WORDS)]));
+// An object's home doesn't count. After a recomputation, two nodes can each regard the other as the home, and their
+// pins would retain each other forever.
+function isNeededByPeer(store: Store, { ref, interests }: Exported): boolean {
+  if (!interests.some(({ keeps }) => keeps)) return false;
+  const home = refsOf(store).originOf(ref)?.node;
+  return interests.some(({ node, keeps }) => keeps && node !== home);
+}
+
+function packed(lists: ReadonlyMap<string, RefId[]>): Map<string, RefList> {
+  return new Map([...lists].map(([node, list]) => [node, toRefList(list)]));
 }
 
 function interestOf({ interests }: Exported, node: string): Interest | undefined {

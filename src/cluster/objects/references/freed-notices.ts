@@ -1,8 +1,9 @@
+import type { RefList } from "../../../store/remote/remote-refs.ts";
 import { FREED_NOTICE_TIMEOUT_MS } from "../../timeouts.ts";
 import type { Peers } from "../peers/peers.ts";
 
 /** `refs` lists freed objects, and `ended` those whose unused copies should be evicted. */
-type Notice = Record<"refs" | "ended", Uint32Array[]>;
+type Notice = Record<"refs" | "ended", RefList[]>;
 
 /** Notifies peers that objects they know about are gone here, retrying until the notice is delivered. */
 export class FreedNotices {
@@ -14,8 +15,8 @@ export class FreedNotices {
     this.#peers = peers;
   }
 
-  /** Queues a notice for `node` about these objects. `refs` has five words per object. */
-  add(node: string, refs: Uint32Array, list: keyof Notice = "refs"): void {
+  /** Queues a notice for `node` about these objects. */
+  add(node: string, refs: RefList, list: keyof Notice = "refs"): void {
     this.#waiting.getOrInsert(node, { refs: [], ended: [] })[list].push(refs);
   }
 

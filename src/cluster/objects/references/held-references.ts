@@ -1,14 +1,15 @@
 import { backoffDelay } from "../../../base/backoff.ts";
 import { now } from "../../../base/clock.ts";
 import { Code } from "../../../native/code.ts";
-import { type ObjectRef } from "../../../object/ref.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import type { RefId } from "../../../native/ref-id.ts";
+import { type ObjectRef, weakCopyOf } from "../../../object/ref.ts";
+import { type GatedStore, gateOf, nodeAccessOf } from "../../../store/access.ts";
 import type { RemoteUse, SlotChange } from "../../../store/cluster-node/slot-changes.ts";
-import { formatNode } from "../../../store/remote/origins.ts";
+import { forEachRef, type RefList, type RemoteRef, refKey, toRefList } from "../../../store/remote/remote-refs.ts";
+import type { Store } from "../../../store/store.ts";
 import { REFERENCE_BACKOFF_MS, REFERENCE_UPDATE_TIMEOUT_MS } from "../../timeouts.ts";
-import { REF_WORDS, REMOTE_WORDS, type ReferencesRequest } from "../messages.ts";
+import type { ReferencesRequest } from "../messages.ts";
 import type { Peers } from "../peers/peers.ts";
-import { joinWords, refKey } from "../ref-key.ts";
 
 const NONE = new Uint32Array(0);
 
@@ -16,16 +17,16 @@ const NONE = new Uint32Array(0);
 interface Held {
   readonly home: Home;
   readonly key: string;
-  /** The object's slot on its home node, followed by the four words of its id. */
-  readonly words: Uint32Array;
+  /** Has the object's slot on its home node. */
+  readonly ref: ObjectRef;
   /** The object's slot in the local store and its use there, as of the last changes read. */
   slot: number;
   use: RemoteUse | undefined;
   /** The number of containers of the object that are being added to the store. */
   arriving: number;
-  /** What the home node has recorded. "unknown" after requests that it may have received in either order. */
+  /** The use that the home node has recorded. "unknown" if that depends on the order in which two requests arrived. */
   reported: RemoteUse | "unknown" | undefined;
-  /** Sequence number of the last fetch that involved the object. Changes read before it may be outdated. */
+  /** Sequence number of the last fetch that involved the object. An update with a lower number must not release it. */
   at: number;
 }
 
@@ -49,20 +50,19 @@ interface Home {
 
 /** Reports to other nodes which of their objects this node needs, and which it only caches. */
 export class HeldReferences {
-  readonly #access: NodeAccess;
+  readonly #store: GatedStore;
   readonly #peers: Peers;
   readonly #node: string | undefined;
   readonly #homes = new Map<string, Home>();
   readonly #bySlot = new Map<number, Held>();
   #requests: number;
-  /** The last node id that was formatted, because consecutive refs usually point to objects of the same node. */
-  #last = { low: 0, high: 0, node: "" };
 
-  constructor(access: NodeAccess, peers: Peers) {
-    this.#access = access;
+  constructor(store: GatedStore, peers: Peers) {
+    const access = nodeAccessOf(store);
+    this.#store = store;
     this.#peers = peers;
     this.#node = access.number;
-    // The uptime in µs exceeds the numbers that any previous server used.
+    // Start at the uptime in µs, which exceeds the sequence numbers that any previous server of this store used.
     this.#requests = Math.round(access.uptimeMs() * 1000);
   }
 
@@ -71,28 +71,26 @@ export class HeldReferences {
     return ++this.#requests;
   }
 
-  /** Records that request number `at` has reported `refs` (five words each) to their home node. */
-  markReported(node: string, at: number, refs: Uint32Array): void {
+  /** Records that request number `at` has reported `refs` to their home node. */
+  markReported(node: string, at: number, refs: RefList): void {
     const home = this.#homeOf(node);
-    for (let i = 0; i < refs.length; i += REF_WORDS) {
-      const held = this.#heldOf(home, refs, i);
+    forEachRef(refs, ref => {
+      const held = this.#heldOf(home, ref);
       held.reported = at > home.releasedAt ? "kept" : "unknown";
       held.at = Math.max(held.at, at);
       home.changed.add(held);
-    }
+    });
   }
 
   /**
-   * Runs `work`, which adds the refs in `remotes` (seven words each) to the store. Their home nodes are notified first.
-   * An unreachable node is notified later; until then, the object that contains the refs keeps them alive.
+   * Runs `work`, which adds `remotes` to the store. Their home nodes are notified first. An unreachable node is notified
+   * later; until then, the object that contains the refs keeps them alive.
    */
-  async during<R>(remotes: Uint32Array, work: () => Promise<R>): Promise<R> {
+  async during<R>(remotes: readonly RemoteRef[], work: () => Promise<R>): Promise<R> {
     if (remotes.length === 0) return await work();
-    const arriving: Held[] = [];
-    for (let i = 0; i < remotes.length; i += REMOTE_WORDS) {
-      const node = this.#nodeAt(remotes, i);
-      if (node !== this.#node) arriving.push(this.#heldOf(this.#homeOf(node), remotes, i));
-    }
+    const arriving = remotes
+      .filter(({ node }) => node !== this.#node)
+      .map(ref => this.#heldOf(this.#homeOf(ref.node), ref));
     for (const held of arriving) held.arriving++;
     try {
       await this.#announce(arriving.filter(({ reported }) => reported !== "kept"));
@@ -109,12 +107,13 @@ export class HeldReferences {
 
   /** Tells the homes of remote objects at once that this node needs them. After a failure, a later update does. */
   reportNeeded(refs: readonly ObjectRef[]): Promise<void> {
-    return this.during(this.#access.remoteWords(refs), async () => undefined);
+    const remotes = gateOf(this.#store).unlessStuck(store => nodeAccessOf(store).remoteRefsOf(refs));
+    return this.during(remotes ?? [], async () => undefined);
   }
 
-  /** Whether an object's home has recorded that this node needs it. `remote` has seven words. */
-  isReported(remote: Uint32Array): boolean {
-    return this.#homes.get(this.#nodeAt(remote, 0))?.refs.get(refKey(remote))?.reported === "kept";
+  /** Whether an object's home has recorded that this node needs it. */
+  isReported(remote: RemoteRef): boolean {
+    return this.#homes.get(remote.node)?.refs.get(refKey(remote))?.reported === "kept";
   }
 
   /** Makes the next update to `node` list all references, because it may have lost its state or missed a request. */
@@ -135,9 +134,9 @@ export class HeldReferences {
 
   onChange({ slot, use, remote }: SlotChange): void {
     const before = this.#bySlot.get(slot);
-    const node = use && this.#nodeAt(remote, 0);
-    const held = node === undefined || node === this.#node ? undefined : this.#heldOf(this.#homeOf(node), remote, 0);
-    // An object that has come back in another slot may have been reported there already.
+    const isForeign = use !== undefined && remote.node !== this.#node;
+    const held = isForeign ? this.#heldOf(this.#homeOf(remote.node), remote) : undefined;
+    // The slot's previous object is gone, unless it has already been seen in another slot.
     if (before !== undefined && before !== held && before.slot === slot) {
       before.use = undefined;
       before.home.changed.add(before);
@@ -147,9 +146,9 @@ export class HeldReferences {
     this.#bySlot.set(slot, held);
     held.slot = slot;
     held.use = use;
-    if (held.words[0] !== remote[0]) {
+    if (held.ref.slot !== remote.slot) {
       // The home node has created the object again, and knows nothing of refs to the earlier one.
-      held.words[0] = remote[0]!;
+      held.ref.slot = remote.slot;
       held.reported &&= "unknown";
     }
     if (use !== held.reported) held.home.changed.add(held);
@@ -159,16 +158,16 @@ export class HeldReferences {
    * Tells each node which refs to its objects were added or dropped here. Does not wait for the replies. `at` is a
    * sequence number that was taken before the store's changes were read.
    */
-  update(at: number): void {
+  update(store: Store, at: number): void {
     for (const home of this.#homes.values()) {
       if (home.isBusy || (home.changed.size === 0 && !home.needsFullList) || now() < home.retryAt) continue;
-      if (this.#peers.isAlive(home.node)) this.#updateHome(home, at);
-      // A node that joins gets a full list anyway.
+      if (this.#peers.isAlive(home.node)) this.#updateHome(store, home, at);
+      // Nothing is lost by this: if the node joins again, it gets a full list.
       else if (home.refs.size === 0) this.#homes.delete(home.node);
     }
   }
 
-  #updateHome(home: Home, at: number): void {
+  #updateHome(store: Store, home: Home, at: number): void {
     const whole = home.needsFullList;
     const lists: Record<RemoteUse | "dropped", Held[]> = { kept: [], cached: [], freed: [], dropped: [] };
     const gone: Held[] = [];
@@ -177,8 +176,8 @@ export class HeldReferences {
       if (use === undefined) gone.push(held);
       else if (whole || use !== held.reported) lists[use].push(held);
     }
-    // A freed object has left its slot if no ref to it remained.
-    const states = this.#access.states(new Int32Array(wordsOf(gone)));
+    // A freed object leaves its slot once no ref to it remains, so look up which of these were freed.
+    const states = nodeAccessOf(store).states(gone.map(({ ref }) => ref));
     for (const [i, held] of gone.entries())
       if (held.reported !== "freed") lists[states[i] === Code.FREED ? "freed" : "dropped"].push(held);
     // Record releases before sending, so that no code relies on a reference that the peer is about to release.
@@ -199,17 +198,17 @@ export class HeldReferences {
   ): Promise<void> {
     home.isBusy = true;
     try {
-      const changes = { add: wordsOf(kept), cache: wordsOf(cached), free: wordsOf(freed), drop: wordsOf(dropped) };
+      const changes = { add: listOf(kept), cache: listOf(cached), free: listOf(freed), drop: listOf(dropped) };
       await this.#send(home.node, at, { whole, ...changes });
-      for (const { words } of kept) {
-        const held = this.#heldOf(home, words, 0);
+      for (const { ref } of kept) {
+        const held = this.#heldOf(home, ref);
         held.reported = "kept";
         if (held.use !== "kept") home.changed.add(held);
       }
       home.failures = 0;
     } catch {
-      // The request may not have arrived. A full list makes up for all of it, if the freed objects are still in it.
-      for (const { words } of freed) this.#heldOf(home, words, 0).reported = "unknown";
+      // The request may not have arrived, so send a full list next. Re-add the freed objects, which it must include.
+      for (const { ref } of freed) this.#heldOf(home, ref).reported = "unknown";
       home.needsFullList = true;
       home.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, home.failures++);
     } finally {
@@ -219,7 +218,7 @@ export class HeldReferences {
 
   async #announce(added: readonly Held[]): Promise<void> {
     const requests = [...Map.groupBy(added, ({ home }) => home.node)].map(async ([node, list]) => {
-      const refs = wordsOf(list);
+      const refs = listOf(list);
       const at = this.next();
       try {
         await this.#send(node, at, { add: refs });
@@ -236,7 +235,7 @@ export class HeldReferences {
     await this.#peers.send(node, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
   }
 
-  // Keeps refs to a node that is gone, or never existed, from piling up. Other refs end with an update.
+  // Only an update removes records, and none is sent to a node that is gone or never existed. Its records would pile up.
   #forgetIfUnused(held: Held): void {
     const { home } = held;
     if (held.use !== undefined || held.reported !== undefined || held.arriving > 0) return;
@@ -245,10 +244,9 @@ export class HeldReferences {
     home.changed.delete(held);
   }
 
-  #heldOf(home: Home, refs: Uint32Array, at: number): Held {
-    return home.refs.getOrInsertComputed(refKey(refs, at), key => {
-      const words = refs.slice(at, at + REF_WORDS);
-      return { home, key, words, slot: 0, use: undefined, arriving: 0, reported: undefined, at: 0 };
+  #heldOf(home: Home, ref: RefId): Held {
+    return home.refs.getOrInsertComputed(refKey(ref), key => {
+      return { home, key, ref: weakCopyOf(ref), slot: 0, use: undefined, arriving: 0, reported: undefined, at: 0 };
     });
   }
 
@@ -265,17 +263,8 @@ export class HeldReferences {
       failures: 0,
     }));
   }
-
-  #nodeAt(remotes: Uint32Array, at: number): string {
-    const [low, high] = [remotes[at + 5]!, remotes[at + 6]!];
-    if (low !== this.#last.low || high !== this.#last.high) this.#last = { low, high, node: formatNode(low, high) };
-    return this.#last.node;
-  }
 }
 
-function wordsOf(refs: readonly Held[]): Uint32Array {
-  return joinWords(
-    refs.map(({ words }) => words),
-    REF_WORDS,
-  );
+function listOf(helds: readonly Held[]): RefList {
+  return toRefList(helds.map(({ ref }) => ref));
 }

@@ -1,43 +1,43 @@
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
-import { REF_WORDS } from "../messages.ts";
-import { joinWords } from "../ref-key.ts";
+import type { ObjectRef } from "../../../object/ref.ts";
+import { type GatedStore, gateOf, nodeAccessOf } from "../../../store/access.ts";
+import type { Store } from "../../../store/store.ts";
 
 /** Records of local objects by slot, so that only those whose slots have changed need to be checked. */
-export class TrackedObjects<T extends { readonly words: Uint32Array }> {
-  readonly #access: NodeAccess;
-  /** A slot has several records if they are of the same object, or if the removal of one is not known yet. */
+export class TrackedObjects<T extends { readonly ref: ObjectRef }> {
+  readonly #store: GatedStore;
+  /** A slot has several records if they are of the same object, or if it was reused before a removal was noticed. */
   readonly #bySlot = new Map<number, T | Set<T>>();
   readonly #changed = new Set<T>();
   /** Records that wait for the store's lock. */
   readonly #untracked = new Set<T>();
 
-  constructor(access: NodeAccess) {
-    this.#access = access;
+  constructor(store: GatedStore) {
+    this.#store = store;
   }
 
-  /** Like `add`, for an object whose removal the store does not report yet. Its slot in `record.words` may be 0. */
+  /** Like `add`, but first makes the store report the object's removal, and corrects the slot of `record.ref`. */
   track(record: T): void {
     this.#untracked.add(record);
-    this.#access.lock.run(() => {
+    gateOf(this.#store).run(store => {
       if (!this.#untracked.has(record)) return;
-      const slot = this.#access.track(record.words);
+      const slot = nodeAccessOf(store).track(record.ref);
       this.#untracked.delete(record);
       if (slot === undefined) return this.recheck(record);
-      record.words[0] = slot;
+      record.ref.slot = slot;
       this.add(record);
     });
   }
 
-  /** `record.words` holds the object's slot in this store and its id. */
+  /** `record.ref` must have the object's slot in this store. */
   add(record: T): void {
-    const slot = record.words[0]!;
+    const slot = record.ref.slot;
     const others = this.#bySlot.get(slot);
     if (others instanceof Set) others.add(record);
     else this.#bySlot.set(slot, others === undefined ? record : new Set([others, record]));
   }
 
   delete(record: T): void {
-    const slot = record.words[0]!;
+    const slot = record.ref.slot;
     const records = this.#bySlot.get(slot);
     if (records === record || (records instanceof Set && records.delete(record) && records.size === 0))
       this.#bySlot.delete(slot);
@@ -56,11 +56,10 @@ export class TrackedObjects<T extends { readonly words: Uint32Array }> {
     this.#changed.add(record);
   }
 
-  /** Returns the records whose objects may have changed, with their states. @throws LockTimeoutError */
-  takeChanged(): [record: T, state: number][] {
+  /** Returns the records whose objects may have changed, with their states. */
+  takeChanged(store: Store): [record: T, state: number][] {
     const records = [...this.#changed];
-    const refs = records.map(({ words }) => words);
-    const states = this.#access.states(new Int32Array(joinWords(refs, REF_WORDS)));
+    const states = nodeAccessOf(store).states(records.map(({ ref }) => ref));
     this.#changed.clear();
     return records.map((record, i) => [record, states[i]!]);
   }

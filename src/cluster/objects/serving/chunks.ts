@@ -1,4 +1,5 @@
 import { CHUNK_BYTES } from "../../../native/layout.ts";
+import { SUM_BYTES } from "../messages.ts";
 
 /** Splits a multi-part payload into chunks. Only chunks that span two or more parts are copied. */
 export function* chunksOf(parts: readonly Uint8Array[], from = 0, size = CHUNK_BYTES): Generator<Uint8Array, void> {
@@ -32,8 +33,6 @@ export function* chunksOf(parts: readonly Uint8Array[], from = 0, size = CHUNK_B
     yield chunk.subarray(0, filled);
   }
 }
-
-const SUM_BYTES = 8;
 
 /** Number of objects whose checksums are cached. They take 8 KiB per GiB of payload. */
 const MAX_OBJECTS = 32;

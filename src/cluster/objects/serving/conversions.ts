@@ -60,7 +60,7 @@ export class Conversions {
       );
       return result;
     } catch (error) {
-      // Cache the failure too, because the request that started a slow conversion has been answered long ago.
+      // Cache the failure for the peer's next request: the one that started a slow conversion was answered long ago.
       // It expires even if the peer keeps asking, as its cause may be temporary.
       if (conversion.expiry === undefined) this.#retain(id, conversion, 0);
       throw error;
@@ -87,7 +87,7 @@ export class Conversions {
   }
 }
 
-// In format 3, the work also depends on the collections in the buffers and the parts.
+// A format 3 message with buffers or refs is never small: the collections in those are converted too.
 function isSmall({ inband, buffers, references }: EncodedValue): boolean {
   const isWhole = formatOf(inband) < ENVELOPE_FORMAT || buffers.length + references.length === 0;
   return isWhole && inband.length <= MAX_INLINE_BYTES;

@@ -1,9 +1,10 @@
 import { Code } from "../../../native/code.ts";
-import { idText, ObjectRef, parsedOriginOf, refAt } from "../../../object/ref.ts";
+import { idText, ObjectRef, parsedOriginOf, weakCopyOf } from "../../../object/ref.ts";
 import { nodeAccessOf, refsOf } from "../../../store/access.ts";
-import { type Store } from "../../../store/store.ts";
-import { type Directory } from "../../directory/directory.ts";
-import { checkRefsMessage, REF_WORDS } from "../messages.ts";
+import { refCount, refIn, toRefList } from "../../../store/remote/remote-refs.ts";
+import type { Store } from "../../../store/store.ts";
+import type { Directory } from "../../directory/directory.ts";
+import { checkRefsMessage } from "../messages.ts";
 import type { Peers } from "../peers/peers.ts";
 import { ClusterProtocolError } from "../protocol-error.ts";
 import type { Copies } from "../references/copies.ts";
@@ -38,7 +39,7 @@ export class Locations {
     const { node, slot } = parsedOriginOf(ObjectRef.parse(text)) ?? refsOf(this.#store).originOf(ref)!;
     const copies = await this.#directory().holders(idText(ref));
     const ask = async (other: string) => {
-      const query = { refs: Uint32Array.of(other === node ? slot : 0, ref.a, ref.b, ref.c, ref.d) };
+      const query = { refs: toRefList([weakCopyOf(ref, null, other === node ? slot : 0)]) };
       if (other === self) return [other, this.presence(query)] as const;
       return [other, await this.#peers.send(other, PRESENCE_PATH, query).catch((): Presence => "other")] as const;
     };
@@ -53,9 +54,10 @@ export class Locations {
   /** Answers a peer that asks for one object's state on this node. @throws ClusterProtocolError */
   presence(body: unknown): Presence {
     const { refs } = checkRefsMessage(body);
-    if (refs.length !== REF_WORDS) throw new ClusterProtocolError("refs must hold exactly one ref");
-    const [state] = nodeAccessOf(this.#store).states(Int32Array.from(refs));
+    if (refCount(refs) !== 1) throw new ClusterProtocolError("refs must hold exactly one ref");
+    const ref = refIn(refs, 0);
+    const [state] = nodeAccessOf(this.#store).states([ref]);
     if (state === Code.FREED || state === Code.LOST) return "ended";
-    return state === 0 && !this.#copies.has(idText(refAt(refs))) ? "unlisted" : "other";
+    return state === 0 && !this.#copies.has(idText(ref)) ? "unlisted" : "other";
   }
 }

@@ -13,11 +13,19 @@ import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { formatOf } from "../../../codec/wire/header.ts";
 import type { EncodedValue } from "../../../object/item.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
-import { gateOf, inspectorOf, nodeAccessOf } from "../../../store/access.ts";
+import { gateOf, inspectorOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { SpilledFile } from "../../../store/cluster-node/spilled-file.ts";
+import {
+  forEachRef,
+  type RefList,
+  refCount,
+  refIn,
+  remoteRefCount,
+  toRemoteRefList,
+} from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";
 import { DESCRIBE_TIMEOUT_MS, SPILL_VERIFICATION_TTL_MS } from "../../timeouts.ts";
-import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers, REF_WORDS, REMOTE_WORDS } from "../messages.ts";
+import { INLINE_BYTES, type ObjectAnswer, type PackedAnswers } from "../messages.ts";
 import type { ExportedObjects } from "../references/exported-objects.ts";
 import { Conversions, type Convert } from "./conversions.ts";
 
@@ -30,7 +38,7 @@ const MAX_PARTS = 32_768;
 /** Maximum refs in an object sent to a peer. Each ref blocks both servers for about 5 µs, delaying heartbeats. */
 const MAX_REFERENCES = 262_144;
 
-/** How often an object is described before a full store counts as a failure. */
+/** Attempts to describe an object before a full store counts as a failure. */
 const MAX_ATTEMPTS = 4;
 
 /** An object's encoded value and buffers: either in memory, or in a spill file that passed its integrity check. */
@@ -53,18 +61,18 @@ export class ObjectReader {
   }
 
   /**
-   * Describes the objects in `refs` (five words each), inlining small ones. Objects beyond a reply's limits are
+   * Describes the objects in `refs`, inlining small ones. Objects beyond a reply's limits are
    * reported as "unsealed", which makes the peer retry. `format` is the latest message format that the peer can read.
    */
-  async describe(refs: Uint32Array, format = ENVELOPE_FORMAT): Promise<PackedAnswers> {
+  async describe(refs: RefList, format = ENVELOPE_FORMAT): Promise<PackedAnswers> {
     const access = nodeAccessOf(this.#store);
-    const small = new Int32Array(refs.length / REF_WORDS);
+    const small = new Int32Array(refCount(refs));
     let bytes = 0;
-    for (let i = 0; i < small.length; i++) {
-      small[i] = access.copy(refs, i * REF_WORDS, this.#gathered, bytes);
+    forEachRef(refs, (ref, i) => {
+      small[i] = access.copy(ref, this.#gathered, bytes);
       if (formatOf(this.#gathered, bytes, bytes + small[i]!) > format) small[i] = -1;
       bytes += Math.max(0, small[i]!);
-    }
+    });
     const payload = this.#gathered.slice(0, bytes);
     const objects: ObjectAnswer[] = [];
     const deadline = now() + DESCRIBE_TIMEOUT_MS;
@@ -72,9 +80,9 @@ export class ObjectReader {
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
         parts < MAX_PARTS
-          ? await this.#describe(access.refs.borrowAt(refs, i * REF_WORDS), format, deadline)
+          ? await this.#describe(refsOf(this.#store).borrow(refIn(refs, i)), format, deadline)
           : { state: "unsealed" };
-      if (answer.state === "sealed") parts += answer.buffers.length + answer.references.length / REMOTE_WORDS;
+      if (answer.state === "sealed") parts += answer.buffers.length + remoteRefCount(answer.references);
       objects.push(answer);
     }
     return { small, payload, objects };
@@ -96,7 +104,7 @@ export class ObjectReader {
     await this.#withConverted(ref, format, ({ inband, buffers }) => workIfSame(formatOf(inband), [inband, ...buffers]));
   }
 
-  // Unlike `use`, `finish` also releases the refs. They would keep the parts of old versions until a garbage collection.
+  // `finish` also releases the refs in the value, which would retain the parts of old versions until a garbage collection.
   async #withConverted<R>(ref: ObjectRef, format: number, work: (value: EncodedValue) => R | Promise<R>): Promise<R> {
     const lease = this.#store.lease(ref);
     try {
@@ -122,9 +130,10 @@ export class ObjectReader {
       if (error instanceof FreedError) return { state: "freed" };
       if (error instanceof NotSealedError) return { state: "unsealed" };
       if (error instanceof ObjectLostError || error instanceof StoreDestroyedError) return { state: "lost" };
-      // The object was spilled, or its file compacted, since its state was read. Its new file needs no room here.
+      // The object was spilled, or its file compacted, since its state was read. Reading from the new file needs no room.
       if (error instanceof StoreFullError && attempts > 1)
         return await this.#describe(ref, format, deadline, attempts - 1);
+      // Let the peer retry for a while, because the lock's holder may be resumed.
       const lock = gateOf(this.#store);
       if (lock.catches(error) && lock.stuckMs < timeouts.lockedStoreMs) return { state: "unsealed" };
       return { state: "failed", reason: (error as Error).message };
@@ -193,7 +202,7 @@ export class ObjectReader {
       inband: inband!,
       buffers,
       format,
-      references: nodeAccessOf(this.#store).remoteWords(references),
+      references: toRemoteRefList(nodeAccessOf(this.#store).remoteRefsOf(references)),
       ...(payload !== undefined && { payload }),
     };
   }

@@ -1,9 +1,11 @@
 import { PlasmidError } from "../../../base/errors.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
-import { ObjectRef } from "../../../object/ref.ts";
-import { gateOf, inspectorOf, maintenanceOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
+import type { RefId } from "../../../native/ref-id.ts";
+import { ObjectRef, unpackRefs } from "../../../object/ref.ts";
+import { inspectorOf, maintenanceOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
+import { forEachRef, refIn, refsHomedAt, withKnownSlots } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";
-import { checkObjectsRequest, checkRefsMessage, type PackedAnswers, REF_WORDS, refsHomedAt } from "../messages.ts";
+import { checkObjectsRequest, checkRefsMessage, type PackedAnswers } from "../messages.ts";
 import type { Traffic } from "../peers/traffic.ts";
 import type { ExportedObjects } from "../references/exported-objects.ts";
 import type { ObjectReader } from "./object-reader.ts";
@@ -18,7 +20,7 @@ interface ObjectParts {
   readonly traffic: Traffic;
 }
 
-/** Handles the messages of other nodes about objects. */
+/** Answers the peers that ask for objects, or report freed ones. */
 export class ObjectService {
   readonly #parts: ObjectParts;
 
@@ -31,43 +33,39 @@ export class ObjectService {
     const { store, exported, ready, reader, traffic } = this.#parts;
     const { refs, at, format = 1 } = checkObjectsRequest(body);
     // Record the peer's references to objects created on this node. Those are the refs with a nonzero slot.
-    const own = ownRefs(refs);
-    exported.add(peer, at, own);
+    exported.add(peer, at, withKnownSlots(refs));
     const answers = await reader.describe(refs, format);
     traffic.addSent(peer, answers.payload.length);
-    const early: Uint32Array[] = [];
+    const early: ObjectRef[] = [];
     let i = -1;
     for (const object of answers.objects) {
       i = answers.small.indexOf(-1, i + 1);
-      if (object.state === "unsealed") early.push(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
+      if (object.state === "unsealed") early.push(refsOf(store).borrow(refIn(refs, i)));
       if (object.state !== "sealed") continue;
       const contained = refsHomedAt(nodeAccessOf(store).number!, object.references);
       exported.add(peer, at, contained);
       if (object.format === ENVELOPE_FORMAT && object.references.length > 0) {
-        exported.markVersions(refs.subarray(i * REF_WORDS, (i + 1) * REF_WORDS));
-        exported.markVersions(contained);
+        exported.markVersion(refIn(refs, i));
+        forEachRef(contained, ref => exported.markVersion(ref));
       }
       traffic.addSent(peer, object.payload?.length ?? 0);
     }
-    // While the lock is stuck, sealed objects are reported as unsealed too.
-    if (early.length > 0) gateOf(store).run(() => ready.add(peer, early));
+    if (early.length > 0) ready.add(peer, early);
     return answers;
   }
 
-  /** Frees local copies of objects that were freed on their home node, and evicts unused ones of ended versions. */
+  /** Frees local copies of objects that were freed on their home node, and evicts unused copies of old versions. */
   free(peer: string, body: unknown): void {
     const { store } = this.#parts;
     const { refs, ended = [] } = checkRefsMessage(body);
-    const access = nodeAccessOf(store);
-    for (let at = 0; at < refs.length; at += REF_WORDS) {
-      const words = refs.slice(at, at + REF_WORDS);
-      words[0] = 0;
-      if (refsOf(store).originOf(access.refs.borrowAt(words))?.node === peer) access.free(words);
+    for (const ref of unpackRefs(refs)) {
+      ref.slot = 0;
+      if (refsOf(store).originOf(ref)?.node === peer) nodeAccessOf(store).free(ref);
     }
-    for (let at = 0; at < ended.length; at += REF_WORDS) this.#evictIfUnused(access.refs.borrowAt(ended, at));
+    for (const ref of unpackRefs(ended)) this.#evictIfUnused(ref);
   }
 
-  #evictIfUnused(remote: ObjectRef): void {
+  #evictIfUnused(remote: RefId): void {
     const { store } = this.#parts;
     const ref = refsOf(store).localRef(remote);
     const info = ref && inspectorOf(store).objectInfo(ref);
@@ -79,9 +77,4 @@ export class ObjectService {
       if (!(error instanceof PlasmidError)) throw error;
     }
   }
-}
-
-function ownRefs(refs: Uint32Array): Uint32Array {
-  const isOwn = (_: number, at: number) => refs[at - (at % REF_WORDS)] !== 0;
-  return refs.every(isOwn) ? refs : refs.filter(isOwn);
 }

@@ -3,14 +3,12 @@ import { nextTurn, startTimeout } from "../../../base/clock.ts";
 import { InvalidArgumentError } from "../../../base/errors.ts";
 import { flushHeaders, plainEndpointsOf } from "../../../engine/response-socket.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../../native/layout.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import { type GatedStore, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import { UPLOAD_STALL_TIMEOUT_MS } from "../../timeouts.ts";
-import { type PayloadRequest } from "../peers/streamed-download.ts";
+import { type PayloadRequest, SUM_BYTES } from "../messages.ts";
 import type { Traffic } from "../peers/traffic.ts";
 import { ChunkSums, chunksOf, type ObjectSums } from "./chunks.ts";
 import type { ObjectReader, Payload } from "./object-reader.ts";
-
-const SUM_BYTES = 8;
 
 /** Payloads of at least this size are sent by a native thread instead of the event loop. */
 const THREAD_BYTES = 2 * CHUNK_BYTES;
@@ -19,13 +17,13 @@ type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** Sends payloads in chunks, each followed by its checksum. */
 export class PayloadSender {
-  readonly #access: NodeAccess;
+  readonly #store: GatedStore;
   readonly #reader: ObjectReader;
   readonly #traffic: Traffic;
   readonly #sums = new ChunkSums();
 
-  constructor(access: NodeAccess, reader: ObjectReader, traffic: Traffic) {
-    this.#access = access;
+  constructor(store: GatedStore, reader: ObjectReader, traffic: Traffic) {
+    this.#store = store;
     this.#reader = reader;
     this.#traffic = traffic;
   }
@@ -50,7 +48,7 @@ export class PayloadSender {
       // A zero-copy send leaves the socket using the object's pages. Hold the object until the socket closes.
       else if (bytes >= LENT_BYTES && !socket.destroyed) await new Promise(resolve => socket.once("close", resolve));
     };
-    return this.#reader.read(this.#access.refs.parse(`plasmid:${id}@${slot}`), sendPayload, format);
+    return this.#reader.read(refsOf(this.#store).parse(`plasmid:${id}@${slot}`), sendPayload, format);
   }
 
   // Sends the payload from a native thread. Returns false if that thread cannot use this socket.
@@ -71,7 +69,7 @@ export class PayloadSender {
       closing.signal.throwIfAborted();
       const transfer = { ...endpoints, parts, sums, offset, idleMs: UPLOAD_STALL_TIMEOUT_MS };
       const progress = (bytes: number) => this.#traffic.addSent(node, bytes);
-      if (!(await this.#access.upload(transfer, closing.signal, progress))) return false;
+      if (!(await nodeAccessOf(this.#store).upload(transfer, closing.signal, progress))) return false;
       response.end(new Uint8Array(sums.slice(-1).buffer));
     } catch {
       // The send failed. Close the connection, so that the peer resumes the download from another node.
@@ -103,7 +101,7 @@ export class PayloadSender {
         // Yield explicitly: with a fast peer, nothing else in this loop returns to the event loop.
         if (number > from / CHUNK_BYTES) await nextTurn();
         // Read and checksum this chunk while the kernel is still sending the previous one.
-        const sum = sums.get(number++, () => this.#access.checksum(chunk));
+        const sum = sums.get(number++, () => nodeAccessOf(this.#store).checksum(chunk));
         while (isFull && !isClosed) await change();
         if (isClosed) break;
         timer.cancel();

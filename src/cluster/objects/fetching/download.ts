@@ -1,53 +1,53 @@
 import { startTimeout } from "../../../base/clock.ts";
+import { NodeUnavailableError } from "../../../base/errors.ts";
 import { CHUNK_BYTES } from "../../../native/layout.ts";
 import type { Destination } from "../../../native/receive.ts";
-import type { NodeAccess } from "../../../store/cluster-node/node-access.ts";
+import { type GatedStore, nodeAccessOf } from "../../../store/access.ts";
 import { DOWNLOAD_STALL_TIMEOUT_MS } from "../../timeouts.ts";
-
-/** What a node asks another to send. */
-export interface PayloadRequest {
-  /** The object's slot on the source node, or 0 if unknown. */
-  readonly slot: number;
-  /** The object id, as 32 hexadecimal digits. */
-  readonly id: string;
-  /** The message format. Copies of an object in different formats have different bytes. */
-  readonly format: number;
-  /** Offset to resume from, a multiple of CHUNK_BYTES. */
-  readonly from: number;
-}
+import { type PayloadRequest, SUM_BYTES } from "../messages.ts";
+import type { Peers } from "../peers/peers.ts";
 
 /** Source and destination of a payload download. */
-export interface Download extends PayloadRequest {
+interface Download extends PayloadRequest {
   readonly destinations: readonly Destination[];
   /** Bytes of the whole payload. */
   readonly bytes: number;
 }
 
-const SUM_BYTES = 8;
-
-/** Writes sequentially across several destinations, starting at an offset. */
-class Filler {
-  readonly #views: Uint8Array[];
-  #at = 0;
-
-  constructor(access: NodeAccess, destinations: readonly Destination[], from: number) {
-    this.#views = destinations.map(destination => access.memory(destination));
-    this.#at = from;
+/** Downloads a payload. Returns the offset up to which it is verified, which is short of the end if `node` failed. */
+export async function download(
+  store: GatedStore,
+  peers: Peers,
+  node: string,
+  wanted: Download,
+  signal: AbortSignal,
+): Promise<number> {
+  const { id, format, slot, from, destinations } = wanted;
+  // The format is in the path, because a 0.2 node would ignore a parameter, and send its copy in format 1.
+  const path = `/v1/cluster/objects/${id}${format === 1 ? "" : `/${format}`}?slot=${slot}&from=${from}`;
+  try {
+    const link = peers.linkTo(node);
+    if (link.isEncrypted)
+      return await streamedDownload(store, signal => link.open("GET", path, signal), wanted, signal);
+    const { host, port, text } = await link.requestText("GET", path);
+    return await nodeAccessOf(store).download({ host, port, request: text, destinations, offset: from }, signal);
+  } catch (error) {
+    if (error instanceof NodeUnavailableError) return from;
+    throw error;
   }
+}
 
-  write(bytes: Uint8Array): void {
-    let start = 0;
-    let written = 0;
-    for (const view of this.#views) {
-      const end = start + view.length;
-      if (written < bytes.length && this.#at < end) {
-        const part = bytes.subarray(written, written + end - this.#at);
-        view.set(part, this.#at - start);
-        this.#at += part.length;
-        written += part.length;
-      }
-      start = end;
+/** Writes `bytes` at `offset`, as if the views were one array. */
+function writeAcross(views: readonly Uint8Array[], offset: number, bytes: Uint8Array): void {
+  let at = offset;
+  let left = bytes;
+  for (const view of views) {
+    if (left.length > 0 && at < view.length) {
+      const part = left.subarray(0, view.length - at);
+      view.set(part, at);
+      left = left.subarray(part.length);
     }
+    at = Math.max(0, at - view.length);
   }
 }
 
@@ -55,13 +55,14 @@ class Filler {
  * Downloads a payload over TLS, which the core's threads don't support. `open` sends the request. Returns the number of
  * bytes received and verified.
  */
-export async function streamedDownload(
-  access: NodeAccess,
+async function streamedDownload(
+  store: GatedStore,
   open: (signal: AbortSignal) => Promise<Response>,
   { destinations, from, bytes }: Download,
   signal: AbortSignal,
 ): Promise<number> {
-  const filler = new Filler(access, destinations, from);
+  const access = nodeAccessOf(store);
+  const views = destinations.map(destination => access.memory(destination));
   const silence = new AbortController();
   let timer = startTimeout(() => silence.abort(), DOWNLOAD_STALL_TIMEOUT_MS);
   let received = from;
@@ -82,7 +83,7 @@ export async function streamedDownload(
         if (filled < size) continue;
         const payload = chunk.subarray(0, size - SUM_BYTES);
         if (Buffer.compare(access.checksum(payload), chunk.subarray(size - SUM_BYTES, size)) !== 0) return received;
-        filler.write(payload);
+        writeAcross(views, received, payload);
         received += payload.length;
         filled = 0;
         if (received === bytes) return received;
