@@ -88,7 +88,7 @@ export class StoreInternals implements RefHome {
     this.writer = new Writer(segment, codec, refs, reclaimer, gc, this.lock);
     this.pending = new PendingObjects(segment, codec, refs, this.writer, reclaimer, this.lock);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
-    this.exports = new Exports(segment, refs, reclaimer, () => refs.origins.node);
+    this.exports = new Exports(segment, refs, reclaimer);
     this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
       // Print directly: `process.emitWarning` needs another event loop iteration, and there is none at exit.
       warnings.flush(console.error);

@@ -375,7 +375,8 @@ export class Store implements Disposable {
     checkSignal(own, this.name);
     const draft = await this.#internals.drafts.allocateWhenFits(request.type, request.length, true, own, () => own);
     if (site !== undefined) this.#callSites?.record(draft.text, site);
-    return request.complete(draft);
+    draft.onSealed = request.onSealed;
+    return draft;
   }
 
   #allocate(
@@ -385,7 +386,9 @@ export class Store implements Disposable {
     zero: boolean,
   ): Draft<never> {
     const request = parseDraftRequest(this.#internals, type, length, options, ALLOCATE_OPTION_NAMES);
-    return request.complete(this.#internals.drafts.allocate(request.type, request.length, zero, request.options));
+    const draft = this.#internals.drafts.allocate(request.type, request.length, zero, request.options);
+    draft.onSealed = request.onSealed;
+    return draft;
   }
 
   /**

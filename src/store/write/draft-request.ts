@@ -11,8 +11,8 @@ export interface DraftRequest {
   readonly type: ViewFactory<never>;
   readonly length: number;
   readonly options: PutOptions & WaitOptions;
-  /** With the `anywhere` option, makes `draft.seal()` publish the name. */
-  complete(draft: Draft<never>): Draft<never>;
+  /** With the `anywhere` option, publishes the name. */
+  readonly onSealed: Draft["onSealed"];
 }
 
 /** Parses `(type, length, options)` or `(layout, options)`. @throws InvalidArgumentError */
@@ -28,19 +28,6 @@ export function parseDraftRequest(
   checkOptions(given, '{ name: "rows" }', names);
   const laidOut = isLayout ? layOut(type) : { type, length: length as number };
   const publication = given.anywhere ? publisherOf(home, given) : undefined;
-  return {
-    type: laidOut.type as ViewFactory<never>,
-    length: laidOut.length,
-    options: given,
-    complete(draft) {
-      if (publication === undefined) return draft;
-      const seal = draft.seal.bind(draft);
-      draft.seal = () => {
-        const ref = seal();
-        publication.inBackground(ref);
-        return ref;
-      };
-      return draft;
-    },
-  };
+  const onSealed = publication?.inBackground;
+  return { type: laidOut.type as ViewFactory<never>, length: laidOut.length, options: given, onSealed };
 }

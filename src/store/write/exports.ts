@@ -17,11 +17,7 @@ export class Exports {
   readonly #refs: Refs;
   readonly #reclaimer: SpaceReclaimer;
 
-  readonly #node: () => string | undefined;
-
-  /** `node` returns the store's node number in its cluster. */
-  constructor(segment: Segment, refs: Refs, reclaimer: SpaceReclaimer, node: () => string | undefined) {
-    this.#node = node;
+  constructor(segment: Segment, refs: Refs, reclaimer: SpaceReclaimer) {
     this.#segment = segment;
     this.#refs = refs;
     this.#reclaimer = reclaimer;
@@ -67,7 +63,7 @@ export class Exports {
   // Throws if the ref was exported on another node, because only that node can adopt the pin atomically.
   #checkPinIsHere(ref: ObjectRef): void {
     const origin = parsedOriginOf(ref);
-    if (origin === undefined || origin.node === this.#node()) return;
+    if (origin === undefined || origin.node === this.#refs.origins.node) return;
     throw new InvalidArgumentError(
       `the pin of ${ref} is on another node`,
       { store: this.#segment.name },
