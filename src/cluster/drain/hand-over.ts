@@ -55,7 +55,7 @@ export class HandOver implements Disposable {
   readonly #signal: AbortSignal;
   readonly #search: ObjectSearch;
   readonly #placed = new Map<string, Placed>();
-  /** Objects to hand over again, although no inventory lists them: their new home is gone, or has not taken their names. */
+  /** Objects to hand over again, though no inventory lists them: their new home is gone, or lacks their names. */
   readonly #unsettled = new Map<string, Item>();
   /** The tokens that retain the originals. */
   readonly #tokens = new Map<string, number>();

@@ -143,7 +143,8 @@ export class TaskQueue implements ClusterQueue {
     this.emit({ type: "received", node, batch });
     const reply = { session: dialogIdFor(this.#state, node), isStored: this.#isStored };
     // The other node holds its results only briefly after this reply.
-    if (this.#remoteResults.length > 0) await this.#parts.node.held.reportNeeded(this.#remoteResults.splice(0));
+    if (this.#remoteResults.length > 0)
+      await this.#parts.node.held.reportNeeded(this.#parts.node.messages, this.#remoteResults.splice(0));
     return reply;
   }
 

@@ -57,8 +57,8 @@ export class ClusterNames {
   }
 
   /**
-   * Returns the ref string published under a name, or null if there is none. If the answer would be `known`, waits up to
-   * `NAME_WAIT_ROUND_MS` for a change. The request does not keep the process alive.
+   * Returns the ref string published under a name, or null if there is none. If the answer would be `known`, waits
+   * up to `NAME_WAIT_ROUND_MS` for a change. The request does not keep the process alive.
    *
    * @throws (rejects) NodeUnavailableError, DirectoryUnavailableError, AbortedError
    */

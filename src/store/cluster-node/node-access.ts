@@ -95,7 +95,7 @@ export class NodeAccess {
    */
   leaveForRestart(graceMs: number): boolean {
     const code = this.#segment.core.plasmid_server_restart(this.#segment.at, graceMs);
-    // If the lock is stuck, the restart goes ahead without notice to the local processes. To them it looks like a crash.
+    // If the lock is stuck, the restart goes ahead unannounced. To the local processes it looks like a crash.
     return code === 1 || code === Code.LOCK_TIMEOUT;
   }
 
@@ -123,7 +123,7 @@ export class NodeAccess {
     this.#segment.check(this.#segment.byRef.request(ref, 1));
   }
 
-  /** Requests objects, and waits until each has arrived or ended. @throws (rejects) the reason why one can't be fetched */
+  /** Requests objects, and waits until each has arrived or ended. @throws (rejects) the reason for a failed fetch */
   async fetch(refs: readonly RefId[], signal: AbortSignal): Promise<void> {
     let missing = refs;
     const poll = () => {

@@ -148,7 +148,7 @@ export class LockGate<S = unknown> {
     }
   }
 
-  /** Runs asynchronous `work` that can't be repeated from its start. Resolves to false if it runs into the stuck lock. */
+  /** Runs asynchronous `work` that can't simply be repeated. Resolves to false if it runs into the stuck lock. */
   async tryOnce(work: (store: S) => Promise<unknown>): Promise<boolean> {
     try {
       await work(this.#store);

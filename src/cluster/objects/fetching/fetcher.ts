@@ -38,12 +38,13 @@ const ENDED: ReadonlySet<number> = new Set([Code.FREED, Code.LOST, Code.ALREADY_
 
 /** Fetches the remote objects that local processes are waiting for. */
 export class Fetcher {
+  readonly receiver: Receiver;
   readonly #parts: FetchParts;
   readonly #sources: Sources;
-  readonly receiver: Receiver;
   readonly #stop = new AbortController();
-  /** By home node: the fetches that have yet to be requested, and the number of unanswered messages. */
+  /** The fetches that have yet to be requested, by home node. */
   readonly #queues = new Map<string, PendingFetch[]>();
+  /** The number of unanswered messages, by node. */
   readonly #messages = new Map<string, number>();
   /** For each object whose fetch is waiting to be retried, a function that retries it immediately. */
   readonly #retries = new Map<string, () => void>();
@@ -171,21 +172,20 @@ export class Fetcher {
     const refs = batch.map(({ ref }) => ref);
     const left: number[] = [];
     let bytes = 0;
-    nodeAccessOf(this.#parts.store)
-      .fill(refs, small, payload)
-      .forEach((code, i) => {
-        if (code === 0) {
-          this.#counts.fetched++;
-          bytes += small[i]!;
-        } else if (!ENDED.has(code)) left.push(i);
-      });
+    const codes = nodeAccessOf(this.#parts.store).fill(refs, small, payload);
+    codes.forEach((code, i) => {
+      if (code === 0) {
+        this.#counts.fetched++;
+        bytes += small[i]!;
+      } else if (!ENDED.has(code)) left.push(i);
+    });
     this.#running.done(batch.length - left.length);
     this.#counts.fetchedBytes += bytes;
     this.#parts.traffic.addReceived(home, bytes);
     return left;
   }
 
-  // Runs the rest of a fetch. After a stuck lock, the fetch starts over, because the peer's answer may be outdated by then.
+  // Runs the rest of a fetch. After a stuck lock it starts over, because the peer's answer may be outdated by then.
   async #settle(wanted: PendingFetch, work: (store: Store) => Promise<void>): Promise<void> {
     try {
       if (!(await gateOf(this.#parts.store).tryOnce(work)) && !this.#stop.signal.aborted) this.#retryLater(wanted, 0);

@@ -201,7 +201,7 @@ class Refetches {
   /** By object, oldest first. */
   readonly #arrivals = new Map<string, { readonly at: number; readonly holdMs: number }>();
 
-  /** Call it when a fetch begins. Returns how long to protect the copy from eviction, which doubles with each refetch. */
+  /** Call it when a fetch begins. Returns how long to protect the copy from eviction. Each refetch doubles that. */
   holdMsOf(key: string): number {
     const last = this.#arrivals.get(key);
     if (last === undefined || now() - last.at > last.holdMs + REFETCH_WINDOW_MS) return 0;

@@ -144,7 +144,7 @@ export class Sources {
     return undefined;
   }
 
-  /** Gives up if the object's node has been silent for too long, unless it is restarting. @throws NodeUnavailableError */
+  /** Gives up if the home has been silent for too long, unless it is restarting. @throws NodeUnavailableError */
   checkSilence(wanted: PendingFetch): void {
     this.#signal.throwIfAborted();
     if (wanted.silentSince === undefined || this.#peers.isRestarting(wanted.home)) wanted.silentSince = now();

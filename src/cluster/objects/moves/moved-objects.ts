@@ -122,7 +122,7 @@ export class MovedObjects {
     this.tracked.delete(twin);
   }
 
-  // Gives a peer's refs their slots in this store. Slot 0 finds any object that has arrived here, but none created here.
+  // Gives a peer's refs their local slots. Slot 0 finds any object that has arrived here, but none created here.
   #localRefs(body: unknown): ObjectRef[] {
     const refs = unpackRefs(checkRefsMessage(body).refs);
     for (const ref of refs) ref.slot = this.#given.get(refKey(ref))?.ref.slot ?? 0;

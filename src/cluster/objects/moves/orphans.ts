@@ -46,7 +46,7 @@ export class Orphans {
     this.#needsScan ||= this.#peers.mayHaveDrained(node);
   }
 
-  /** Broadcasts the frees of orphans, and starts searching for the new homes of the others. One search runs at a time. */
+  /** Broadcasts the frees of orphans, and searches for the new homes of the others. One search runs at a time. */
   update(): void {
     for (const remote of this.#freed.splice(0)) if (this.#isOrphan(remote)) this.#moved.freeEverywhere(remote);
     if (now() < this.#nextSearchAt || (this.#pending.size === 0 && !this.#needsScan)) return;

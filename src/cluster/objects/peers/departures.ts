@@ -31,7 +31,7 @@ export class Departures {
     startTimeout(check, timeouts.nodeGoneMs);
   }
 
-  /** Forgets the nodes that sent a message after they were unlisted. The directory does not report them a second time. */
+  /** Forgets the nodes that sent a message after they were unlisted. The directory reports a departure only once. */
   update(): void {
     for (const [node, messageAt] of this.#lastMessageAt)
       if (now() - messageAt >= timeouts.nodeGoneMs && this.#peers.isGone(node, messageAt)) this.#forget(node);

@@ -107,8 +107,8 @@ export class ExportedObjects {
   }
 
   /**
-   * Returns the versions of collections, and their parts, that `takeFreed` found evicted, grouped by the peers to notify.
-   * The peers should evict their copies too, because a copy of a version keeps its parts pinned here.
+   * Returns the versions of collections, and their parts, that `takeFreed` found evicted, grouped by the peers to
+   * notify. Those should evict their copies too, because a copy of a version keeps its parts pinned here.
    */
   takeEnded(): Map<string, RefList> {
     const ended = packed(this.#ended);
@@ -205,7 +205,7 @@ export class ExportedObjects {
 
   #pin(store: Store, object: Exported, isNeeded: boolean): void {
     const slot = nodeAccessOf(store).track(object.ref, isNeeded);
-    if (slot === undefined) return this.tracked.recheck(object);
+    if (slot === undefined) return void this.tracked.recheck(object);
     this.#setPinned(object, isNeeded);
     if (object.isTracked) return;
     object.isTracked = true;

@@ -3,7 +3,7 @@ import { now } from "../../../base/clock.ts";
 import { Code } from "../../../native/code.ts";
 import type { RefId } from "../../../native/ref-id.ts";
 import { type ObjectRef, weakCopyOf } from "../../../object/ref.ts";
-import { type GatedStore, gateOf, nodeAccessOf } from "../../../store/access.ts";
+import { type GatedStore, nodeAccessOf } from "../../../store/access.ts";
 import type { RemoteUse, SlotChange } from "../../../store/cluster-node/slot-changes.ts";
 import { forEachRef, type RefList, type RemoteRef, refKey, toRefList } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";
@@ -50,7 +50,6 @@ interface Home {
 
 /** Reports to other nodes which of their objects this node needs, and which it only caches. */
 export class HeldReferences {
-  readonly #store: GatedStore;
   readonly #peers: Peers;
   readonly #node: string | undefined;
   readonly #homes = new Map<string, Home>();
@@ -59,7 +58,6 @@ export class HeldReferences {
 
   constructor(store: GatedStore, peers: Peers) {
     const access = nodeAccessOf(store);
-    this.#store = store;
     this.#peers = peers;
     this.#node = access.number;
     // Start at the uptime in µs, which exceeds the sequence numbers that any previous server of this store used.
@@ -83,8 +81,8 @@ export class HeldReferences {
   }
 
   /**
-   * Runs `work`, which adds `remotes` to the store. Their home nodes are notified first. An unreachable node is notified
-   * later; until then, the object that contains the refs keeps them alive.
+   * Runs `work`, which adds `remotes` to the store. Their home nodes are notified first. An unreachable node is
+   * notified later; until then, the object that contains the refs keeps them alive.
    */
   async during<R>(remotes: readonly RemoteRef[], work: () => Promise<R>): Promise<R> {
     if (remotes.length === 0) return await work();
@@ -105,10 +103,9 @@ export class HeldReferences {
     }
   }
 
-  /** Tells the homes of remote objects at once that this node needs them. After a failure, a later update does. */
-  reportNeeded(refs: readonly ObjectRef[]): Promise<void> {
-    const remotes = gateOf(this.#store).unlessStuck(store => nodeAccessOf(store).remoteRefsOf(refs));
-    return this.during(remotes ?? [], async () => undefined);
+  /** Tells the homes of remote objects at once that this node needs them. An unreachable home is told later. */
+  reportNeeded(store: Store, refs: readonly ObjectRef[]): Promise<void> {
+    return this.during(nodeAccessOf(store).remoteRefsOf(refs), async () => undefined);
   }
 
   /** Whether an object's home has recorded that this node needs it. */
@@ -235,7 +232,7 @@ export class HeldReferences {
     await this.#peers.send(node, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
   }
 
-  // Only an update removes records, and none is sent to a node that is gone or never existed. Its records would pile up.
+  // Updates remove records, but none is sent to a node that is gone or never existed, whose records would pile up.
   #forgetIfUnused(held: Held): void {
     const { home } = held;
     if (held.use !== undefined || held.reported !== undefined || held.arriving > 0) return;

@@ -104,7 +104,7 @@ export class ObjectReader {
     await this.#withConverted(ref, format, ({ inband, buffers }) => workIfSame(formatOf(inband), [inband, ...buffers]));
   }
 
-  // `finish` also releases the refs in the value, which would retain the parts of old versions until a garbage collection.
+  // `finish` also releases the value's refs, which would retain the parts of old versions until a garbage collection.
   async #withConverted<R>(ref: ObjectRef, format: number, work: (value: EncodedValue) => R | Promise<R>): Promise<R> {
     const lease = this.#store.lease(ref);
     try {
@@ -130,7 +130,7 @@ export class ObjectReader {
       if (error instanceof FreedError) return { state: "freed" };
       if (error instanceof NotSealedError) return { state: "unsealed" };
       if (error instanceof ObjectLostError || error instanceof StoreDestroyedError) return { state: "lost" };
-      // The object was spilled, or its file compacted, since its state was read. Reading from the new file needs no room.
+      // The object was spilled, or its file compacted, since its state was read. Reading the new file needs no room.
       if (error instanceof StoreFullError && attempts > 1)
         return await this.#describe(ref, format, deadline, attempts - 1);
       // Let the peer retry for a while, because the lock's holder may be resumed.

@@ -1,7 +1,7 @@
 import { PlasmidError } from "../../../base/errors.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import type { RefId } from "../../../native/ref-id.ts";
-import { ObjectRef, unpackRefs } from "../../../object/ref.ts";
+import { type ObjectRef, unpackRefs } from "../../../object/ref.ts";
 import { inspectorOf, maintenanceOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import { forEachRef, refIn, refsHomedAt, withKnownSlots } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";

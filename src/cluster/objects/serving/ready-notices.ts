@@ -22,7 +22,7 @@ export class ReadyNotices {
 
   /** Watches objects, and notifies `node` when they are ready. */
   add(node: string, refs: readonly ObjectRef[]): void {
-    // While the lock is stuck, sealed objects can't be described either. A notice now would only cause a futile request.
+    // While the lock is stuck, even sealed objects can't be described, so a notice would only cause a futile request.
     gateOf(this.#store).run(() => {
       const waiting = this.#waiting.getOrInsert(node, new Set());
       const added = refs.filter(ref => waiting.size < MAX_WAITING && !waiting.has(refKey(ref)));
