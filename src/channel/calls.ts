@@ -199,12 +199,12 @@ export class ChannelCalls {
     return count;
   }
 
-  /** Right after a `receive` that returned 0: the milliseconds until a delay or lease expires, or 0 if none can. */
+  /** Right after a `receive` that returned 0: the milliseconds until a delay or deadline expires, or 0 if none can. */
   get nextTimerMs(): number {
     return this.segment.dataWords[0]!;
   }
 
-  /** Removes a message. Like the next two methods, returns false if the receiver is known not to hold it. */
+  /** Removes a message. Like `retry` and `setDeadline`, returns false if the receiver is known not to hold it. */
   acknowledge(receiver: number, row: number): boolean {
     return wasHeld(this.#core.plasmid_channel_settle(this.#at, this.token, receiver, row, 0));
   }
@@ -214,7 +214,7 @@ export class ChannelCalls {
     return wasHeld(this.#core.plasmid_channel_retry_after(this.#at, this.token, receiver, row, delayMs));
   }
 
-  limitLease(receiver: number, row: number, ms: number): boolean {
+  setDeadline(receiver: number, row: number, ms: number): boolean {
     this.#clock.fakeTime();
     return wasHeld(this.#core.plasmid_channel_limit_lease(this.#at, this.token, receiver, row, ms));
   }

@@ -30,8 +30,8 @@ import {
   chosenOptions,
   type DelayOptions,
   delayOf,
-  LEASE_NAMES,
-  type LeaseLimits,
+  JOB_LIMIT_NAMES,
+  type JobLimits,
   type LeaseOptions,
   limitsOf,
   OPTION_KEYS,
@@ -56,9 +56,9 @@ const EACH_OPTION_NAMES = new OptionNames<EachOptions>("each", {
   concurrency: 1,
   signal: 1,
   onError: 1,
-  ...LEASE_NAMES,
+  ...JOB_LIMIT_NAMES,
 });
-const LEASED_OPTION_NAMES = new OptionNames<LeaseOptions>("leased", LEASE_NAMES);
+const LEASED_OPTION_NAMES = new OptionNames<LeaseOptions>("leased", JOB_LIMIT_NAMES);
 const TRY_SEND_OPTION_NAMES = new OptionNames<DelayOptions>("trySend", { delay: 1 });
 
 /**
@@ -342,7 +342,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     throw this.#invalid("a fanout channel cannot delay messages", 'use the mode "queue", or send the message later');
   }
 
-  #receive(limits: LeaseLimits | undefined): Inbox {
+  #receive(limits: JobLimits | undefined): Inbox {
     this.#open();
     const inbox = new Inbox(this.#store, this.#calls, limits, ended => this.#inboxes.delete(ended));
     this.#inboxes.add(inbox);
@@ -350,7 +350,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   #iterate<R>(
-    limits: LeaseLimits | undefined,
+    limits: JobLimits | undefined,
     convert: (message: Received, loop: Loop) => R,
   ): AsyncIterableIterator<R, undefined> & AsyncDisposable {
     const inbox = this.#receive(limits);

@@ -8,7 +8,7 @@ import type { Store } from "../store/store.ts";
 import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
 import { encodeFailure, FailureTable } from "./failures.ts";
-import { type ChannelOptions, chosenOptions, type LeaseLimits } from "./options.ts";
+import { type ChannelOptions, chosenOptions, type JobLimits } from "./options.ts";
 import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 
 /** The error of a message that has used up its attempts without any being recorded. */
@@ -31,7 +31,7 @@ export class DeadLetters {
   readonly #sourceFailures: FailureTable;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */
-  constructor(store: Store, source: ChannelCalls, limits: LeaseLimits | undefined) {
+  constructor(store: Store, source: ChannelCalls, limits: JobLimits | undefined) {
     this.#store = store;
     this.#source = source;
     this.#sourceFailures = new FailureTable(source);

@@ -8,7 +8,7 @@ import { TimeSlice } from "../base/time-slice.ts";
 import { checkSignal, checkWaitOptions, timeoutOf } from "../store/wait/wait-options.ts";
 import type { Inbox } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";
-import type { LeaseLimits, LeaseOptions } from "./options.ts";
+import type { JobLimits, LeaseOptions } from "./options.ts";
 import { MESSAGES_PER_CLOCK_READ, REDELIVERY_BACKOFF_MS, TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Options for `each`. */
@@ -77,7 +77,7 @@ interface EachSettings {
   readonly concurrency: number;
   readonly signal: AbortSignal | undefined;
   readonly onError: EachOptions["onError"];
-  readonly limits: LeaseLimits;
+  readonly limits: JobLimits;
 }
 
 /** Calls `work` with each of the inbox's messages, and then closes it. See `Channel.each`. */
@@ -131,7 +131,7 @@ export function runEach<T>(
         // Always wait, so that `each` has returned before the first job, and finished jobs are settled before the next.
         await (slice.isOver() && slice.yield());
         try {
-          // Start the job in the turn in which it is claimed, so that none starts after a stop.
+          // Start the job in the turn in which its message is taken, so that none starts after a stop.
           let message = inbox.take();
           if (message instanceof Promise) message = await message;
           if (message !== undefined) void run(new Job<T>(loop, message));
@@ -164,7 +164,7 @@ export function runEach<T>(
   });
 }
 
-function warn(error: unknown, job: Job, { maxAttempts, deadLetter }: LeaseLimits): void {
+function warn(error: unknown, job: Job, { maxAttempts, deadLetter }: JobLimits): void {
   const text = error instanceof Error ? inspect(error) : showValue(error);
   const last = deadLetter === undefined ? "dropped" : `moved to the channel ${JSON.stringify(deadLetter)}`;
   const fate = job.attempts < maxAttempts ? "redelivered" : last;

@@ -10,13 +10,13 @@ import { BUNDLE_HEAD_BYTES } from "./bundle.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import type { Failure } from "./failures.ts";
-import type { LeaseLimits } from "./options.ts";
-import { LeaseTimer, largeOriginal, type Original, smallOriginal } from "./running.ts";
-import { LEASE_GRACE_MS } from "./timeouts.ts";
+import type { JobLimits } from "./options.ts";
+import { JobTimer, largeOriginal, type Original, smallOriginal } from "./running.ts";
+import { DEADLINE_GRACE_MS } from "./timeouts.ts";
 
-/** A receiver adds one of these to a message's state word in shared memory, to mark the message as taken or leased. */
+/** A receiver adds one of these to a message's state word in shared memory, to mark the message as taken or running. */
 const TAKEN = 1;
-const LEASED = 2;
+const RUNNING = 2;
 
 const MAX_BATCH = 60;
 
@@ -56,12 +56,12 @@ export interface Received {
   readonly isSpilled: boolean;
   /** If several small messages share the object `ref`, this message's position in it. */
   readonly part: Part | undefined;
-  /** The message as it was sent, for decoding it again on a retry. Only set for leased messages of fanout channels. */
+  /** The message as it was sent, for decoding it again on a retry. Only set for running messages of fanout channels. */
   original: Original | undefined;
-  /** True while the message is leased and neither settled nor timed out. */
-  isOpen: boolean;
-  /** Only set for a lease that has a time limit, or whose signal is in use. */
-  timer: LeaseTimer | undefined;
+  /** True while the message has a job that is neither settled nor timed out. */
+  isRunning: boolean;
+  /** Only set for a job that has a time limit, or whose signal is in use. */
+  timer: JobTimer | undefined;
 }
 
 /** Returns a DecodeError, so it can be delivered with the message. Rethrows other errors: a later read may succeed. */
@@ -76,11 +76,11 @@ function decodeError(error: unknown): unknown {
 export class Inbox {
   readonly #store: Store;
   readonly #calls: ChannelCalls;
-  readonly #leases: boolean;
+  readonly #runsJobs: boolean;
   readonly #maxAttempts: number;
   readonly #timeoutMs: number;
   readonly #deadLetters: DeadLetters;
-  /** The mode at the last fetch. A queue can still adopt "fanout" while no message is leased. */
+  /** The mode at the last fetch. A queue can still adopt "fanout" while no message is running. */
   #fansOut: boolean;
   readonly #row: number;
   #batch: Received[] = [];
@@ -101,22 +101,22 @@ export class Inbox {
   #isStopped = false;
   #isClosed = false;
   #closed: PromiseWithResolvers<void> | undefined;
-  /** The number of leased messages for which neither `done` nor `retry` has been called yet. */
-  #open = 0;
-  /** Those that have a `timer`, by `#keyOf`. */
+  /** The number of running messages for which neither `done` nor `retry` has been called yet. */
+  #running = 0;
+  /** The running messages that have a `timer`, by `#keyOf`. */
   readonly #timed = new Map<unknown, Received>();
-  /** The argument of `abandon`. */
+  /** The reason that was passed to `abandon`. */
   #abandonedWith: Error | undefined;
-  /** At the last fetch, the milliseconds until a delay or lease of the channel expires; 0 if there was none. */
+  /** At the last fetch, the milliseconds until a delay or deadline of the channel expires; 0 if there was none. */
   #nextTimerMs = 0;
   readonly #onClose: (inbox: Inbox) => void;
 
-  /** With `limits`, the messages are leased. Without, they are taken. */
-  constructor(store: Store, calls: ChannelCalls, limits: LeaseLimits | undefined, onClose: (inbox: Inbox) => void) {
+  /** With `limits`, a message stays in the channel, as running, until its job is settled. Without, taking it removes it. */
+  constructor(store: Store, calls: ChannelCalls, limits: JobLimits | undefined, onClose: (inbox: Inbox) => void) {
     this.#store = store;
     this.#calls = calls;
     this.#fansOut = calls.fansOut;
-    this.#leases = limits !== undefined;
+    this.#runsJobs = limits !== undefined;
     this.#maxAttempts = limits?.maxAttempts ?? Infinity;
     this.#timeoutMs = limits?.timeoutMs ?? Infinity;
     this.#onClose = onClose;
@@ -141,7 +141,7 @@ export class Inbox {
       }
       if (message.isSpilled) return this.#restore(message);
       if (message.ref !== undefined && !this.#read(message, () => this.#store.peek(message.ref!))) continue;
-      if (this.#claim(message)) return message;
+      if (this.#markTaken(message)) return message;
     }
   }
 
@@ -195,38 +195,38 @@ export class Inbox {
     return false;
   }
 
-  /** Acknowledges a leased message. Like the next two methods, returns false if this receiver no longer holds it. */
+  /** Acknowledges a running message. Like `retry` and `extend`, returns false if this receiver no longer holds it. */
   acknowledge(message: Received): boolean {
     if (!this.#maySettle(message)) return false;
-    this.#endLease(message);
+    this.#endJob(message);
     if (this.#fansOut) this.#release(message.original);
     const wasHeld = this.#fansOut || this.#calls.acknowledge(this.#row, message.row);
     this.#closeIfDrained();
     return wasHeld;
   }
 
-  /** Requeues a leased message, unless this was its last attempt. */
+  /** Requeues a running message, unless this was its last attempt. */
   retry(message: Received, delayMs: number, error: unknown): boolean {
     return this.#maySettle(message) && this.#fail(message, delayMs, error);
   }
 
-  /** Restarts the time limit of a leased message. */
+  /** Restarts the time limit of a running message. */
   extend(message: Received): boolean {
-    if (!this.#holds(message) || !this.#limitLease(message.row)) return false;
+    if (!this.#holds(message) || !this.#setDeadline(message.row)) return false;
     message.timer?.restart();
     return true;
   }
 
-  /** Returns the signal that aborts if a leased message times out or is abandoned. */
+  /** Returns the signal that aborts if a running message times out or is abandoned. */
   signalOf(message: Received): AbortSignal {
     if (message.timer !== undefined) return message.timer.signal;
-    if (!message.isOpen) return new AbortController().signal;
+    if (!message.isRunning) return new AbortController().signal;
     return this.#abandonedWith === undefined
       ? this.#startTimer(message).signal
       : AbortSignal.abort(this.#abandonedWith);
   }
 
-  /** Returns why a leased message is a dead letter. */
+  /** Returns why a running message is a dead letter. */
   failureOf(message: Received): Failure | undefined {
     if (this.#fansOut || !this.#holds(message)) return undefined;
     const { failureAt } = require("./queued.ts") as typeof import("./queued.ts");
@@ -240,12 +240,12 @@ export class Inbox {
 
   #holds(message: Received): boolean {
     if (this.#isClosed) return false;
-    if (message.isOpen && message.timer?.isOverdue) this.#timeOut(message);
-    return message.isOpen;
+    if (message.isRunning && message.timer?.isOverdue) this.#timeOut(message);
+    return message.isRunning;
   }
 
   #fail(message: Received, delayMs: number, error: unknown): boolean {
-    this.#endLease(message);
+    this.#endJob(message);
     const isLast = message.attempts >= this.#maxAttempts;
     let wasHeld = true;
     if (!this.#fansOut) {
@@ -279,46 +279,46 @@ export class Inbox {
     this.#retryTimers.add(timer);
   }
 
-  #beginLease(message: Received): Received {
-    this.#open++;
-    message.isOpen = true;
+  #startJob(message: Received): Received {
+    this.#running++;
+    message.isRunning = true;
     if (this.#timeoutMs !== Infinity) this.#startTimer(message);
     return message;
   }
 
-  #startTimer(message: Received): LeaseTimer {
-    message.timer = new LeaseTimer(this.#timeoutMs, () => this.#timeOut(message));
+  #startTimer(message: Received): JobTimer {
+    message.timer = new JobTimer(this.#timeoutMs, () => this.#timeOut(message));
     this.#timed.set(this.#keyOf(message), message);
     return message.timer;
   }
 
-  #endLease(message: Received): void {
-    this.#open--;
-    message.isOpen = false;
+  #endJob(message: Received): void {
+    this.#running--;
+    message.isRunning = false;
     if (message.timer === undefined) return;
     message.timer.cancel();
     this.#timed.delete(this.#keyOf(message));
   }
 
-  // A leased message of a fanout channel has left its row.
+  // A running message of a fanout channel has left its row.
   #keyOf(message: Received): unknown {
     return this.#fansOut ? message : message.row;
   }
 
   // Records the time limit in the channel, so that other threads can take the message back if this one is stuck.
-  #limitLease(row: number): boolean {
+  #setDeadline(row: number): boolean {
     if (this.#timeoutMs === Infinity || this.#fansOut) return true;
-    return this.#calls.limitLease(this.#row, row, this.#timeoutMs + LEASE_GRACE_MS);
+    return this.#calls.setDeadline(this.#row, row, this.#timeoutMs + DEADLINE_GRACE_MS);
   }
 
   // `isHeld` is false if the channel has already taken the message back.
   #timeOut(message: Received, isHeld = !this.#isClosed): void {
     if (isHeld) this.#fail(message, 0, `the attempt exceeded its leaseTimeout of ${this.#timeoutMs} ms`);
-    else this.#endLease(message);
+    else this.#endJob(message);
     message.timer!.expire(this.#calls.name, this.#store.name);
   }
 
-  /** Stops receiving. The inbox closes once all of its leased messages are settled. */
+  /** Stops receiving. The inbox closes once all of its running messages are settled. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -368,7 +368,7 @@ export class Inbox {
   }
 
   #closeIfDrained(): void {
-    if (this.#isStopped && this.#open === 0) this.close();
+    if (this.#isStopped && this.#running === 0) this.close();
   }
 
   #takeRetry(): Received | undefined {
@@ -385,27 +385,27 @@ export class Inbox {
       }
       Object.assign(message, { value: undefined, error });
     }
-    return this.#beginLease(message);
+    return this.#startJob(message);
   }
 
   #release(original: Original | undefined): void {
     if (original !== undefined && this.#pinned.delete(original) && !this.#store.closed) original.release!();
   }
 
-  // Claims a fetched message for the application. Returns false if another receiver got it first.
-  #claim(message: Received): boolean {
+  // Marks a fetched message as taken or running. Returns false if another receiver got it first.
+  #markTaken(message: Received): boolean {
     const { row, stateAt, state, ref } = message;
     const { words } = this.#calls;
     const isLast = this.#next === this.#batch.length;
     if (stateAt !== 0) {
-      const own = state + (this.#leases ? LEASED : TAKEN);
-      // Set the time limit first, so that the message is never leased without one.
-      if (!this.#limitLease(row) || Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
+      const own = state + (this.#runsJobs ? RUNNING : TAKEN);
+      // Set the time limit first, so that the message is never running without one.
+      if (!this.#setDeadline(row) || Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
       // Free the message now if it is large or a sender is waiting for room. Otherwise the next fetch frees it.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
-      if (!this.#leases && isUrgent) this.#calls.acknowledge(this.#row, row);
+      if (!this.#runsJobs && isUrgent) this.#calls.acknowledge(this.#row, row);
     }
-    if (this.#leases) this.#beginLease(message);
+    if (this.#runsJobs) this.#startJob(message);
     return true;
   }
 
@@ -433,7 +433,7 @@ export class Inbox {
     }
     // If the inbox stopped during the read, its row may belong to another receiver by now.
     if (this.#isStopped) return undefined;
-    return this.#settleLarge(message) && this.#claim(message) ? message : this.take();
+    return this.#settleLarge(message) && this.#markTaken(message) ? message : this.take();
   }
 
   #valueIn(object: unknown, message: Received): unknown {
@@ -447,7 +447,7 @@ export class Inbox {
   // Decodes a message from the exchange area.
   #decodeSmall(message: Received, start: number, bytes: number, inband: number, buffers: number): unknown {
     const { segment, structures } = this.#calls;
-    if (this.#fansOut && this.#leases)
+    if (this.#fansOut && this.#runsJobs)
       message.original = smallOriginal(this.#store, segment.data.subarray(start, start + bytes), inband, buffers);
     return structures.codec.copied(start, inband, buffers);
   }
@@ -455,7 +455,7 @@ export class Inbox {
   // In a fanout channel, acknowledges a large message once it is read: its decoded arrays now keep its bytes alive.
   #settleLarge(message: Received): boolean {
     if (!this.#fansOut) return true;
-    if (this.#leases && message.original === undefined && message.error === undefined) {
+    if (this.#runsJobs && message.original === undefined && message.error === undefined) {
       message.original = largeOriginal(this.#store, message.ref!, message.value);
       if (message.original.release !== undefined) this.#pinned.add(message.original);
     }
@@ -485,7 +485,7 @@ export class Inbox {
   // If a fetched row still has a job, the channel took that job's message back. The job must not settle the new one.
   #revokeReusedRows(): void {
     const revoked = this.#batch.flatMap(({ row }) => this.#timed.get(row) ?? []);
-    for (const message of revoked) if (message.isOpen) this.#timeOut(message, false);
+    for (const message of revoked) if (message.isRunning) this.#timeOut(message, false);
   }
 
   // Decodes the whole batch at once, because the next call to the core overwrites the exchange area.
@@ -508,7 +508,7 @@ export class Inbox {
         isSpilled: bytes === Code.SPILLED,
         part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
         original: undefined,
-        isOpen: false,
+        isRunning: false,
         timer: undefined,
       };
       if (bytes >= 0) {

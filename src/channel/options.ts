@@ -69,18 +69,18 @@ export interface LeaseOptions {
 }
 
 /** `LeaseOptions`, validated. */
-export interface LeaseLimits {
+export interface JobLimits {
   readonly maxAttempts: number;
   readonly deadLetter: string | undefined;
   readonly timeoutMs: number;
 }
 
-export const LEASE_NAMES = { maxAttempts: 1, deadLetter: 1, leaseTimeout: 1 } as const;
+export const JOB_LIMIT_NAMES = { maxAttempts: 1, deadLetter: 1, leaseTimeout: 1 } as const;
 
 const OPEN_OPTION_NAMES = new OptionNames<ChannelOptions>(
   "Channel.open",
   { capacity: 1, mode: 1, overflow: 1 },
-  Object.fromEntries(Object.keys(LEASE_NAMES).map(name => [name.toLowerCase(), "Pass it to each() or leased()."])),
+  Object.fromEntries(Object.keys(JOB_LIMIT_NAMES).map(name => [name.toLowerCase(), "Pass it to each() or leased()."])),
 );
 const SEND_OPTION_NAMES = new OptionNames<WaitOptions & DelayOptions>("send", { timeoutMs: 1, signal: 1, delay: 1 });
 
@@ -98,7 +98,7 @@ export function delayOf(options: DelayOptions | undefined): number | undefined {
 }
 
 /** @throws InvalidArgumentError */
-export function limitsOf(options: LeaseOptions | undefined): LeaseLimits {
+export function limitsOf(options: LeaseOptions | undefined): JobLimits {
   const { maxAttempts = Infinity, deadLetter, leaseTimeout = Infinity } = options ?? {};
   if (maxAttempts !== Infinity) checkInteger(maxAttempts, "maxAttempts", 1, Infinity);
   if (deadLetter !== undefined && typeof deadLetter !== "string")

@@ -1,3 +1,5 @@
+// What a receiver keeps for a message while its job is running. The public API calls such a message "leased".
+
 import { startUserTimeout, type Timeout } from "../base/clock.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { startStopwatch } from "../base/fake-time.ts";
@@ -6,8 +8,8 @@ import type { ObjectRef } from "../object/ref.ts";
 import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 
-/** The time limit and the signal of one leased message, within the thread that holds it. */
-export class LeaseTimer {
+/** The time limit and the signal of one running message, within the thread that holds it. */
+export class JobTimer {
   readonly #ms: number;
   readonly #onTimeout: () => void;
   readonly #controller = new AbortController();
@@ -55,7 +57,7 @@ export class LeaseTimer {
 }
 
 /**
- * A leased message of a fanout channel, as it was sent. A retry decodes it again from here, because the message has
+ * A running message of a fanout channel, as it was sent. A retry decodes it again from here, because the message has
  * left the channel and the failed attempt may have modified the first decoded value.
  */
 export interface Original {

@@ -14,7 +14,7 @@ export const REDELIVERY_BACKOFF_MS = { initial: 10, max: 10_000 };
  * How long after `leaseTimeout` other threads take a message back. Until then its own thread can return it, which shows
  * that the thread is not stuck.
  */
-export const LEASE_GRACE_MS = 250;
+export const DEADLINE_GRACE_MS = 250;
 
 /** Delay before the next try to move a message to a dead-letter channel that had no room. */
 export const DEAD_LETTER_RETRY_MS = 1000;

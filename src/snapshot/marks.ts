@@ -74,8 +74,8 @@ export class Mark implements Disposable {
     Atomics.store(this.#words, COMPLETED, records);
   }
 
-  /** Returns true if no save other than this one has called it. */
-  claim(save: number): boolean {
+  /** Records the id of the first save that is loaded. Returns whether that is `save`. */
+  isFirstSave(save: number): boolean {
     const owner = Atomics.compareExchange(new BigInt64Array(this.#structure.buffer), SAVE, 0n, BigInt(save));
     return owner === 0n || owner === BigInt(save);
   }

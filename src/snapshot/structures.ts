@@ -69,7 +69,7 @@ class StructureLoader implements Restorer {
       this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
       this.#mark = this.#held.use(Mark.ofOrigin(store, this.#origin));
     }
-    const isFirstFile = this.#origin !== inspectorOf(store).id && this.#mark.claim(record.save);
+    const isFirstFile = this.#origin !== inspectorOf(store).id && this.#mark.isFirstSave(record.save);
     if (record.type === "counter")
       return (isFirstFile && addCounter(store, record, number, this.#mark.journal)) || createCounter(store, record);
     if (this.#channel?.name !== record.name) {

@@ -4,16 +4,16 @@ import { clockText, durationText, plural } from "./units.ts";
 
 const SVG = "http://www.w3.org/2000/svg";
 const ROW_HEIGHT = 22;
-const LANE_GAP = 8;
+const TRACK_GAP = 8;
 const AXIS_HEIGHT = 26;
-/** Space for the names of the lanes. */
+/** Space for the names of the tracks. */
 const LEFT = 84;
 const MIN_BAR_WIDTH = 2;
 const MIN_TICK_DISTANCE = 110;
 /** The width of a character of the labels, whose font is monospaced. */
 const CHARACTER_WIDTH = 6.7;
 
-const MAX_LANES = 32;
+const MAX_TRACKS = 32;
 /** Tasks that overlap in one worker are stacked in up to this many rows. */
 const MAX_ROWS = 6;
 
@@ -43,7 +43,7 @@ function svg(tag: string, attributes: Record<string, string | number>, ...childr
   return element;
 }
 
-/** Draws one lane per worker and one bar per task. `tasks` are ordered newest first. */
+/** Draws one track per worker and one bar per task. `tasks` are ordered newest first. */
 export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width, onSelect }: TimelineOptions): Node[] {
   // A task whose worker died has no duration, and becomes a mark at its end.
   const all = tasks.flatMap(task =>
@@ -54,29 +54,29 @@ export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width
   if (all.length === 0) return [el("p", {}, "No task has finished yet.")];
   const to = Math.max(...all.map(({ end }) => end));
   const visible = all.filter(({ end }) => end > to - spanMs);
-  const lanes = [...Map.groupBy(visible, ({ task }) => task.pid)].slice(0, MAX_LANES).sort(([a], [b]) => a - b);
-  const bars = lanes.flatMap(([, lane]) => lane);
+  const tracks = [...Map.groupBy(visible, ({ task }) => task.pid)].slice(0, MAX_TRACKS).sort(([a], [b]) => a - b);
+  const bars = tracks.flatMap(([, track]) => track);
   const from = Math.max(to - spanMs, Math.min(to - 1, ...bars.map(({ start }) => start)));
   const xOf = (time: number) => LEFT + ((Math.max(time, from) - from) / (to - from)) * (width - LEFT - MIN_BAR_WIDTH);
   const colors = colorsOf(bars);
 
   const parts: SVGElement[] = [];
   let top = 0;
-  for (const [pid, lane] of lanes) {
-    parts.push(svg("text", { x: 0, y: top + ROW_HEIGHT / 2 + LANE_GAP / 2 }, `pid ${pid}`));
-    const rows = stack(lane);
+  for (const [pid, track] of tracks) {
+    parts.push(svg("text", { x: 0, y: top + ROW_HEIGHT / 2 + TRACK_GAP / 2 }, `pid ${pid}`));
+    const rows = stack(track);
     for (const [row, stacked] of rows.entries()) {
       for (const { task, start, end } of stacked) {
         const color = task.state === "done" ? (colors.get(task.task) ?? "faint") : "failed";
-        const bar = barOf(task, color, xOf(start), xOf(end), top + LANE_GAP / 2 + row * ROW_HEIGHT);
+        const bar = barOf(task, color, xOf(start), xOf(end), top + TRACK_GAP / 2 + row * ROW_HEIGHT);
         bar.addEventListener("click", () => onSelect(task));
         parts.push(bar);
       }
     }
-    top += rows.length * ROW_HEIGHT + LANE_GAP;
+    top += rows.length * ROW_HEIGHT + TRACK_GAP;
     parts.push(svg("line", { x1: 0, x2: width, y1: top, y2: top }));
   }
-  const label = `The ${spanText}: ${plural(bars.length, "task")} in ${plural(lanes.length, "worker")}`;
+  const label = `The ${spanText}: ${plural(bars.length, "task")} in ${plural(tracks.length, "worker")}`;
   const size = { width, height: top + AXIS_HEIGHT };
   return [
     legendOf(bars, colors),
