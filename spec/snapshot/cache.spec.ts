@@ -20,10 +20,9 @@ afterEach(() => {
 /** `leadMs` sets its clock apart from other caches', as a reboot does. */
 function freshCache(leadMs = 0, capacity = "16MiB"): Cache {
   const [name, options] = [freshName(), { directory, capacity, lifetime: "last-close" } as const];
-  const entries = new Entries(name, options);
+  using entries = new Entries(name, options);
   entries.counters.clockLead[0] = leadMs;
   caches.push(Cache.open(name, options));
-  entries.close();
   return caches.at(-1)!;
 }
 

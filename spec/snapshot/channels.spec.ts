@@ -4,7 +4,8 @@ import { Channel, type Job, listChannels } from "../../src/channel/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
-import { STRUCTURES } from "../../src/snapshot/structures.ts";
+import { checkRecord } from "../../src/snapshot/records.ts";
+import { STRUCTURES, StructureLoader } from "../../src/snapshot/structures.ts";
 import { openMessages } from "../../src/store/store.ts";
 import { StructureKind } from "../../src/store/structure-name.ts";
 import { Counter } from "../../src/sync/index.ts";
@@ -112,9 +113,9 @@ test("a full channel of small messages needs few objects, and a full store can b
 /** Loads records as `load` would, without a file. */
 async function restoreRecords(records: Record<string, unknown>[], into: Store): Promise<void> {
   using raw = openMessages(into.name, { directory });
-  using restorer = STRUCTURES.restorer(raw, { store: into.name, capacity: 0, maxObjects: 0, origin: "other" });
+  using restorer = new StructureLoader(raw, { store: into.name, capacity: 0, maxObjects: 0, origin: "other" });
   for (const [i, fields] of records.entries()) {
-    STRUCTURES.check(fields);
+    checkRecord(fields);
     await restorer.restore({ fields }, i + 1);
   }
 }
@@ -146,7 +147,7 @@ test("the time since the save shortens delays and adds to ages", async () => {
       ...change,
     })),
   ];
-  for (const fields of damaged) expect(() => STRUCTURES.check(fields)).toThrow(SaveFileError);
+  for (const fields of damaged) expect(() => checkRecord(fields)).toThrow(SaveFileError);
 });
 
 test("whatever happens between the steps of a save, each message that stays in the channels is saved once", async () => {
@@ -174,7 +175,7 @@ test("whatever happens between the steps of a save, each message that stays in t
       else job.retry();
     };
     const records: Record<string, unknown>[] = [];
-    for await (const record of STRUCTURES.records(raw)) {
+    for (const record of STRUCTURES.records(raw)) {
       if (record !== undefined) records.push(record.fields);
       for (const step of steps.splice(0, 2)) await act(step);
     }

@@ -51,8 +51,8 @@ const MAX_SUBJECTS = 4096;
 
 const warned = new Set<string>();
 
-/** Emits a warning once per `subject`. Used for bad arguments that earlier releases accepted and so must not throw. */
-export function warnOnce(subject: string, text: () => string, code?: string): void {
+/** Emits a warning once per `subject`, which is also its default text. Used for bad arguments that earlier releases accepted and so must not throw. */
+export function warnOnce(subject: string, text = () => subject, code?: string): void {
   if (warned.has(subject) || warned.size >= MAX_SUBJECTS) return;
   warned.add(subject);
   process.emitWarning(text(), "PlasmidWarning", code);

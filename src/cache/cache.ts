@@ -4,6 +4,7 @@ import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
 import { LOCATION, STORE_OF_CACHE } from "../base/identity.ts";
 import type { OptionNames } from "../base/option-names.ts";
 import { isThenable, race } from "../base/race.ts";
+import { parseSize } from "../base/size.ts";
 import { decode, encode } from "../codec/index.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -14,8 +15,8 @@ import { checkUpdate } from "../store/update/update-options.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { aborted, checkSignal } from "../store/wait/wait-options.ts";
 import { DecodedEntries, entryOf } from "./decoded.ts";
-import { decodedBytesOf, Entries, storeNameOf } from "./entries.ts";
-import type { Entry } from "./entry.ts";
+import { Entries, storeNameOf } from "./entries.ts";
+import { type Entry, NO_SLOTS } from "./entry.ts";
 import type { ComputeRequest, Outcome } from "./flights.ts";
 import { deepFreeze } from "./freeze.ts";
 import { EntryNames } from "./names.ts";
@@ -33,10 +34,8 @@ import {
   tagsOf,
   UPDATE_OPTION_NAMES,
 } from "./options.ts";
-import { type CacheStats, cacheStatsOf, Stat } from "./stats.ts";
+import { type CacheStats, Stat } from "./stats.ts";
 import { updateEntry } from "./update.ts";
-
-const NO_SLOTS: readonly number[] = [];
 
 const MAX_CACHED_NAMESPACES = 64;
 
@@ -120,10 +119,10 @@ export class Cache<T = unknown> implements Disposable {
       if ((settings as GetOrSetOptions)[option] === undefined) continue;
       OPEN_OPTION_NAMES.warnOnce(option, () => `Cache.open ignores the option "${option}". Pass it to each call.`);
     }
-    const { decoded = "fresh" } = settings;
+    const { decoded = "fresh", decodedBytes = 32 * 2 ** 20 } = settings;
     checkChoice(decoded, "decoded", ["fresh", "shared"]);
     const times = durationsOf(settings);
-    const decodedEntries = new DecodedEntries(decodedBytesOf(settings), decoded === "shared");
+    const decodedEntries = new DecodedEntries(parseSize(decodedBytes, "decodedBytes"), decoded === "shared");
     const entries = new Entries(name, settings);
     if (decodedEntries.isShared) attachmentOf(entries.store).gc.onRequest = () => decodedEntries.dropArrays();
     return new Cache<T>(name, entries, times, decodedEntries);
@@ -344,7 +343,7 @@ export class Cache<T = unknown> implements Disposable {
    * @example `console.log(cache.stats().total.hits);`
    */
   stats(): CacheStats {
-    return cacheStatsOf(this.#entries.store, this.#entries.counters)!;
+    return this.#entries.counters.read(this.#entries.store);
   }
 
   /**
@@ -355,7 +354,7 @@ export class Cache<T = unknown> implements Disposable {
   close(): void {
     if (this.#isNamespace) return;
     this.#decoded.clear("");
-    this.#entries.close();
+    this.#entries[Symbol.dispose]();
   }
 
   [Symbol.dispose](): void {

@@ -1,7 +1,7 @@
 import { startTimeout } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
 import { xxHash32 } from "../runtime/hash.ts";
-import { Claims, claimBytes } from "../store/shared/claims.ts";
+import { type ClaimInfo, Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";
 
@@ -70,10 +70,7 @@ export class Dependencies {
 }
 
 /** An edge of the graph: `low` is the hash of the value being computed, `high` that of the value it waits for. */
-interface Wait {
-  readonly low: number;
-  readonly high: number;
-}
+type Wait = Pick<ClaimInfo, "low" | "high">;
 
 function leadsTo(waits: readonly Wait[], start: number, goal: number): boolean {
   const byWaiter = Map.groupBy(waits, ({ low }) => low);

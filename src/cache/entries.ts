@@ -1,20 +1,23 @@
 import { now, startTimeout } from "../base/clock.ts";
-import { FreedError, LockTimeoutError, NameTakenError, ObjectLostError, StoreError } from "../base/errors.ts";
+import { LockTimeoutError, NameTakenError, StoreError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
-import { parseSize } from "../base/size.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
-import { isFull } from "../native/failure.ts";
+import { isFull, isGone } from "../native/failure.ts";
 import { Exchange } from "../native/layout.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
 import { gateOf, inspectorOf, structuresOf, valuesOf } from "../store/access.ts";
-import { objectInfoOf } from "../store/admin/object-info.ts";
 import { checkStoreName } from "../store/name.ts";
 import { ReadMode } from "../store/read/read-mode.ts";
 import type { Version } from "../store/read/resolver.ts";
 import { claimBytes } from "../store/shared/claims.ts";
 import { laterFormatError } from "../store/shared/format-versions.ts";
-import { type SharedStructure, StructureKind, type StructureLayout } from "../store/shared/structures.ts";
+import {
+  type SharedStructure,
+  type SharedStructures,
+  StructureKind,
+  type StructureLayout,
+} from "../store/shared/structures.ts";
 import { Store } from "../store/store.ts";
 import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
 import type { CachedObjects } from "../store/write/cached-objects.ts";
@@ -54,13 +57,14 @@ export function cacheNameOf(store: string): string | undefined {
 }
 
 /** A cache's entries, and the state that its namespaces share: store, invalidations, statistics and computations. */
-export class Entries {
+export class Entries implements Disposable {
   readonly store: Store;
   readonly objects: CachedObjects;
   readonly invalidations: Invalidations;
   readonly counters: StatsRecorder;
   readonly flights: Flights;
   readonly failures: Failures;
+  readonly #structures: SharedStructures;
   /** The shared memory in which `invalidations` keeps its table. */
   readonly #invalidationTable: SharedStructure;
   /** The open structures. Each keeps the whole store's memory allocated until it is released. */
@@ -73,6 +77,7 @@ export class Entries {
     this.failures = new Failures(name);
     // Never wait for space: a value that doesn't fit is still returned to the caller.
     this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, gc, fullTimeoutMs: 0 });
+    this.#structures = structuresOf(this.store);
     try {
       const bytes = this.store.stats().capacity;
       const groups = Math.min(capacity === undefined ? DEFAULT_GROUPS : MAX_GROUPS, Math.ceil(bytes / BYTES_PER_GROUP));
@@ -84,8 +89,8 @@ export class Entries {
         isVersioned: false,
       });
       this.invalidations = new Invalidations(this.#invalidationTable);
-      this.counters = new StatsRecorder(structuresOf(this.store), counters);
-      this.flights = new Flights(structuresOf(this.store), this.#structure("computing", { bytes: claimBytes(groups) }));
+      this.counters = new StatsRecorder(this.#structures, counters);
+      this.flights = new Flights(this.#structures, this.#structure("computing", { bytes: claimBytes(groups) }));
       const offset = offsetOf(() => this.objects.clock());
       this.#clock = new SharedClock(idText(counters.ref), () => now() + offset, this.counters.clockLead);
     } catch (error) {
@@ -127,11 +132,10 @@ export class Entries {
    * it `mayHaveParts`.
    */
   sizeOfLastRead(ref: ObjectRef, mayHaveParts: boolean): ValueSize {
-    const { segment } = structuresOf(this.store);
     const inband = this.objects.lastReadBytes;
-    const hasArrays = segment.counts[Exchange.buffers / 4] !== 0;
+    const hasArrays = this.#structures.segment.counts[Exchange.buffers / 4] !== 0;
     if (!hasArrays && !mayHaveParts) return { bytes: inband, hasArrays };
-    const info = objectInfoOf(segment, ref);
+    const info = inspectorOf(this.store).objectInfo(ref);
     // If the object is already gone, report an infinite size, so that the caller doesn't cache its decoded value.
     if (info === undefined) return { bytes: Infinity, hasArrays };
     const partBytes = mayHaveParts ? inspectorOf(this.store).partBytesOf(info) : 0;
@@ -203,7 +207,7 @@ export class Entries {
 
   // Throws if the cache is closed or destroyed. Writing to the tables would not report that.
   #checkOpen(): void {
-    structuresOf(this.store).exists(this.#invalidationTable);
+    this.#structures.exists(this.#invalidationTable);
   }
 
   /** Returns the condition for storing a computed result: the key has not been set or deleted since this call. */
@@ -368,25 +372,25 @@ export class Entries {
 
   /** Incrementally frees the entries of a cleared namespace, whose names start with `prefix`. */
   sweep(prefix: string, level: number): void {
-    const names = this.objects.nameSteps(prefix);
+    let paused: Iterator<string | undefined> | undefined;
     const step = () => {
+      if (this.store.closed) return;
+      // A stuck lock ends the scan, so the step that the gate repeats must start a new one.
+      const names = paused ?? this.objects.nameSteps(prefix);
+      paused = undefined;
       for (const end = now() + SWEEP_SLICE_MS; now() < end; ) {
         const { done, value } = names.next();
         if (done) return;
         if (value?.startsWith(prefix)) this.#freeIfDead(value, level);
       }
+      paused = names;
       startTimeout(attempt, SWEEP_SLICE_MS).unref();
     };
-    const attempt = () => {
-      try {
-        if (!this.store.closed) step();
-      } catch (error) {
-        const lock = gateOf(this.store);
-        if (lock.catches(error)) lock.run(() => this.sweep(prefix, level));
+    const attempt = () =>
+      gateOf(this.store).run(step, error => {
         // If the cache was destroyed meanwhile, there is nothing to free. The application's next call reports it.
-        else if (!(error instanceof StoreError)) throw error;
-      }
-    };
+        if (!(error instanceof StoreError)) throw error;
+      });
     attempt();
   }
 
@@ -397,25 +401,24 @@ export class Entries {
     if (entry !== undefined && !this.invalidations.isAlive(entry.since, [level])) this.store.free(ref!);
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     if (this.store.closed) return;
-    const { segment } = structuresOf(this.store);
     this.counters.close();
     this.store.close();
-    for (const { buffer } of this.#tables) segment.detachAndRelease(buffer);
+    for (const table of this.#tables) this.#structures.close(table);
   }
 
   #peek(target: ObjectRef | string): unknown {
     try {
       return this.store.peek(target);
     } catch (error) {
-      if (error instanceof FreedError || error instanceof ObjectLostError) return undefined;
+      if (isGone(error)) return undefined;
       throw withValuePath(error);
     }
   }
 
   #structure(name: string, layout: Omit<StructureLayout, "isPersistent">): SharedStructure {
-    const table = structuresOf(this.store).open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
+    const table = this.#structures.open(StructureKind.cache, name, { ...layout, isPersistent: true })!;
     this.#tables.push(table);
     return table;
   }
@@ -439,9 +442,4 @@ function offsetOf(clock: () => number): number {
 /** Rewrites a codec error's path to be relative to the value, which is element 0 of the packed entry. */
 export function withValuePath(error: unknown): unknown {
   return withPath(error, "$[0]", "$");
-}
-
-/** Returns the per-thread size limit for decoded values. */
-export function decodedBytesOf({ decodedBytes = 32 * 2 ** 20 }: CacheOptions<never>): number {
-  return parseSize(decodedBytes, "decodedBytes");
 }

@@ -23,7 +23,7 @@ export const ENTRY_VERSION = 1;
 /** Stands for an infinite duration. Durations are stored as integers, which decode fastest. */
 const FOREVER = -1;
 
-const NO_SLOTS: readonly number[] = [];
+export const NO_SLOTS: readonly number[] = [];
 
 /**
  * Packs an entry into an array, which avoids storing field names. `ttl` is in milliseconds from `createdAt`, and

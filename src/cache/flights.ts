@@ -23,9 +23,7 @@ export interface ComputeRequest {
   readonly isRefresh: boolean;
   /** Computes and stores the value. `hasOthers` returns whether several callers in this thread are waiting for it. */
   run(signal: AbortSignal, hasOthers: () => boolean): Promise<unknown>;
-  /**
-   * True if the key was invalidated since this request began or got its result. New callers then need a new request.
-   */
+  /** True if the key was invalidated since this request began or got its result. New callers then need a new one. */
   isOutdated(): boolean;
   /** Stores an error for other threads. */
   fail(error: unknown): void;

@@ -1,5 +1,6 @@
 import { xxHash32, xxHash64 } from "../runtime/hash.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
+import { namesAlong } from "./names.ts";
 
 export const INVALIDATIONS_NAME = "ended";
 
@@ -99,6 +100,11 @@ export class Invalidations {
   /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
   slotOfNamespace(prefix: string): number {
     return this.#slotOfHash(BigInt.asIntN(64, xxHash64(prefix)) || 1n);
+  }
+
+  /** Returns the table positions of the cache's root, and then of each nested namespace. */
+  levelsOf(namespaces: readonly string[]): number[] {
+    return namesAlong(namespaces).map(({ prefix }) => this.slotOfNamespace(prefix));
   }
 
   /** Returns the table positions of all namespaces that have been used. */

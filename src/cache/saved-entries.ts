@@ -1,5 +1,5 @@
 import { warnOnce } from "../base/arguments.ts";
-import { FreedError, ObjectLostError } from "../base/errors.ts";
+import { isGone } from "../native/failure.ts";
 import { NO_REF, type ObjectRef } from "../object/ref.ts";
 import { unixMs } from "../runtime/process.ts";
 import { attachmentOf, refsOf, valuesOf } from "../store/access.ts";
@@ -42,7 +42,7 @@ export class SavedEntries implements Converter, Disposable {
     this.#replace = replace;
     this.#since = once ? 0 : invalidations.sequence;
     if (state === undefined) {
-      warn("The file has no record of deletions, so deleted values may be back. Call clear() if that matters.");
+      warnOnce("The file has no record of deletions, so deleted values may be back. Call clear() if that matters.");
       return;
     }
     const tableOf = (bytes: Uint8Array) => ({ token: 0, ref: NO_REF, buffer: new Uint8Array(bytes).buffer });
@@ -67,7 +67,7 @@ export class SavedEntries implements Converter, Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#entries.close();
+    this.#entries[Symbol.dispose]();
   }
 
   #wasDeleted(name: string, entry: Entry): boolean {
@@ -82,7 +82,7 @@ export class SavedEntries implements Converter, Disposable {
     const entries = this.#entries;
     const { value, grace, slots, key } = entry;
     if (slots.length > 0 && !this.#keepsTags) {
-      warn(
+      warnOnce(
         "Entries with tags were left out, because the cache is laid out differently. Use the saved cache's capacity.",
       );
       return false;
@@ -110,7 +110,7 @@ export class SavedEntries implements Converter, Disposable {
         );
       });
     } catch (error) {
-      if (error instanceof FreedError || error instanceof ObjectLostError) return true;
+      if (isGone(error)) return true;
       throw error;
     }
   }
@@ -118,17 +118,7 @@ export class SavedEntries implements Converter, Disposable {
 
 /** Returns the slots of an entry's namespaces, or undefined if its name hides them. */
 function levelsOf(table: Invalidations, name: string, { key }: Entry): number[] | undefined {
-  let names = new EntryNames();
   const parsed = parseEntryName(name)!;
-  if (parsed.key === null && (key === undefined || names.of(key) !== name)) return undefined;
-  const levels = [table.slotOfNamespace(names.prefix)];
-  for (const namespace of parsed.namespaces) {
-    names = names.within(namespace);
-    levels.push(table.slotOfNamespace(names.prefix));
-  }
-  return levels;
-}
-
-function warn(text: string): void {
-  warnOnce(text, () => text);
+  if (parsed.key === null && (key === undefined || new EntryNames().of(key) !== name)) return undefined;
+  return table.levelsOf(parsed.namespaces);
 }

@@ -38,9 +38,7 @@ export function saveCacheState(store: Store): SavedState | undefined {
     clock: valuesOf(store).cachedObjects().clock() + lead[0]!,
     unixMs: unixMs(),
   };
-  // Otherwise they would keep the cache's memory allocated after its close, until a garbage collection.
-  for (const open of [table, expirations, lead])
-    if (open !== undefined) structuresOf(store).segment.detachAndRelease(open.buffer as ArrayBuffer);
+  for (const open of [table, expirations, { buffer: lead.buffer as ArrayBuffer }]) structuresOf(store).close(open);
   return state;
 }
 

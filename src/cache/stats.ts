@@ -70,6 +70,12 @@ class StatsTable {
     this.structures = structures;
   }
 
+  read(store: Store): CacheStats {
+    // Read these first, because they throw if the store is closed, and then the table is gone.
+    const { evictedTotal, used, capacity } = store.stats();
+    return { total: this.total(), processes: this.processes(), evicted: evictedTotal, bytes: used, capacity };
+  }
+
   total(): CacheFigures {
     const closed = () => Array.from(this.sums.subarray(0, CLOCK_LEAD), Number);
     for (let attempt = 1; ; attempt++) {
@@ -153,17 +159,13 @@ export class StatsRecorder extends StatsTable {
 }
 
 /** Returns the statistics of the cache in a store, or undefined if the store holds no cache. */
-export function cacheStatsOf(store: Store, table?: StatsTable): CacheStats | undefined {
-  const structure =
-    table === undefined && structuresOf(store).open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true });
-  const counters = table ?? (structure ? new StatsTable(structuresOf(store), structure) : undefined);
-  if (counters === undefined) return undefined;
-  // Read these first, because they throw if the store is closed, and then the table is gone.
-  const { evictedTotal, used, capacity } = store.stats();
-  const counted = { total: counters.total(), processes: counters.processes() };
-  // Release the table now, because a server reads it repeatedly, and may not collect garbage for a long time.
-  if (structure) structuresOf(store).segment.detachAndRelease(structure.buffer);
-  return { ...counted, evicted: evictedTotal, bytes: used, capacity };
+export function cacheStatsOf(store: Store): CacheStats | undefined {
+  const structures = structuresOf(store);
+  const table = structures.open(StructureKind.cache, STATS_NAME, { bytes: 0, isPersistent: true });
+  const stats = table && new StatsTable(structures, table).read(store);
+  // A server reads the table repeatedly, and may not collect garbage for a long time.
+  structures.close(table);
+  return stats;
 }
 
 function add(sum: CacheFigures, counters: CacheFigures): void {
@@ -171,8 +173,5 @@ function add(sum: CacheFigures, counters: CacheFigures): void {
 }
 
 function countersOf(words: ArrayLike<number>): CacheFigures {
-  return Object.fromEntries(NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as Record<
-    keyof CacheFigures,
-    number
-  >;
+  return Object.fromEntries(NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as unknown as CacheFigures;
 }

@@ -44,7 +44,7 @@ function wasHeld(code: number): boolean {
 }
 
 /** Wraps the core's functions for one channel: see plasmid.h. */
-export class ChannelCalls {
+export class ChannelCalls implements Disposable {
   readonly name: string;
   readonly structures: SharedStructures;
   readonly segment: Segment;
@@ -57,7 +57,7 @@ export class ChannelCalls {
   readonly #at: Segment["at"];
   /** Reading its fake time advances the channel's clock, so calls that depend on the time do that first. */
   #clock!: SharedClock;
-  /** The options when they were last read, for after `close`. */
+  /** The options when they were last read, for use after this handle is disposed. */
   #options!: Required<ChannelOptions>;
 
   constructor(structures: SharedStructures, structure: SharedStructure, name: string) {
@@ -79,8 +79,8 @@ export class ChannelCalls {
   }
 
   /**
-   * Opens a channel and makes it adopt `options` as far as it can, or creates it. `defaults` apply to a new channel, and
-   * still yield. @throws InvalidArgumentError, BadNameError, StoreFullError.
+   * Opens a channel and makes it adopt `options` as far as it can, or creates it. `defaults` apply to a new channel, until
+   * a process states other options. @throws InvalidArgumentError, BadNameError, StoreFullError.
    */
   static open(
     structures: SharedStructures,
@@ -96,7 +96,7 @@ export class ChannelCalls {
       calls.adopt(options);
       return calls;
     } catch (error) {
-      calls.close();
+      calls[Symbol.dispose]();
       throw error;
     }
   }
@@ -107,7 +107,7 @@ export class ChannelCalls {
     return structure && new ChannelCalls(structures, structure, name);
   }
 
-  /** Chooses those of the options that nobody has chosen yet: see `plasmid_channel_adopt`. */
+  /** Applies those of `options` that no process has stated yet: see `plasmid_channel_adopt`. */
   adopt(options: ChannelOptions | undefined): void {
     this.#followMove();
     const stated = statedBits(options);
@@ -148,7 +148,7 @@ export class ChannelCalls {
     const isSuccessor = refAt(this.words, SUCCESSOR).equals(found.ref);
     const unused = isSuccessor ? this.#structure : found;
     if (isSuccessor) this.#use(found);
-    this.segment.detachAndRelease(unused.buffer);
+    this.structures.close(unused);
   }
 
   /** The number of messages that the channel's memory has rows for. */
@@ -158,9 +158,9 @@ export class ChannelCalls {
   }
 
   /** Releases this handle. The channel stays in the store. */
-  close(): void {
+  [Symbol.dispose](): void {
     if (this.words.length > 0) this.#options = optionsOf(this.words);
-    this.segment.detachAndRelease(this.words.buffer as ArrayBuffer);
+    this.structures.close(this.#structure);
   }
 
   /** Registers a receiver or a waiting sender, and returns its table row. A sender gets 0 if the table is full. */
@@ -241,7 +241,7 @@ export class ChannelCalls {
     return this.#core.plasmid_channel_move(this.#at, this.token, queued, target.token);
   }
 
-  /** Appends `plasmid_queued` rows of a save while there is room. Returns the number of the last that it has ever got. */
+  /** Appends saved `plasmid_queued` rows while there is room. Returns the number of the last message restored from `save`. */
   restore(save: number, dropped: number, rows?: Uint32Array): number {
     const load = new Uint32Array(ChannelLoad.size / 4);
     setU64(load, ChannelLoad.snapshot, save);

@@ -109,7 +109,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     const differing = OPTION_KEYS.filter(key => options?.[key] !== undefined && options[key] !== actual[key]);
     const conflict = differing.find(key => key in chosen);
     if (conflict !== undefined) {
-      calls.close();
+      calls[Symbol.dispose]();
       const what = `the channel ${JSON.stringify(name)} has the ${conflict} ${actual[conflict]}, not ${options![conflict]}`;
       throw new ChannelOptionsError(what, { store: store.name });
     }
@@ -329,7 +329,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     this.#closed = true;
     for (const inbox of [...this.#inboxes]) inbox.close();
     this.#outbox.close(this.#closedError());
-    this.#calls.close();
+    this.#calls[Symbol.dispose]();
   }
 
   [Symbol.dispose](): void {

@@ -14,7 +14,7 @@ import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 /** The error of a message that has used up its attempts without any being recorded. */
 const UNSETTLED = "the last attempt reported no error; its worker probably died or hung";
 
-/** Dead letters move between queues, so using them chooses that mode for both channels. */
+/** Dead letters move between queues, so using them fixes the mode of both channels. */
 const QUEUE = { mode: "queue" } as const;
 
 /** Takes the messages that have used up their attempts out of a queue, and records why they failed. */
@@ -64,7 +64,7 @@ export class DeadLetters {
     this.#spareFailure?.[Symbol.dispose]();
     this.#sourceFailures[Symbol.dispose]();
     this.#targetFailures?.[Symbol.dispose]();
-    this.#target?.close();
+    this.#target?.[Symbol.dispose]();
   }
 
   #reject(receiver: number, row: number, attempts: number, error: unknown, isFallback: boolean): boolean {
@@ -84,7 +84,7 @@ export class DeadLetters {
     const [source, target] = [this.#source.name, this.#target?.name].map(name => JSON.stringify(name));
     const state = code === FULL ? "is full" : code === ENDED ? "has ended" : "cannot be opened";
     const text = `The dead-letter channel ${target} ${state}, so failed messages stay in ${source} for now.`;
-    warnOnce(text, () => text);
+    warnOnce(text);
     return true;
   }
 
@@ -112,7 +112,7 @@ export class DeadLetters {
       this.#target = this.#open(former.name, chosenOptions(former.words));
       this.#targetFailures![Symbol.dispose]();
       this.#targetFailures = new FailureTable(this.#target);
-      former.close();
+      former[Symbol.dispose]();
     } catch (error) {
       // The move fails too, and `reject` reports that.
       if (!(error instanceof StoreError || error instanceof InvalidArgumentError)) throw error;
@@ -122,7 +122,7 @@ export class DeadLetters {
   #open(name: string, options: ChannelOptions | undefined): ChannelCalls {
     const target = ChannelCalls.open(this.#source.structures, name, { ...options, ...QUEUE });
     if (!target.fansOut) return target;
-    target.close();
+    target[Symbol.dispose]();
     throw this.#invalid(`the deadLetter ${JSON.stringify(name)} is a fanout channel`, 'use the mode "queue"');
   }
 

@@ -59,7 +59,7 @@ export function decodeFailure(bytes: Uint8Array): Failure | undefined {
  */
 export class FailureTable implements Disposable {
   readonly #channel: ChannelCalls;
-  /** By the last row that they cover. */
+  /** The parts of the table, by the last row that each covers. */
   readonly #parts = new Map<number, SharedStructure>();
 
   constructor(channel: ChannelCalls) {
@@ -107,7 +107,7 @@ export class FailureTable implements Disposable {
   }
 
   #close(end: number): void {
-    this.#channel.segment.detachAndRelease(this.#parts.get(end)!.buffer);
+    this.#channel.structures.close(this.#parts.get(end));
     this.#parts.delete(end);
   }
 }

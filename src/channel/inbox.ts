@@ -1,7 +1,8 @@
 import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../base/clock.ts";
-import { FreedError, LockTimeoutError, ObjectLostError } from "../base/errors.ts";
+import { LockTimeoutError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
+import { isGone } from "../native/failure.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { gateOf, refsOf } from "../store/access.ts";
@@ -418,7 +419,7 @@ export class Inbox {
     try {
       message.value = this.#valueIn(read(), message);
     } catch (error) {
-      if (error instanceof ObjectLostError || error instanceof FreedError) return false;
+      if (isGone(error)) return false;
       message.error = decodeError(error);
     }
     return this.#settleLarge(message);
@@ -428,7 +429,7 @@ export class Inbox {
     try {
       message.value = this.#valueIn(await this.#store.get(message.ref!), message);
     } catch (error) {
-      if (error instanceof ObjectLostError || error instanceof FreedError) return this.take();
+      if (isGone(error)) return this.take();
       message.error = decodeError(error);
     }
     // If the inbox stopped during the read, its row may belong to another receiver by now.

@@ -40,14 +40,12 @@ export function listChannels(store: Store): ChannelInfo[] {
   const structures = structuresOf(checkStore(store));
   const channels = new Map<string, ChannelInfo>();
   for (const { structure } of inspectorOf(store).objects({ patterns: [prefixOfKind(StructureKind.channel)] })) {
-    const calls = structure?.kind === "channel" ? ChannelCalls.find(structures, structure.name) : undefined;
+    using calls = structure?.kind === "channel" ? ChannelCalls.find(structures, structure.name) : undefined;
     try {
       if (calls !== undefined) channels.set(calls.name, infoOf(calls));
     } catch (error) {
       // It has just been destroyed.
       if (!(error instanceof ChannelEndedError)) throw error;
-    } finally {
-      calls?.close();
     }
   }
   return [...channels.values()].sort((a, b) => (a.name < b.name ? -1 : 1));

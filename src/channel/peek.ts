@@ -4,6 +4,7 @@ import { OptionNames } from "../base/option-names.ts";
 import { TimeSlice } from "../base/time-slice.ts";
 import { DecodeError } from "../codec/index.ts";
 import { QueuedFlag } from "../native/code.ts";
+import { isGone } from "../native/failure.ts";
 import { QueuedRow } from "../native/layout.ts";
 import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
@@ -11,7 +12,7 @@ import { BUNDLE_HEAD_BYTES, contentsOf } from "./bundle.ts";
 import type { ChannelCalls } from "./calls.ts";
 import { type Failure, FailureTable } from "./failures.ts";
 import { ageOf } from "./info.ts";
-import { byDelivery, isGone, listInSteps, type Queued } from "./queued.ts";
+import { byDelivery, listInSteps, type Queued } from "./queued.ts";
 import { TIME_SLICE_MS } from "./timeouts.ts";
 
 /** A message that is still in its channel. */

@@ -1,7 +1,7 @@
 /** Lists the messages in channels without consuming them. */
 
-import { FreedError, ObjectLostError } from "../base/errors.ts";
 import { QueuedFlag } from "../native/code.ts";
+import { isGone } from "../native/failure.ts";
 import { ChannelQuery, QueuedRow, setU64, u64 } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { refsOf, structuresOf, valuesOf } from "../store/access.ts";
@@ -73,10 +73,6 @@ export class Queued {
     const bytes = this.failureBytes(store);
     return bytes && decodeFailure(bytes);
   }
-}
-
-export function isGone(error: unknown): boolean {
-  return error instanceof FreedError || error instanceof ObjectLostError;
 }
 
 /** Returns undefined if `read` finds that its object no longer exists. */

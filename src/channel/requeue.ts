@@ -6,7 +6,6 @@ import { Code } from "../native/code.ts";
 import type { Store } from "../store/store.ts";
 import { ChannelCalls } from "./calls.ts";
 import { FailureTable } from "./failures.ts";
-import { optionsOf } from "./options.ts";
 import { listInOrder } from "./peek.ts";
 import { MESSAGES_PER_CLOCK_READ, TIME_SLICE_MS } from "./timeouts.ts";
 
@@ -36,14 +35,14 @@ export async function requeue(store: Store, channel: ChannelCalls, options?: Req
   if (limit !== Infinity) checkInteger(limit, "limit", 0, Infinity, { store: store.name });
   if (to !== undefined && (typeof to !== "string" || to === channel.name))
     throw invalid(`to is ${showValue(to)}`, "pass the name of another channel");
-  if (!isQueue(channel)) throw invalid("a fanout channel has no dead letters", "call requeue on a dead-letter channel");
+  if (channel.fansOut) throw invalid("a fanout channel has no dead letters", "call requeue on a dead-letter channel");
   using opened = new DisposableStack();
   /** Undefined for a channel that takes no more. Later messages must not overtake the one that it refused. */
   const targets = new Map<string | undefined, ChannelCalls | undefined>([[undefined, undefined]]);
   const targetOf = (name: string | undefined) => {
     if (targets.has(name) || name === channel.name) return targets.get(name);
-    const target = opened.adopt(ChannelCalls.open(channel.structures, name!, undefined), calls => calls.close());
-    return targets.set(name, isQueue(target) ? target : undefined).get(name);
+    const target = opened.use(ChannelCalls.open(channel.structures, name!, undefined));
+    return targets.set(name, target.fansOut ? undefined : target).get(name);
   };
   if (to !== undefined && targetOf(to) === undefined)
     throw invalid(`${JSON.stringify(to)} is a fanout channel`, "requeue to a queue");
@@ -64,8 +63,4 @@ export async function requeue(store: Store, channel: ChannelCalls, options?: Req
     if (target !== undefined) targets.set(target.name, undefined);
   }
   return result;
-}
-
-function isQueue(channel: ChannelCalls): boolean {
-  return optionsOf(channel.words).mode === "queue";
 }

@@ -19,7 +19,7 @@ export interface ChannelReport extends ChannelInfo {
 
 /** Unlike `Channel.open`, doesn't create a channel whose name was misspelt. @throws PlasmidError */
 export function openExistingChannel(store: Store, name: string): Channel {
-  findChannel(store, name).close();
+  findChannel(store, name)[Symbol.dispose]();
   return Channel.open(store, name);
 }
 
@@ -29,13 +29,9 @@ export function channelReports(store: Store): ChannelReport[] {
 
 /** @throws as `openExistingChannel` */
 export function channelReport(store: Store, name: string): ChannelReport {
-  const calls = findChannel(store, name);
-  try {
-    const info = infoOf(calls);
-    return { ...info, deadLetters: countDeadLetters(store, info) };
-  } finally {
-    calls.close();
-  }
+  using calls = findChannel(store, name);
+  const info = infoOf(calls);
+  return { ...info, deadLetters: countDeadLetters(store, info) };
 }
 
 /**
@@ -48,22 +44,18 @@ export async function convertMessages<T>(
   { maxRestoredBytes = Infinity, ...options }: PeekOptions & { maxRestoredBytes?: number },
   convert: (message: EncodedValue) => Promise<T>,
 ): Promise<MessageInfo<T | undefined>[]> {
-  const calls = findChannel(store, name);
-  try {
-    return await peek(store, calls, options, async message => {
-      const ref = message.refIn(store);
-      const isLarge = message.wide(QueuedRow.bytes) > maxRestoredBytes;
-      if (isLarge && inspectorOf(store).objectInfo(ref)?.state === "spilled") return undefined;
-      const lease = store.lease(ref);
-      try {
-        return await convert(valueIn(store, message, lease.value) as EncodedValue);
-      } finally {
-        lease.finish();
-      }
-    });
-  } finally {
-    calls.close();
-  }
+  using calls = findChannel(store, name);
+  return await peek(store, calls, options, async message => {
+    const ref = message.refIn(store);
+    const isLarge = message.wide(QueuedRow.bytes) > maxRestoredBytes;
+    if (isLarge && inspectorOf(store).objectInfo(ref)?.state === "spilled") return undefined;
+    const lease = store.lease(ref);
+    try {
+      return await convert(valueIn(store, message, lease.value) as EncodedValue);
+    } finally {
+      lease.finish();
+    }
+  });
 }
 
 function findChannel(store: Store, name: string): ChannelCalls {
@@ -74,16 +66,12 @@ function findChannel(store: Store, name: string): ChannelCalls {
 }
 
 function countDeadLetters(store: Store, { name, ready, delayed, running }: ChannelInfo): number {
-  const calls = ready + delayed + running === 0 ? undefined : ChannelCalls.find(structuresOf(store), name);
+  using calls = ready + delayed + running === 0 ? undefined : ChannelCalls.find(structuresOf(store), name);
   if (calls === undefined) return 0;
-  try {
-    using table = new FailureTable(calls).open({ creates: false });
-    if (!table.isOpen) return 0;
-    let count = 0;
-    for (const { messages } of listInSteps(store, calls))
-      for (const message of messages) if (message.word(QueuedRow.failure) !== 0) count++;
-    return count;
-  } finally {
-    calls.close();
-  }
+  using table = new FailureTable(calls).open({ creates: false });
+  if (!table.isOpen) return 0;
+  let count = 0;
+  for (const { messages } of listInSteps(store, calls))
+    for (const message of messages) if (message.word(QueuedRow.failure) !== 0) count++;
+  return count;
 }

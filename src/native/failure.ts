@@ -62,6 +62,11 @@ export function failure(
   return new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context, advice);
 }
 
+/** Whether a read failed because its object was freed or evicted. */
+export function isGone(error: unknown): boolean {
+  return error instanceof errors.FreedError || error instanceof errors.ObjectLostError;
+}
+
 /** Whether a write failed for lack of heap space, table slots or file system space. */
 export function isFull(error: unknown): boolean {
   return [errors.StoreFullError, errors.TableFullError, errors.NoSpaceError].some(Class => error instanceof Class);

@@ -2,7 +2,7 @@ import { closeSync, constants, fstatSync, openSync } from "node:fs";
 import { ByteReader } from "../transfer/bytes.ts";
 import { SavedStore } from "../transfer/load.ts";
 import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
-import { STRUCTURES } from "./structures.ts";
+import { checkRecord } from "./records.ts";
 
 /** What a pass over the whole file has found. */
 export interface Verified {
@@ -63,7 +63,7 @@ export class SnapshotFile implements Disposable {
       let records = 0;
       await saved.verify(header => {
         records++;
-        if ("structure" in header) STRUCTURES.check(header.structure);
+        if ("structure" in header) checkRecord(header.structure);
         else if (header.name !== undefined) onName?.(header.name);
       }, onPause);
       this.#verified = { digest: saved.digest, cacheState: saved.cacheState, records };

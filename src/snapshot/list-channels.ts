@@ -9,7 +9,6 @@
 import { ChannelCalls } from "../channel/calls.ts";
 import { ChannelEndedError } from "../channel/errors.ts";
 import { FailureTable } from "../channel/failures.ts";
-import { optionsOf } from "../channel/options.ts";
 import { listAtOnce, listInSteps, type Queued } from "../channel/queued.ts";
 import { QueuedRow } from "../native/layout.ts";
 import { unixMs } from "../runtime/process.ts";
@@ -43,7 +42,10 @@ export function* listForSave(store: Store, held: DisposableStack): Generator<und
   const listings = new Map<string, Listing>();
   const listAll = (after: (listing: Listing) => number) => {
     const all = [...listings.values()];
-    const queries = all.map(each => ({ channel: each.channel, after: isQueue(each) ? after(each) : LAST_ORDER }));
+    const queries = all.map(each => ({
+      channel: each.channel,
+      after: each.channel.fansOut ? LAST_ORDER : after(each),
+    }));
     const answers = listAtOnce(store, queries, EXPECTED_ARRIVALS);
     for (const [i, { channel }] of all.entries()) if (answers[i]!.status !== 0) listings.delete(channel.name);
     return all.map((listing, i) => ({ listing, ...answers[i]!, at: unixMs() })).filter(({ status }) => status === 0);
@@ -57,7 +59,7 @@ export function* listForSave(store: Store, held: DisposableStack): Generator<und
   if (!(yield* openNew(store, listings, held))) return [];
   for (const { listing, order } of listAll(() => LAST_ORDER)) {
     listing.order = order;
-    for (const { messages } of isQueue(listing) ? listInSteps(store, listing.channel) : []) {
+    for (const { messages } of listing.channel.fansOut ? [] : listInSteps(store, listing.channel)) {
       listing.messages.push(...holdFailures(messages.filter(message => message.wide(QueuedRow.order) <= order)));
       yield;
     }
@@ -89,7 +91,7 @@ function* openNew(store: Store, listings: Map<string, Listing>, held: Disposable
     yield;
     const channel = name === undefined || listings.has(name) ? undefined : ChannelCalls.find(structuresOf(store), name);
     if (channel === undefined) continue;
-    held.defer(() => channel.close());
+    held.use(channel);
     held.use(new FailureTable(channel).open({ creates: false }));
     try {
       // This also takes back the messages of dead receivers.
@@ -109,8 +111,4 @@ function* openNew(store: Store, listings: Map<string, Listing>, held: Disposable
     }
   }
   return listings.size > known;
-}
-
-function isQueue({ channel }: Listing): boolean {
-  return optionsOf(channel.words).mode === "queue";
 }

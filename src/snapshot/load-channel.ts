@@ -33,7 +33,7 @@ interface LoadSettings {
 }
 
 /**
- * Appends the saved messages of one channel. The core skips those that it has got before. From the first that finds no
+ * Appends the saved messages of one channel. The core skips those that were restored before. From the first that finds no
  * room, they become dead letters in an overflow channel, so that none is lost and their order is kept.
  */
 export class ChannelLoader implements Disposable {
@@ -54,10 +54,9 @@ export class ChannelLoader implements Disposable {
     this.#signal = signal;
     const suffix = xxHash32(`${save} ${name}`).toString(16);
     this.#overflowName = `${name.slice(0, MAX_PREFIX_LENGTH).toWellFormed()}-overflow-${suffix}`;
-    const existing = onlyIfMissing ? ChannelCalls.find(structures, name) : undefined;
-    existing?.close();
+    using existing = onlyIfMissing ? ChannelCalls.find(structures, name) : undefined;
     if (existing !== undefined) return;
-    // The saved options yield to those of a new release. An existing channel can only get them by choosing them.
+    // The saved options are only defaults, so that the application can state others. An existing channel must adopt them.
     const channel = ChannelCalls.open(structures, name, undefined, options);
     for (const key of OPTION_KEYS) if (options[key] !== channel.options[key]) channel.adopt({ [key]: options[key] });
     this.#target = new Target(store, channel, record, signal);
@@ -108,7 +107,7 @@ export class ChannelLoader implements Disposable {
     const channel = ChannelCalls.open(structuresOf(this.#store), this.#overflowName, { capacity });
     const [name, overflow] = [this.name, this.#overflowName].map(each => JSON.stringify(each));
     const text = `The channel ${name} has no room for all of its saved messages. The rest are in ${overflow}: requeue them from there.`;
-    warnOnce(text, () => text);
+    warnOnce(text);
     return new Target(this.#store, channel, record, this.#signal);
   }
 }
@@ -133,8 +132,8 @@ class Target {
   }
 
   /**
-   * Appends a record's messages after number `added`, and returns the number of the last that the channel has got.
-   * `failure` is for those that have none.
+   * Appends a record's messages after number `added`, and returns the number of the last one that was restored.
+   * `failure` is given to the messages that have none.
    */
   async append(
     record: ChannelRecord,
@@ -154,7 +153,7 @@ class Target {
 
   close(): void {
     this.#failures[Symbol.dispose]();
-    this.channel.close();
+    this.channel[Symbol.dispose]();
   }
 
   /** Stores the messages and their failures, and returns a `plasmid_queued` for each. */

@@ -15,7 +15,7 @@ import { SnapshotFile, withFile } from "./file.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
-import { STRUCTURES } from "./structures.ts";
+import { StructureLoader } from "./structures.ts";
 
 /** The options of `load`. */
 export interface LoadOptions extends SnapshotOptions {
@@ -147,7 +147,7 @@ export async function loadRecords(
   using store = messagesOf(owner);
   using mark = digest === undefined ? undefined : Mark.ofContents(store, digest);
   if (mark?.state === LoadState.DONE) return { ...NOTHING };
-  using restorer = STRUCTURES.restorer(store, saved.header, signal);
+  using restorer = new StructureLoader(store, saved.header, signal);
   const report = (objects: number) => onProgress?.({ objects, bytes: saved.position, totalBytes });
   const objects = await saved.load(store, replace, {
     keepsExisting: !replace && !isVerbatim,

@@ -42,17 +42,17 @@ export class Mark implements Disposable {
     this.#words = new Uint32Array(this.#structure.buffer);
   }
 
-  /** Whatever the file at this canonical path contains now or later. @throws StoreFullError */
+  /** The mark of a canonical path, whatever its file contains now or later. @throws StoreFullError */
   static ofPath(store: Store, path: string): Mark {
     return new Mark(store, nameOf(path));
   }
 
-  /** Processes in different containers may know one file by different paths. @throws StoreFullError */
+  /** The mark of a file's contents. Processes in different containers may know one file by different paths. @throws StoreFullError */
   static ofContents(store: Store, digest: string): Mark {
     return new Mark(store, digest);
   }
 
-  /** The channels and counters of the store with this id, from whichever of its files. @throws StoreFullError */
+  /** The mark for the channels and counters of a saved store, which all of its files share. @throws StoreFullError */
   static ofOrigin(store: Store, origin: string): Mark {
     return new Mark(store, `origin ${xxHash64(origin).toString(16)}`);
   }
@@ -86,29 +86,21 @@ export class Mark implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    structuresOf(this.#store).segment.detachAndRelease(this.#structure.buffer);
+    structuresOf(this.#store).close(this.#structure);
   }
 }
 
 /** Like `Mark.ofPath(…).state`, but creates nothing, so it works in a full store. */
 export function stateOf(store: Store, path: string): LoadState {
-  const structures = structuresOf(store);
-  const structure = structures.open(StructureKind.snapshot, nameOf(path), {
-    bytes: 0,
-    isPersistent: true,
-    isPassive: true,
-  });
-  if (structure === undefined) return LoadState.NONE;
-  const state = Atomics.load(new Uint32Array(structure.buffer), STATE) as LoadState;
-  structures.segment.detachAndRelease(structure.buffer);
-  return state;
+  const read = (buffer: ArrayBuffer) => Atomics.load(new Uint32Array(buffer), STATE) as LoadState;
+  return structuresOf(store).peek(StructureKind.snapshot, nameOf(path), read) ?? LoadState.NONE;
 }
 
 function nameOf(path: string): string {
   return `${basename(path).slice(0, SHOWN_CHARACTERS).toWellFormed()} ${xxHash64(path).toString(16)}`;
 }
 
-/** Waits until no other load of this store runs. A `Lock` would take a `save` from within a load for a deadlock. */
+/** Waits until no other load of this store runs. Not a `Lock`, which reports a deadlock if a load calls `save`. */
 export async function takeTurn(store: Store, signal: AbortSignal | undefined, name = LOCK_NAME): Promise<Disposable> {
   const queue = PermitQueue.of(store, StructureKind.lock, name);
   const request = { low: 0, high: 0, permits: 1, limit: 1 };

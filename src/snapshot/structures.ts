@@ -7,7 +7,7 @@ import type { Restorer, StructureCounts, StructureRecord, Structures } from "../
 import { namesOfKind } from "./find-structures.ts";
 import { ChannelLoader } from "./load-channel.ts";
 import { Mark, takeTurn } from "./marks.ts";
-import { type ChannelRecord, type CounterRecord, checkRecord } from "./records.ts";
+import { type ChannelRecord, type CounterRecord } from "./records.ts";
 import { channelRecords } from "./save-channels.ts";
 
 /** Not the lock of `once`, which the loader may hold already. */
@@ -21,9 +21,7 @@ export const STRUCTURES: Structures = {
     yield* channelRecords(store, save);
     yield* counterRecords(store, save);
   },
-  check: checkRecord,
   count: countRecord,
-  restorer: (store, header, signal) => new StructureLoader(store, header, signal),
 };
 
 function countRecord(fields: Record<string, unknown>, counts: StructureCounts): void {
@@ -36,7 +34,8 @@ function countRecord(fields: Record<string, unknown>, counts: StructureCounts): 
  * Adds a file's messages and counts to what the store has, and does so once, however often the file is loaded. Two files of
  * one store overlap, as do a store and its own file. So all but the first restore only the structures that are missing.
  */
-class StructureLoader implements Restorer {
+export class StructureLoader implements Restorer, Disposable {
+  /** What has been restored so far. */
   readonly counts: StructureCounts = {};
   readonly #store: Store;
   readonly #origin: string;
@@ -98,8 +97,8 @@ function addCounter(store: Store, record: CounterRecord, number: number, journal
   const done = 2n * BigInt(number);
   if (Atomics.load(journal, STEP) >= done) return false;
   const structures = structuresOf(store);
-  const { buffer } = structures.open(StructureKind.counter, record.name, COUNTER_LAYOUT)!;
-  const cell = new BigInt64Array(buffer, 0, 1);
+  const counter = structures.open(StructureKind.counter, record.name, COUNTER_LAYOUT)!;
+  const cell = new BigInt64Array(counter.buffer, 0, 1);
   const wasAdded = Atomics.load(journal, STEP) === done - 1n && seemsAdded(cell, journal[BEFORE]!, value);
   if (!wasAdded) {
     Atomics.store(journal, BEFORE, Atomics.load(cell, 0));
@@ -107,12 +106,12 @@ function addCounter(store: Store, record: CounterRecord, number: number, journal
     Atomics.add(cell, 0, value);
   }
   Atomics.store(journal, STEP, done);
-  structures.segment.detachAndRelease(buffer);
+  structures.close(counter);
   return true;
 }
 
 /**
- * Decides for a loader that died right before or after its addition. Counters take no lock and have no room for a mark,
+ * Whether a loader that died had already added its value. Counters take no lock and have no room for a mark,
  * so only the value can tell. That is certain unless others have changed it by half of `added` since.
  */
 function seemsAdded(cell: BigInt64Array, before: bigint, added: bigint): boolean {
@@ -126,8 +125,6 @@ function createCounter(store: Store, { name, value }: CounterRecord): boolean {
   if (counterValueOf(store, name) !== undefined) return false;
   const structures = structuresOf(store);
   const initial = new Uint8Array(BigInt64Array.of(BigInt(value)).buffer);
-  structures.segment.detachAndRelease(
-    structures.open(StructureKind.counter, name, { ...COUNTER_LAYOUT, initial })!.buffer,
-  );
+  structures.close(structures.open(StructureKind.counter, name, { ...COUNTER_LAYOUT, initial }));
   return true;
 }

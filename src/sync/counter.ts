@@ -95,10 +95,7 @@ export class Counter {
 
 /** Returns a counter's value without creating the counter, or undefined if it does not exist. @throws BadNameError */
 export function counterValueOf(store: Store, name: string): bigint | undefined {
-  const structures = structuresOf(store);
-  const structure = structures.open(StructureKind.counter, name, { bytes: 0, isPersistent: false, isPassive: true });
-  if (structure === undefined) return undefined;
-  const value = Atomics.load(new BigInt64Array(structure.buffer, 0, 1), 0);
-  structures.segment.detachAndRelease(structure.buffer);
-  return value;
+  return structuresOf(store).peek(StructureKind.counter, name, bytes =>
+    Atomics.load(new BigInt64Array(bytes, 0, 1), 0),
+  );
 }

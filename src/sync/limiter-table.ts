@@ -28,12 +28,7 @@ export function openLimiterTable(
 ): LimiterTable {
   const open = (settings: string, bytes: number, more?: { references: number; initial: Uint8Array }) =>
     structures.open(StructureKind.limiter, name, { bytes, isPersistent: false, settings, ...more });
-
-  function hasTable(groups: number): boolean {
-    const table = open(`${windowMs}/${groups}`, 0);
-    if (table !== undefined) structures.segment.detachAndRelease(table.buffer);
-    return table !== undefined;
-  }
+  const hasTable = (groups: number) => structures.has(StructureKind.limiter, name, `${windowMs}/${groups}`);
 
   function openOverflow(settings: string, groups: number): SharedStructure | undefined {
     const initial = new Uint8Array(LimitOverflow.size);

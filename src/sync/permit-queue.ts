@@ -5,14 +5,13 @@ import { isThisProcess, pidLabel } from "../base/process-id.ts";
 import { idText } from "../object/ref.ts";
 import { structuresOf } from "../store/access.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
-import { StructureKind } from "../store/shared/structures.ts";
+import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
+import { kindName } from "../store/structure-name.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";
 import { timeoutOf, type WaitOptions, within } from "../store/wait/wait-options.ts";
 
-const KIND_NAMES = { [StructureKind.lock]: "lock", [StructureKind.semaphore]: "semaphore" } as const;
-
-type PermitKind = keyof typeof KIND_NAMES;
+type PermitKind = (typeof StructureKind)["lock" | "semaphore"];
 
 /** Number of locks and semaphores per store that a thread keeps open even when they are idle. */
 const MIN_OPEN_QUEUES = 256;
@@ -44,6 +43,7 @@ export class PermitQueue {
   readonly store: Store;
   readonly name: string;
   readonly #kind: PermitKind;
+  readonly #structures: SharedStructures;
   #claims!: Claims;
   /** Identifies the lock across all Store instances that have it open. */
   id!: string;
@@ -60,6 +60,7 @@ export class PermitQueue {
     this.store = store;
     this.name = name;
     this.#kind = kind;
+    this.#structures = structuresOf(store);
     this.#open();
   }
 
@@ -89,7 +90,7 @@ export class PermitQueue {
 
   /** Names the lock or semaphore in error messages. */
   get title(): string {
-    return `the ${KIND_NAMES[this.#kind]} ${JSON.stringify(this.name)}`;
+    return `the ${kindName(this.#kind)} ${JSON.stringify(this.name)}`;
   }
 
   get idle(): boolean {
@@ -157,14 +158,14 @@ export class PermitQueue {
       claim = this.#request(request);
       return claim !== undefined;
     };
-    await structuresOf(this.store).until(poll, options, () => this.#timeoutError());
+    await this.#structures.until(poll, options, () => this.#timeoutError());
     return claim!;
   }
 
   release({ claims, row, permits }: Claim): void {
     this.#claimed--;
     claims.release(row, permits);
-    if (this.#callers !== 0) structuresOf(this.store).poll();
+    if (this.#callers !== 0) this.#structures.poll();
   }
 
   #request(request: ClaimRequest): Claim | undefined {
@@ -195,9 +196,8 @@ export class PermitQueue {
   }
 
   #open(): void {
-    const structures = structuresOf(this.store);
-    const structure = structures.open(this.#kind, this.name, { bytes: claimBytes(), isPersistent: false })!;
-    this.#claims = new Claims(structures, structure);
+    const structure = this.#structures.open(this.#kind, this.name, { bytes: claimBytes(), isPersistent: false })!;
+    this.#claims = new Claims(this.#structures, structure);
     this.#row = 0;
     this.id = idText(structure.ref);
   }

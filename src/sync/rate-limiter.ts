@@ -11,15 +11,16 @@ import { idText, refAt } from "../object/ref.ts";
 import { sha256 } from "../runtime/hash.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
+import { type SharedStructures } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
 import { checkCount } from "./arguments.ts";
 import { type LimiterTable, MAX_TABLE_KEYS, openLimiterTable } from "./limiter-table.ts";
 
-/** As many as fit if each has uses in all 15 buckets of its window (`PM_SHARD_MAX_CELLS`). */
+/** The number of keys that fit even if each has uses in all 15 buckets of its window (`PM_SHARD_MAX_CELLS`). */
 const MAX_KEYS = 25_000_000;
 
-/** What a key with one use takes in the fullest table. */
+/** The size of a key with one use, in a table that is as full as possible. */
 const MIN_BYTES_PER_KEY = 21;
 
 /** How often one call may spill or restore, and the least that it spills, so that spill files are not tiny. */
@@ -88,7 +89,8 @@ export class RateLimiter {
   readonly [LOCATION]: string;
   readonly #keys: number | undefined;
   readonly #store: Store;
-  #structures!: LimiterTable;
+  readonly #structures: SharedStructures;
+  #tables!: LimiterTable;
   #clock!: SharedClock;
   #hasWarned = false;
 
@@ -99,6 +101,7 @@ export class RateLimiter {
     this.windowMs = windowOf(options.window);
     this.#keys = keysOf(options.keys);
     this.#store = checkStore(store);
+    this.#structures = structuresOf(store);
     this.name = name;
     this[LOCATION] = store[LOCATION];
     this.#open();
@@ -145,7 +148,7 @@ export class RateLimiter {
   stats(): RateLimiterStats {
     // Any call frees the memory of expired keys, and reopens a limiter that was freed.
     this.#call(LimitAction.PEEK, "", 1);
-    const { table, overflow } = this.#structures;
+    const { table, overflow } = this.#tables;
     const header = new Uint32Array(overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
     return {
       bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes),
@@ -154,7 +157,7 @@ export class RateLimiter {
   }
 
   #resultOf(code: number): RateLimit {
-    const { counts } = structuresOf(this.#store).segment;
+    const { counts } = this.#structures.segment;
     const result = {
       ok: code === 1,
       remaining: counts[Limited.remaining / 4]!,
@@ -172,9 +175,9 @@ export class RateLimiter {
     return code >= 0 ? code : this.#retry(code, action, key, uses);
   }
 
-  // The last attempt makes do without what could not be restored or spilled.
+  // Reopens, restores or spills, as the core asks. The last attempt is FINAL: the core then answers without that memory.
   #retry(failure: number, action: number, key: string, uses: number): number {
-    const { segment } = structuresOf(this.#store);
+    const { segment } = this.#structures;
     const { core, at, counts } = segment;
     let code = failure;
     for (let attempt = 1; code < 0 && attempt <= SPILL.attempts; attempt++) {
@@ -196,10 +199,9 @@ export class RateLimiter {
   }
 
   #callCore(action: number, key: string, uses: number): number {
-    const structures = structuresOf(this.#store);
-    const { core, at } = structures.segment;
-    const bytes = structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : sha256(key));
-    const { table, overflow } = this.#structures;
+    const { core, at } = this.#structures.segment;
+    const bytes = this.#structures.writeKey(key.length <= MAX_UNHASHED_KEY_LENGTH ? key : sha256(key));
+    const { table, overflow } = this.#tables;
     // 0 selects the real clock.
     const time = this.#clock.fakeTime() ?? 0;
     const { limit, windowMs } = this;
@@ -219,10 +221,9 @@ export class RateLimiter {
   }
 
   #open(): void {
-    const structures = structuresOf(this.#store);
-    this.#structures = openLimiterTable(structures, this.name, this.windowMs, this.#keys);
-    const { ref, buffer } = this.#structures.table;
-    const realTime = () => structures.segment.core.plasmid_clock_ms();
+    this.#tables = openLimiterTable(this.#structures, this.name, this.windowMs, this.#keys);
+    const { ref, buffer } = this.#tables.table;
+    const realTime = () => this.#structures.segment.core.plasmid_clock_ms();
     this.#clock = new SharedClock(idText(ref), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
   }
 

@@ -211,7 +211,7 @@ class Saver {
       else await this.#copier.copy(held, false, object => this.#write(object, binding));
       return true;
     } catch (error) {
-      if (!isGone(error)) throw error;
+      if (!isUnreadable(error)) throw error;
       if (this.#store.contains(held)) this.incomplete++;
       return false;
     } finally {
@@ -224,7 +224,7 @@ class Saver {
     try {
       for (const ref of objects) contains.push(await this.#copier.copy(ref, true));
     } catch (error) {
-      if (isGone(error)) return false;
+      if (isUnreadable(error)) return false;
       throw error;
     }
     await this.record({ structure: fields, ...(contains.length > 0 && { contains }) });
@@ -289,7 +289,7 @@ class Saver {
     try {
       return this.#store.holders(ref).find(({ pid, kind }) => pid === 0 && kind === "pin")?.count ?? 0;
     } catch (error) {
-      if (isGone(error)) return 0;
+      if (isUnreadable(error)) return 0;
       throw error;
     }
   }
@@ -303,7 +303,7 @@ function isReadable(state: string | undefined): boolean {
   return state === "sealed" || state === "spilled";
 }
 
-function isGone(error: unknown): boolean {
+function isUnreadable(error: unknown): boolean {
   // A contained object is not sealed if it is a task's pending result, or on another node.
   return [FreedError, ObjectLostError, ObjectNotFoundError, NotSealedError].some(Class => error instanceof Class);
 }

@@ -2,7 +2,6 @@
 
 import type { ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
-import type { StoreHeader } from "./save-format.ts";
 
 export interface StructureRecord {
   /** A map in standard MessagePack. */
@@ -19,21 +18,16 @@ export interface StructureCounts {
   messages?: number;
 }
 
-/** Each `store` has been opened with `openMessages`. */
+/** Produces the records for a save. `store` has been opened with `openMessages`. */
 export interface Structures {
   /** Yields undefined during long stretches without a record. A record's objects are saved before the next is requested. */
-  records(store: Store): Iterable<StructureRecord | undefined> | AsyncIterable<StructureRecord | undefined>;
-  /** Called before anything is loaded. @throws SaveFileError */
-  check(fields: Record<string, unknown>): void;
+  records(store: Store): Iterable<StructureRecord | undefined>;
   /** Adds a record to `counts`. */
   count(fields: Record<string, unknown>, counts: StructureCounts): void;
-  restorer(store: Store, header: StoreHeader, signal?: AbortSignal): Restorer;
 }
 
 /** Restores the records of one file, in order. `number` counts all records of the file, from 1. */
-export interface Restorer extends Disposable {
-  /** What it has restored so far. */
-  readonly counts: StructureCounts;
+export interface Restorer {
   /** Returns false if it left the record out. Gets a record again if the previous loader died during that record. */
   restore(record: StructureRecord, number: number): boolean | Promise<boolean>;
 }

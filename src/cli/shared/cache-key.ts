@@ -1,5 +1,5 @@
 import { cacheNameOf, Entries, storeNameOf } from "../../cache/entries.ts";
-import { type EntryNames, namesAlong } from "../../cache/names.ts";
+import { namesAlong } from "../../cache/names.ts";
 import { NAME_BYTES } from "../../native/layout.ts";
 import { isRefText } from "../../object/ref.ts";
 import type { Store } from "../../store/store.ts";
@@ -41,11 +41,11 @@ export class CacheKey {
   readonly name: string;
   readonly #cache: string;
   readonly #key: string;
-  readonly #spaces: EntryNames[];
+  readonly #namespaces: readonly string[];
 
   constructor(cache: string, key: string, namespaces: readonly string[] = []) {
-    this.#spaces = namesAlong(namespaces);
-    this.name = this.#spaces.at(-1)!.of(key);
+    this.#namespaces = namespaces;
+    this.name = namesAlong(namespaces).at(-1)!.of(key);
     this.#cache = cache;
     this.#key = key;
   }
@@ -62,9 +62,8 @@ export class CacheKey {
 
   /** Extracts the value from the entry's decoded object. @throws Failure if it has expired or was invalidated */
   valueIn(stored: unknown, directory: string | undefined): unknown {
-    const entry = this.#withEntries(directory, (entries, levels) =>
-      entries.validEntry(stored, this.name, this.#key, levels),
-    );
+    using entries = new Entries(this.#cache, { directory });
+    const entry = entries.validEntry(stored, this.name, this.#key, entries.invalidations.levelsOf(this.#namespaces));
     if (entry === undefined) throw this.missing();
     if (!entry.isFresh) report(`the value of ${JSON.stringify(this.#key)} is stale`);
     return entry.value;
@@ -72,20 +71,11 @@ export class CacheKey {
 
   /** Deletes the key as `cache.delete` does. Returns false if it had no value. */
   delete(directory: string | undefined): boolean {
-    return this.#withEntries(directory, (entries, levels) => entries.delete(this.name, this.#key, levels));
+    using entries = new Entries(this.#cache, { directory });
+    return entries.delete(this.name, this.#key, entries.invalidations.levelsOf(this.#namespaces));
   }
 
   missing(): Failure {
     return new Failure(`the cache ${JSON.stringify(this.#cache)} has no value for ${JSON.stringify(this.#key)}`);
-  }
-
-  #withEntries<R>(directory: string | undefined, work: (entries: Entries, levels: number[]) => R): R {
-    const entries = new Entries(this.#cache, { directory });
-    try {
-      const levels = this.#spaces.map(({ prefix }) => entries.invalidations.slotOfNamespace(prefix));
-      return work(entries, levels);
-    } finally {
-      entries.close();
-    }
   }
 }

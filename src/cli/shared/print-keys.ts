@@ -83,52 +83,40 @@ interface ListedKey {
   isStale: boolean | undefined;
 }
 
-interface Selection {
-  directory?: string;
-  prefix?: string;
-  namespace?: string[];
-}
-
 /**
  * Yields the keys in a namespace and in those inside it, in bounded memory. A key that exists throughout is yielded
  * once. Reads each entry, because only that shows whether it has expired or was invalidated.
  *
  * @param store the cache's store, opened with `openMessages`
  */
-async function* keysOf(store: Store, selection: Selection): AsyncGenerator<ListedKey, void> {
-  const { directory, prefix = "", namespace = [] } = selection;
-  const entries = new Entries(cacheOf(store), { directory });
+async function* keysOf(store: Store, options: Options): AsyncGenerator<ListedKey, void> {
+  const { directory, prefix = "", namespace = [] } = options;
+  using entries = new Entries(cacheOf(store), { directory });
   const names = namesAlong(namespace).at(-1)!;
-  const levelsOf = (namespaces: readonly string[]) =>
-    namesAlong(namespaces).map(space => entries.invalidations.slotOfNamespace(space.prefix));
   // The name of an inner namespace starts with its length.
   const patterns = [...names.startsOf(prefix), ...Array.from({ length: 10 }, (_, digit) => names.prefix + digit)];
-  try {
-    for (const rows of inspectorOf(store).pages({ patterns, flags: ScanFlag.BY_NAME })) {
-      for (let row = 0; row < rows.count; row++) {
-        const { name = "" } = rows.names(row);
-        const parsed = parseEntryName(name);
-        if (parsed === undefined || parsed.isError) continue;
-        if (parsed.key !== null && !(parsed.key.startsWith(prefix) && name.startsWith(names.prefix))) continue;
-        const stored = await read(store, name);
-        const key = parsed.key ?? unpackEntry(stored)?.key;
-        if (!key?.startsWith(prefix)) continue;
-        const namespaces = parsed.key !== null ? parsed.namespaces : names.of(key) === name ? namespace : null;
-        if (namespaces === null && namespace.length > 0) continue;
-        const entry = entries.validEntry(stored, name, key, levelsOf(namespaces ?? []));
-        if (entry === undefined && stored !== UNDECODABLE) continue;
-        yield {
-          key,
-          namespaces,
-          bytes: rows.wide(row, ObjectRow.bytes),
-          made: new Date(rows.wide(row, ObjectRow.madeMs)),
-          remainingTtl: entry && Math.max(0, Math.round(entry.freshUntil - entries.clock())),
-          isStale: entry && !entry.isFresh,
-        };
-      }
+  for (const rows of inspectorOf(store).pages({ patterns, flags: ScanFlag.BY_NAME })) {
+    for (let row = 0; row < rows.count; row++) {
+      const { name = "" } = rows.names(row);
+      const parsed = parseEntryName(name);
+      if (parsed === undefined || parsed.isError) continue;
+      if (parsed.key !== null && !(parsed.key.startsWith(prefix) && name.startsWith(names.prefix))) continue;
+      const stored = await read(store, name);
+      const key = parsed.key ?? unpackEntry(stored)?.key;
+      if (!key?.startsWith(prefix)) continue;
+      const namespaces = parsed.key !== null ? parsed.namespaces : names.of(key) === name ? namespace : null;
+      if (namespaces === null && namespace.length > 0) continue;
+      const entry = entries.validEntry(stored, name, key, entries.invalidations.levelsOf(namespaces ?? []));
+      if (entry === undefined && stored !== UNDECODABLE) continue;
+      yield {
+        key,
+        namespaces,
+        bytes: rows.wide(row, ObjectRow.bytes),
+        made: new Date(rows.wide(row, ObjectRow.madeMs)),
+        remainingTtl: entry && Math.max(0, Math.round(entry.freshUntil - entries.clock())),
+        isStale: entry && !entry.isFresh,
+      };
     }
-  } finally {
-    entries.close();
   }
 }
 

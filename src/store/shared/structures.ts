@@ -103,10 +103,23 @@ export class SharedStructures {
   }
 
   /** Whether a structure of this kind and name exists. @throws as `open` */
-  has(kind: StructureKind, name: string): boolean {
-    const structure = this.open(kind, name, { bytes: 0, isPersistent: false });
-    if (structure !== undefined) this.segment.detachAndRelease(structure.buffer);
+  has(kind: StructureKind, name: string, settings?: string): boolean {
+    const structure = this.open(kind, name, { bytes: 0, isPersistent: false, settings });
+    this.close(structure);
     return structure !== undefined;
+  }
+
+  /** Calls `read` with a structure's bytes, even in a full store. Returns undefined if it does not exist. @throws as `open` */
+  peek<T>(kind: StructureKind, name: string, read: (buffer: ArrayBuffer) => T): T | undefined {
+    const structure = this.open(kind, name, { bytes: 0, isPersistent: false, isPassive: true });
+    const result = structure && read(structure.buffer);
+    this.close(structure);
+    return result;
+  }
+
+  /** Detaches a structure's buffer now. Otherwise it keeps the store's memory allocated until it is garbage collected. */
+  close(structure: Pick<SharedStructure, "buffer"> | undefined): void {
+    if (structure !== undefined) this.segment.detachAndRelease(structure.buffer);
   }
 
   /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
