@@ -31,8 +31,9 @@ class Saves extends TestFolder {
 test.each(["16MiB", "4MiB"])("a cache keeps its deletions, tags and times when loaded into %s", async capacity => {
   using saves = new Saves();
   // The saved cache's clock is far from this machine's, as after a reboot.
-  using entries = new Entries("pages", saves.options);
+  const entries = new Entries("pages", saves.options);
   entries.counters.clockLead[0] = 1000 * HOUR;
+  entries[Symbol.dispose]();
   {
     using cache = saves.open();
     cache.set("deleted", 1, { tags: ["deleted"] });

@@ -20,9 +20,10 @@ afterEach(() => {
 /** `leadMs` sets its clock apart from other caches', as a reboot does. */
 function freshCache(leadMs = 0, capacity = "16MiB"): Cache {
   const [name, options] = [freshName(), { directory, capacity, lifetime: "last-close" } as const];
-  using entries = new Entries(name, options);
+  const entries = new Entries(name, options);
   entries.counters.clockLead[0] = leadMs;
   caches.push(Cache.open(name, options));
+  entries[Symbol.dispose]();
   return caches.at(-1)!;
 }
 

@@ -6,24 +6,13 @@ import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "../transfer/bytes.ts";
 import { canonicalPath, replaceFile } from "../transfer/replace-file.ts";
-import { type Saved, saveStore } from "../transfer/save.ts";
+import { type SaveResult, saveStore } from "../transfer/save.ts";
 import { SaveFileError } from "../transfer/save-format.ts";
-import type { StructureCounts } from "../transfer/structures.ts";
 import { SnapshotFile, withFile } from "./file.ts";
 import { LoadState, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { STRUCTURES } from "./structures.ts";
-
-/** What `save` has written. */
-export interface SaveResult extends StructureCounts {
-  /** The number of objects. */
-  objects: number;
-  /** The size of the file. */
-  bytes: number;
-  /** The number of objects left out: those that only a process holds, and those that contain a ref without a value. */
-  left: number;
-}
 
 /**
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
@@ -55,7 +44,7 @@ export interface SaveSettings extends SnapshotOptions {
   isPrivate?: boolean;
 }
 
-export async function saveFile(owner: Store, file: string, settings: SaveSettings): Promise<Saved> {
+export async function saveFile(owner: Store, file: string, settings: SaveSettings): Promise<SaveResult> {
   const { signal, isPrivate } = settings;
   try {
     const path = canonicalPath(file);
@@ -81,7 +70,7 @@ export async function writeSnapshot(
   to: ByteWriter,
   settings: SaveSettings,
   once = false,
-): Promise<Saved> {
+): Promise<SaveResult> {
   const { format, onProgress } = settings;
   using store = messagesOf(owner);
   const { used, diskBytes } = store.stats();

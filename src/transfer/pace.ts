@@ -16,7 +16,7 @@ export class Pace {
   #steps = 0;
 
   /** `onPause` reports progress, and throws to stop the work. */
-  constructor(onPause: () => void = () => {}) {
+  constructor(onPause: () => void) {
     this.#onPause = onPause;
   }
 

@@ -1,6 +1,7 @@
+import { crc32 } from "node:zlib";
 import type { ByteReader } from "./bytes.ts";
 import { type Pace, PIECE_BYTES } from "./pace.ts";
-import { Checksum, decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
+import { decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
 
 /** Enough for an object with 50 million refs. Without a limit, a damaged length would read the whole file into memory. */
 const MAX_HEADER_BYTES = 2 ** 28;
@@ -8,7 +9,8 @@ const MAX_HEADER_BYTES = 2 ** 28;
 /** Reads the records of a saved file: `header`, then the message if it has one, then `end`. @throws SaveFileError */
 export class RecordReader {
   readonly #from: ByteReader;
-  #sum = new Checksum();
+  /** The checksum of the current record so far. */
+  #sum = 0;
   /** The position of the current record. */
   at = 0;
   /** A checksum of the records so far. */
@@ -24,7 +26,7 @@ export class RecordReader {
 
   async header(): Promise<Header> {
     this.at = this.#from.position;
-    this.#sum = new Checksum();
+    this.#sum = 0;
     const length = readWord(this.#buffered(4) ?? (await this.#take(4)));
     if (length > MAX_HEADER_BYTES) throw new SaveFileError(`the record at byte ${this.at} is damaged`);
     return decodeHeader(this.#buffered(length) ?? (await this.#take(length)), this.at);
@@ -42,7 +44,7 @@ export class RecordReader {
     for (let at = 0; at < target.length; at += PIECE_BYTES) {
       const piece = target.subarray(at, at + PIECE_BYTES);
       if ((await this.#from.fill(piece)) < piece.length) throw this.#truncatedError();
-      this.#sum.add(piece);
+      this.#sum = crc32(piece, this.#sum);
       if (pace.isDue()) await pace.pause();
     }
   }
@@ -56,7 +58,7 @@ export class RecordReader {
 
   /** Verifies the record's checksum. */
   async end(): Promise<void> {
-    const expected = this.#sum.value;
+    const expected = this.#sum;
     if (readWord(this.#from.tryTake(4) ?? (await this.#take(4))) !== expected)
       throw new SaveFileError(`the record that ends at byte ${this.position} is damaged`);
     this.digest = (Math.imul(this.digest, 31) + expected) >>> 0;
@@ -79,14 +81,14 @@ export class RecordReader {
 
   #buffered(length: number): Uint8Array | undefined {
     const bytes = this.#from.tryTake(length);
-    if (bytes !== undefined) this.#sum.add(bytes);
+    if (bytes !== undefined) this.#sum = crc32(bytes, this.#sum);
     return bytes;
   }
 
   async #take(length: number): Promise<Uint8Array> {
     const bytes = await this.#from.take(length);
     if (bytes.length < length) throw this.#truncatedError();
-    this.#sum.add(bytes);
+    this.#sum = crc32(bytes, this.#sum);
     return bytes;
   }
 

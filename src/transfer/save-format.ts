@@ -5,7 +5,6 @@
  *   record: length of the header (4 bytes) | header | in-band bytes | buffers | CRC-32 of the record so far (4 bytes)
  */
 
-import { crc32 } from "node:zlib";
 import { isCount } from "../base/arguments.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { decode } from "../codec/index.ts";
@@ -93,15 +92,6 @@ export function unknownStartError(start: Uint8Array, explanation?: string): Save
   return new SaveFileError(
     `the file has format version ${version}, but this release reads version 1: upgrade plasmid-store`,
   );
-}
-
-/** A record's checksum, computed incrementally. */
-export class Checksum {
-  value = 0;
-
-  add(bytes: Uint8Array): void {
-    this.value = crc32(bytes, this.value);
-  }
 }
 
 export function wordOf(value: number): Uint8Array {

@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import { FreedError, NotSealedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
 import { StandardWriter } from "../codec/standard.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
@@ -12,24 +13,19 @@ import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
 import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
 import { Pace, PIECE_BYTES } from "./pace.ts";
-import {
-  Checksum,
-  encodeHeader,
-  type Header,
-  type ObjectHeader,
-  START,
-  type StoreHeader,
-  wordOf,
-} from "./save-format.ts";
+import { encodeHeader, type Header, type ObjectHeader, START, type StoreHeader, wordOf } from "./save-format.ts";
 import type { StructureCounts, StructureRecord, Structures } from "./structures.ts";
 
 /** Names are saved in batches of this size, each in the order of its slots. */
 const BATCH = 1024;
 
-export interface Saved extends StructureCounts {
+/** What `save` has written. */
+export interface SaveResult extends StructureCounts {
+  /** The number of objects. */
   objects: number;
+  /** The size of the file. */
   bytes: number;
-  /** See `SaveResult.left`. */
+  /** The number of objects left out: those that only a process holds, and those that contain a ref without a value. */
   left: number;
 }
 
@@ -54,7 +50,7 @@ interface Root {
 }
 
 /** Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`. */
-export async function saveStore(store: Store, to: ByteWriter, settings: SaveSettings = {}): Promise<Saved> {
+export async function saveStore(store: Store, to: ByteWriter, settings: SaveSettings = {}): Promise<SaveResult> {
   const saver = new Saver(store, to, settings);
   await to.write(START);
   await saver.record({ ...headerOf(store), ...(settings.once && { once: true }) });
@@ -151,7 +147,7 @@ class Saver {
 
   async saveStructures(structures: Structures): Promise<StructureCounts> {
     const counts: StructureCounts = {};
-    for await (const record of structures.records(this.#store)) {
+    for (const record of structures.records(this.#store)) {
       if (record !== undefined && (await this.#saveStructure(record))) structures.count(record.fields, counts);
       if (this.#pace.isDue()) await this.#pace.pause();
     }
@@ -161,22 +157,24 @@ class Saver {
   async record(header: Header, message?: EncodedValue): Promise<void> {
     const to = this.#to;
     const bytes = encodeHeader(this.#encoder, header, message && formatOf(message.inband));
-    const sum = new Checksum();
+    let sum = 0;
     for (const part of [wordOf(bytes.length), bytes, ...(message ? [message.inband, ...message.buffers] : [])]) {
-      if (to.tryWrite(part)) sum.add(part);
-      else await this.#writeInPieces(part, sum);
+      if (to.tryWrite(part)) sum = crc32(part, sum);
+      else sum = await this.#writeInPieces(part, sum);
     }
-    const word = wordOf(sum.value);
+    const word = wordOf(sum);
     if (!to.tryWrite(word)) await to.write(word);
   }
 
-  async #writeInPieces(part: Uint8Array, sum: Checksum): Promise<void> {
+  /** Returns the checksum `sum`, continued over `part`. */
+  async #writeInPieces(part: Uint8Array, sum: number): Promise<number> {
     for (let at = 0; at < part.length; at += PIECE_BYTES) {
       const piece = part.subarray(at, at + PIECE_BYTES);
-      sum.add(piece);
+      sum = crc32(piece, sum);
       await this.#to.write(piece);
       if (this.#pace.isDue()) await this.#pace.pause();
     }
+    return sum;
   }
 
   async #saveBatch(roots: Root[]): Promise<void> {
@@ -308,7 +306,7 @@ function isUnreadable(error: unknown): boolean {
   return [FreedError, ObjectLostError, ObjectNotFoundError, NotSealedError].some(Class => error instanceof Class);
 }
 
-/** An empty draft stands for a thread that uses shared structures, so it is nothing that a user could miss. */
+/** Empty objects don't count: each thread that uses shared structures has an empty draft as its session. */
 function isLeftOut(rows: ObjectRows, row: number): boolean {
   const hasName = rows.word(row, ObjectRow.nameBytes) > 0;
   const isKept = hasName || rows.word(row, ObjectRow.contained) > 0 || isUnnamedRoot(rows, row);
