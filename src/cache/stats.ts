@@ -6,7 +6,7 @@ import type { Store } from "../store/store.ts";
 const ROWS = 128;
 const WORDS = 8;
 const MAX_READS = 10;
-const NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
+export const COUNTER_NAMES = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 /** Word indexes of the counters in a row. Row 0 holds the totals of threads that have closed the cache or died. */
 export const Stat = { HITS: 1, MISSES: 2, STALE: 3, RUNS: 4, WAITS: 5, ERRORS: 6 } as const;
@@ -169,9 +169,9 @@ export function cacheStatsOf(store: Store): CacheStats | undefined {
 }
 
 function add(sum: CacheFigures, counters: CacheFigures): void {
-  for (const name of NAMES) sum[name] += counters[name];
+  for (const name of COUNTER_NAMES) sum[name] += counters[name];
 }
 
 function countersOf(words: ArrayLike<number>): CacheFigures {
-  return Object.fromEntries(NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as unknown as CacheFigures;
+  return Object.fromEntries(COUNTER_NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as unknown as CacheFigures;
 }

@@ -1,12 +1,10 @@
 import { Option } from "commander";
 import { now } from "../../base/clock.ts";
 import { Store } from "../../store/store.ts";
-import { command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
+import { type CommonOptions, command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";
 
-interface Options {
-  directory?: string;
-  json?: true;
+interface Options extends CommonOptions {
   answer?: string;
 }
 

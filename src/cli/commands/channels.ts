@@ -8,11 +8,9 @@ import {
   openExistingChannel,
 } from "../../channel/tools.ts";
 import { toJson } from "../../formats/to-json.ts";
-import type { EncodedValue } from "../../object/item.ts";
 import { openMessages, type Store } from "../../store/store.ts";
-import { withParts } from "../../transfer/stored-parts.ts";
 import { count, Failure, UsageError } from "../shared/command.ts";
-import { decodeObject } from "../shared/decode.ts";
+import { withDecoded } from "../shared/decode.ts";
 import { explainEmpty, heading, jsonText, print, printable, printJson } from "../shared/output.ts";
 import { readableLine } from "../shared/readable.ts";
 import { AS_IS, type StoreOptions, storeCommand, storeNameOf } from "../shared/store-options.ts";
@@ -141,28 +139,15 @@ async function show(store: Store, name: string, options: Options): Promise<void>
   const { state, limit = DEFAULT_LIMIT, offset = 0, json } = options;
   const info = channelReport(store, name);
   const format = json ? (value: unknown) => toJson(value) : readableLine;
-  const messages = await convertMessages(store, name, { state, limit, offset }, message =>
-    formatValue(store, message, format),
-  );
+  // An error takes the place of the text, so that one bad message does not hide the others.
+  const textOf = (message: unknown) => withDecoded(store, message, format).catch((error: Error) => error);
+  const messages = await convertMessages(store, name, { state, limit, offset }, textOf);
   if (messages.length === 0) explainEmpty(`The channel "${name}" has no such message.`);
   else if (!json) print(heading(messageColumns("STATE", "AGE", "DUE IN", "ATTEMPTS", "SIZE", "VALUE")));
   for (const message of messages) print(json ? messageJson(message) : messageLines(message));
   const total = state === undefined ? info.ready + info.running + info.delayed : info[state];
   if (!json && messages.length === limit && total > offset + limit)
     print(`… and ${total - offset - limit} more: use --offset ${offset + limit}`);
-}
-
-/** Formats a message's value. A failure is returned, so that one bad message does not hide the others. */
-async function formatValue(
-  store: Store,
-  message: EncodedValue,
-  format: (value: unknown) => string,
-): Promise<string | Error> {
-  try {
-    return await withParts(store, message, async parts => format(await decodeObject(message, parts)));
-  } catch (error) {
-    return error as Error;
-  }
 }
 
 function messageJson({ value, failure, ...rest }: MessageInfo): string {
@@ -181,13 +166,6 @@ function messageLines({ state, attempts, ageMs, delayMs, bytes, failure, value }
   return `${line}\n${printable(`  from ${source} after ${counted(failure.attempts, "attempt")}: ${reason}`)}`;
 }
 
-function messageColumns(
-  state: string,
-  age: string,
-  due: string,
-  attempts: string,
-  size: string,
-  value: string,
-): string {
-  return `${state.padEnd(7)} ${age.padStart(7)} ${due.padStart(7)} ${attempts.padStart(8)} ${size.padStart(10)}  ${value}`;
+function messageColumns(state: string, age: string, due: string, tries: string, size: string, value: string): string {
+  return `${state.padEnd(7)} ${age.padStart(7)} ${due.padStart(7)} ${tries.padStart(8)} ${size.padStart(10)}  ${value}`;
 }

@@ -8,7 +8,7 @@ import { command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../
 import { interruptible } from "../shared/interrupt.ts";
 import { printJson } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
-import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
+import { AS_IS, openEncoded, type StoreOptions } from "../shared/store-options.ts";
 import { objectLabel } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
@@ -41,9 +41,8 @@ export const cp = command("cp", {
     const { directory, to, as, replace, pin } = options;
     if (to === undefined) throw new UsageError("cp needs --to STORE");
     if (as !== undefined && names.length > 1) throw new UsageError("--as needs exactly one NAME");
-    const openOptions = { directory, ...AS_IS };
-    using from = openMessages(storeNameOf(options), openOptions);
-    using target = openMessages(to, openOptions);
+    using from = openEncoded(options);
+    using target = openMessages(to, { directory, ...AS_IS });
     let bytes = 0;
     using _ = showProgress(`copying to ${to}`, () => ({ bytes }));
     const created: ObjectRef[] = [];

@@ -6,15 +6,13 @@ import { DATA_FORMATS, type DataFormat } from "../../formats/data-formats.ts";
 import { entryAt } from "../../formats/entry.ts";
 import { collectionJson, collectionLines, type JsonOptions, toJson } from "../../formats/to-json.ts";
 import { writeJson } from "../../formats/write-json.ts";
-import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
-import { openMessages, type Store } from "../../store/store.ts";
+import { type Store } from "../../store/store.ts";
 import { prefixOfKind, StructureKind, type StructureName } from "../../store/structure-name.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { counterValueOf } from "../../sync/counter.ts";
-import { withParts } from "../../transfer/stored-parts.ts";
 import {
   CacheKey,
   type CacheOptions,
@@ -24,14 +22,14 @@ import {
   withCacheStore,
 } from "../shared/cache-key.ts";
 import { collect, command, count, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
-import { decodeObject } from "../shared/decode.ts";
+import { withDecoded } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { print, printable, printableLines, report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
-import { AS_IS, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
+import { openEncoded, type StoreOptions } from "../shared/store-options.ts";
 
 const KINDS = {
   json: "as JSON; arrays, tensors, tables, Maps, Sets and dates become their closest JSON equivalent",
@@ -92,12 +90,11 @@ export const get = command("get", {
 for (const [kind, about] of Object.entries(KINDS)) get.option(`--${kind}`, about);
 get.action(async (name: string, options: Options) => {
   const kind = formatOption(KINDS, options);
-  const { directory } = options;
-  using store = openMessages(storeNameOf(withCacheStore(options)), { directory, ...AS_IS });
+  using store = openEncoded(withCacheStore(options));
   const cacheKey = cacheKeyOf(store, name, options);
   // Install no Ctrl-C handler while formatting: a large value blocks the event loop, so the handler could not run.
   const output = async (stored: unknown) => {
-    const whole = cacheKey === undefined ? stored : cacheKey.valueIn(stored, directory);
+    const whole = cacheKey === undefined ? stored : cacheKey.valueIn(stored, options.directory);
     const value = entryAt(whole, options.key ?? []);
     if (options.output === undefined && process.stdout.isTTY && (kind === undefined || kind === "json")) {
       print(kind === "json" ? nearestJson(value, { indent: 2 }) : readable(value, options.depth));
@@ -117,10 +114,7 @@ get.action(async (name: string, options: Options) => {
   const structure = cacheKey === undefined ? structureNamed(store, name) : undefined;
   if (structure !== undefined) return await output(await structureValue(store, structure));
   const lease = await interruptible(signal => leaseOf(store, cacheKey?.name ?? parseTarget(store, name), signal));
-  await lease.use(leased => {
-    const message = leased as EncodedValue;
-    return withParts(store, message, async parts => output(await decodeObject(message, parts)));
-  });
+  await lease.use(message => withDecoded(store, message, output));
 });
 
 /** Returns the cache key that `name` stands for, if any. @throws Failure if the options ask for a key that is missing */

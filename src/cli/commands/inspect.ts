@@ -69,11 +69,6 @@ async function treeOf(file: string, { depth, items, lines, json }: Options): Pro
   }
 }
 
-function* linesOf(tree: MessageTree, collections: readonly CollectionSummary[]): Generator<string> {
-  yield* treeLines(tree);
-  for (const collection of collections) yield* summaryLines(collection);
-}
-
 /** Decodes the message only if it has collections. @throws DecodeError if one of their first entries is damaged */
 async function collectionsOf(inband: Uint8Array, depth: number, items: number): Promise<CollectionSummary[]> {
   if (!mentionsModule(inband, "collections")) return [];
@@ -126,8 +121,11 @@ function* childrenOf(value: unknown): Generator<[step: string, child: unknown]> 
   else if (isPlainObject(value)) for (const key of Object.keys(value)) yield [memberStep(1, key), value[key]];
 }
 
-function* summaryLines({ path, type, size, first }: CollectionSummary): Generator<string> {
-  yield `${path} ${type}, ${grouped(size)} ${size === 1 ? "entry" : "entries"}`;
-  for (const line of first) yield `  ${line}`;
-  if (size > first.length) yield `  … ${grouped(size - first.length)} more`;
+function* linesOf(tree: MessageTree, collections: readonly CollectionSummary[]): Generator<string> {
+  yield* treeLines(tree);
+  for (const { path, type, size, first } of collections) {
+    yield `${path} ${type}, ${grouped(size)} ${size === 1 ? "entry" : "entries"}`;
+    for (const line of first) yield `  ${line}`;
+    if (size > first.length) yield `  … ${grouped(size - first.length)} more`;
+  }
 }

@@ -70,7 +70,7 @@ type Loaded = Omit<LoadResult, "skipped"> & { store: string | undefined };
 const explain = (head: Uint8Array) => explainFormat(head, "save", useCommandFor);
 
 async function loadOnce(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
-  // A store that has loaded the file does not care what has become of it.
+  // If the store has already loaded the file, it may be missing or damaged by now, so try the store first.
   using existing = options.store === undefined ? undefined : openExisting(options.store, options);
   using file = existing === undefined ? SnapshotFile.open(path) : undefined;
   const header = (await file?.read(explain))?.header;
@@ -109,6 +109,7 @@ function loadPipe(path: string, options: Options, signal: AbortSignal): Promise<
   });
 }
 
+/** Calls `load`. If that fails or is interrupted, removes the loaded objects, or the store if it is new. */
 async function loadOrUndo(
   header: StoreHeader,
   options: Options,
@@ -116,11 +117,21 @@ async function loadOrUndo(
   load: (store: Store, settings: LoadSettings) => Promise<LoadResult>,
   cacheState: () => unknown,
 ): Promise<Loaded> {
-  const { store, onObject, undo } = openTarget(options.store ?? header.store, header, options);
+  const { store: name = header.store, directory, replace } = options;
+  const existing = openExisting(name, options);
+  const store = existing ?? create(name, header, options);
+  const loaded: string[] = [];
+  const onObject = existing && ((ref: ObjectRef) => loaded.push(ref.toString()));
+  const undo = () => {
+    if (store.closed) return;
+    // With --replace, free none: the objects they replaced are gone, and a replacement may contain other loaded objects.
+    if (!replace) for (const text of loaded) store.free(ObjectRef.parse(text));
+    store.close();
+    if (existing === undefined) Store.destroy(name, { directory });
+  };
   signal.addEventListener("abort", undo);
   using progress = showSnapshotProgress(`loading ${store.name}`);
   try {
-    const { replace } = options;
     const result = await load(store, { isVerbatim: true, replace, signal, onObject, onProgress: progress.update });
     if (cacheNameOf(store.name) !== undefined) finishCache(store, cacheState());
     store.close();
@@ -139,49 +150,13 @@ function finishCache(store: Store, cacheState: unknown): void {
     );
 }
 
-/** The store being loaded into. */
-interface LoadTarget {
-  store: Store;
-  onObject?(ref: ObjectRef): void;
-  /** Removes the loaded objects, or the store if it is new. */
-  undo(): void;
-}
-
-function openTarget(name: string, header: StoreHeader, options: Options): LoadTarget {
-  const { directory, replace } = options;
-  const existing = openExisting(name, options);
-  if (existing !== undefined) {
-    const loaded: string[] = [];
-    return {
-      store: existing,
-      onObject: ref => loaded.push(ref.toString()),
-      undo() {
-        if (existing.closed) return;
-        // Free the loaded objects that have not been evicted. With --replace, free none: the objects they replaced are
-        // gone, and a replacement may contain other loaded objects.
-        if (!replace) for (const text of loaded) existing.free(ObjectRef.parse(text));
-        existing.close();
-      },
-    };
-  }
-  const store = create(name, header, options);
-  return {
-    store,
-    undo() {
-      if (store.closed) return;
-      store.close();
-      Store.destroy(name, { directory });
-    },
-  };
-}
-
 /** The saved settings are only defaults, so that a service can still state its own. */
 function create(name: string, header: StoreHeader, { directory, capacity, spill }: Options): Store {
   const defaults: CreationDefaults = { [DEFAULTS]: { capacity: header.capacity, maxObjects: header.maxObjects } };
   return openMessages(name, { directory, capacity, spill, ...defaults });
 }
 
-/** The store adopts the flags if nobody has chosen otherwise. */
+/** Opens the store if it exists. It adopts --capacity and --spill, unless a process has stated other values. */
 function openExisting(name: string, { directory, capacity, spill }: Options): Store | undefined {
   try {
     return openMessages(name, { directory, capacity, spill, ...AS_IS });

@@ -4,16 +4,22 @@ import { now, timeoutSignal } from "../../base/clock.ts";
 import { hidePassword } from "../../base/hide-password.ts";
 import { decodeText } from "../../base/text-file.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { command, DIRECTORY_OPTION, Failure, JSON_OPTION, time, UsageError } from "../shared/command.ts";
+import {
+  type CommonOptions,
+  command,
+  DIRECTORY_OPTION,
+  Failure,
+  JSON_OPTION,
+  time,
+  UsageError,
+} from "../shared/command.ts";
 import { print, printable, printJson } from "../shared/output.ts";
 
-interface Options {
+interface Options extends CommonOptions {
   socket?: string;
   url?: string;
   tokenFile?: string;
-  directory?: string;
   timeout?: number;
-  json?: true;
 }
 
 export const ping = command("ping", {
@@ -41,13 +47,8 @@ export const ping = command("ping", {
     if (!ready) process.exitCode = 1;
   });
 
-async function probe({
-  socket,
-  url,
-  tokenFile,
-  directory,
-  timeout = 5000,
-}: Options): Promise<{ address: string; status: number }> {
+async function probe(options: Options): Promise<{ address: string; status: number }> {
+  const { socket, url, tokenFile, directory, timeout = 5000 } = options;
   if (socket !== undefined && url !== undefined) throw new UsageError("ping needs --socket or --url, not both");
   if (url !== undefined && !/^https?:$/.test(URL.parse(url)?.protocol ?? ""))
     throw new UsageError(`--url needs an address such as http://127.0.0.1:8080, not "${hidePassword(url)}"`);
@@ -61,12 +62,7 @@ async function probe({
     const target = new URL(url ?? "http://localhost");
     // Keep the path prefix of a reverse proxy, but not a route that was pasted along with the address.
     target.pathname = target.pathname.replace(/\/(?:healthz|readyz|metrics|v1(?:\/.*)?)?$/, "") + path;
-    const { status } = await fetch(target, {
-      unix,
-      headers,
-      signal,
-      redirect: "manual",
-    });
+    const { status } = await fetch(target, { unix, headers, signal, redirect: "manual" });
     return { address, status };
   } catch (error) {
     throw new Failure(`${address} does not answer: ${reasonOf(error as NodeJS.ErrnoException)}`);

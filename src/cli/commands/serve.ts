@@ -52,12 +52,7 @@ serve
       const resolved = resolveSettings(given);
       if (options.printConfig && options.json) return printJson(shownSettings(given));
       if (options.printConfig) return write(Buffer.from(printableLines(printSettings(given))));
-      const log = new Log(resolved.log, writeError);
-      await run(
-        () => PlasmidServer.start(resolved, log),
-        log,
-        () => resolveSettings(collect()),
-      );
+      await run(resolved, () => resolveSettings(collect()));
     } catch (error) {
       if (error instanceof OccupiedError) throw new Failure(error.message);
       throw error instanceof SettingsError ? new UsageError(error.message) : error;
@@ -69,7 +64,8 @@ function aboutOf({ about, defaultValue }: Setting): string {
 }
 
 /** Starts the server, and resolves once a signal has stopped it. `read` reloads the settings. */
-async function run(start: () => Promise<PlasmidServer>, log: Log, read: () => ServeSettings): Promise<void> {
+async function run(settings: ServeSettings, read: () => ServeSettings): Promise<void> {
+  const log = new Log(settings.log, writeError);
   // Without a listener, writing to a closed log pipe would set the exit code to 1.
   process.stderr.on("error", () => {});
   const signal = Promise.withResolvers<string>();
@@ -77,7 +73,7 @@ async function run(start: () => Promise<PlasmidServer>, log: Log, read: () => Se
   for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => signal.resolve(name));
   const supervisor = new Supervisor();
   // Act on signals only after startup has completed. Exiting halfway would leave the socket file behind.
-  const starting = start();
+  const starting = PlasmidServer.start(settings, log);
   const reload = async () => {
     supervisor.reloading();
     try {

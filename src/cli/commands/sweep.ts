@@ -1,12 +1,10 @@
 import { isAbsolute } from "node:path";
 import { sweepStores } from "../../store/admin/sweep.ts";
-import { collect, command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
+import { type CommonOptions, collect, command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { print, printable, printJson } from "../shared/output.ts";
 
-interface Options {
-  directory?: string;
+interface Options extends CommonOptions {
   spill?: string[];
-  json?: true;
 }
 
 export const sweep = command("sweep", {

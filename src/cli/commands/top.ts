@@ -2,7 +2,7 @@ import { isThisProcess, pidLabel, processKey } from "../../base/process-id.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
-import { type CacheFigures, cacheStatsOf } from "../../cache/stats.ts";
+import { type CacheFigures, COUNTER_NAMES, cacheStatsOf } from "../../cache/stats.ts";
 import { inspectorOf } from "../../store/access.ts";
 import type { ForcedCollections } from "../../store/admin/forced-collections.ts";
 import type { Usage } from "../../store/admin/usage.ts";
@@ -10,7 +10,7 @@ import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import { Store } from "../../store/store.ts";
 import { formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, time, UsageError } from "../shared/command.ts";
-import { Interrupted, interruptible } from "../shared/interrupt.ts";
+import { untilInterrupted } from "../shared/interrupt.ts";
 import { explainEmpty, heading, jsonText, print, printable } from "../shared/output.ts";
 import { Screen } from "../shared/screen.ts";
 import { noStores, type StoreOptions, storeNamesOf, withEachStore } from "../shared/store-options.ts";
@@ -30,8 +30,6 @@ const ORDERS: Record<string, (a: Usage, b: Usage) => number> = {
   age: (a, b) => b.oldestMs - a.oldestMs,
   pid: (a, b) => processKey(a) - processKey(b),
 };
-
-const COUNTERS = ["hits", "misses", "stale", "runs", "waits", "errors"] as const;
 
 export const top = command("top", {
   usage: "[NAME...]",
@@ -73,19 +71,15 @@ async function follow(names: string[], options: Options): Promise<void> {
   // Limit the rate, because each refresh locks the stores.
   const every = Math.max(MIN_INTERVAL_MS, options.every ?? 1000);
   using screen = process.stdout.isTTY && !options.json ? new Screen() : undefined;
-  try {
-    await interruptible(async signal => {
-      while (!signal.aborted) {
-        const text = await textOf(names, options);
-        if (signal.aborted) break;
-        if (screen === undefined) print(text);
-        else screen.show(text);
-        await pause(every, signal);
-      }
-    }, screen?.signal);
-  } catch (error) {
-    if (!(error instanceof Interrupted)) throw error;
-  }
+  await untilInterrupted(async signal => {
+    while (!signal.aborted) {
+      const text = await textOf(names, options);
+      if (signal.aborted) break;
+      if (screen === undefined) print(text);
+      else screen.show(text);
+      await pause(every, signal);
+    }
+  }, screen?.signal);
 }
 
 async function textOf(names: string[], options: Options): Promise<string> {
@@ -143,7 +137,7 @@ function columns(pid: string, kind: string, count: string, size: string, age: st
 }
 
 /** Formats the statistics of caches as tables or JSON Lines. `names` are cache or store names; empty means all. */
-function formatCaches(names: readonly string[], options: { directory?: string; json?: true }): string {
+function formatCaches(names: readonly string[], options: Options): string {
   const stores =
     names.length > 0
       ? names.map(name => (cacheNameOf(name) === undefined ? storeNameOf(name) : name))
@@ -163,10 +157,13 @@ function formatCache(store: Store, json: true | undefined): string | undefined {
   const name = cacheNameOf(store.name)!;
   const { total, processes, evicted, bytes, capacity } = stats;
   if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
-  const row = (what: string, counters: CacheFigures) => [what, ...COUNTERS.map(counter => String(counters[counter]))];
+  const row = (what: string, counters: CacheFigures) => [
+    what,
+    ...COUNTER_NAMES.map(counter => String(counters[counter])),
+  ];
   const rows = [...processes].map(([pid, counters]) => row(pidLabel({ pid, ...counters }), counters));
   const table = printableTable(
-    ["  process", ...COUNTERS],
+    ["  process", ...COUNTER_NAMES],
     [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),
   );
   return `${printable(name)}: ${formatBytes(bytes)} of ${formatBytes(capacity)}, ${evicted} values evicted\n${table}`;

@@ -1,7 +1,7 @@
 import { formatBytes } from "../../base/size-text.ts";
 import type { StoreEvent } from "../../store/wait/events.ts";
 import { collect } from "../shared/command.ts";
-import { Interrupted, interruptible } from "../shared/interrupt.ts";
+import { untilInterrupted } from "../shared/interrupt.ts";
 import { print, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { namespaceNote, objectLabel } from "../shared/text.ts";
@@ -25,17 +25,13 @@ export const watch = storeCommand("watch", {
   .action(async (name: string | undefined, options: Options) => {
     using store = openStore({ ...options, store: name ?? options.store });
     const { kind: kinds, existing } = options;
-    try {
-      await interruptible(async signal => {
-        for await (const event of store.subscribe({ kinds, existing, signal })) {
-          if (options.json) printJson(event);
-          else print(lineOf(event));
-        }
-        signal.throwIfAborted();
-      });
-    } catch (error) {
-      if (!(error instanceof Interrupted)) throw error;
-    }
+    await untilInterrupted(async signal => {
+      for await (const event of store.subscribe({ kinds, existing, signal })) {
+        if (options.json) printJson(event);
+        else print(lineOf(event));
+      }
+      signal.throwIfAborted();
+    });
   });
 
 function lineOf(event: StoreEvent): string {

@@ -3,7 +3,15 @@ import { NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
-import { command, type Description, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "./command.ts";
+import {
+  type CommonOptions,
+  command,
+  type Description,
+  DIRECTORY_OPTION,
+  Failure,
+  JSON_OPTION,
+  UsageError,
+} from "./command.ts";
 import { report } from "./output.ts";
 import { printableTable } from "./text.ts";
 
@@ -12,10 +20,8 @@ const STOP_WAIT_MS = 20_000;
 
 const MAX_PARALLEL_STOPS = 32;
 
-export interface ClusterOptions {
+export interface ClusterOptions extends CommonOptions {
   socket?: string;
-  directory?: string;
-  json?: true;
 }
 
 /** Creates a command that queries the local server about its cluster. */
@@ -31,10 +37,7 @@ function withServerOptions(command: Command): Command {
 }
 
 export function serverOf({ socket, directory }: ClusterOptions): LocalServer {
-  return new LocalServer(undefined, {
-    ...(socket !== undefined && { socket }),
-    ...(directory !== undefined && { directory }),
-  });
+  return new LocalServer(undefined, { socket, directory });
 }
 
 /** Formats a table of nodes. An asterisk marks the local one. */

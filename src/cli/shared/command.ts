@@ -6,8 +6,8 @@ export interface Description {
   usage: string;
   /** One line for the list of commands. */
   summary: string;
-  /** The full description. Defaults to the summary. */
-  about?: string;
+  /** The full description. */
+  about: string;
   /** Complete command lines that can be run verbatim. */
   examples: readonly string[];
 }
@@ -17,8 +17,14 @@ export function command(name: string, { usage, summary, about, examples }: Descr
   return new Command(name)
     .usage(usage)
     .summary(summary)
-    .description(about ?? `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`)
+    .description(about)
     .addHelpText("after", `\nExamples:\n${examples.map(example => `  ${example}\n`).join("")}`.trimEnd());
+}
+
+/** The values of `DIRECTORY_OPTION` and `JSON_OPTION`. */
+export interface CommonOptions {
+  directory?: string;
+  json?: true;
 }
 
 export const JSON_OPTION = ["--json", "print JSON, one value per line"] as const;

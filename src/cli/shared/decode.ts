@@ -1,7 +1,8 @@
 import { Decoder } from "../../codec/index.ts";
 import { loadArrow } from "../../formats/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
-import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
+import { type Store } from "../../store/store.ts";
+import { type PartMessages, referenceTable, withParts } from "../../transfer/stored-parts.ts";
 
 /** Whether a message names a module of this package, or merely contains that text. */
 export function mentionsModule(message: Uint8Array, module: "arrow" | "collections"): boolean {
@@ -23,4 +24,11 @@ export async function decodeObject(message: EncodedValue, parts: PartMessages = 
     decoder.decode(part.inband, part.buffers, part.references),
   );
   return decoder.decode(inband, message.buffers, table);
+}
+
+/** Decodes a stored message with its parts, as `decodeObject` does. The value is valid until `work` settles. */
+export function withDecoded<R>(store: Store, message: unknown, work: (value: unknown) => R | Promise<R>): Promise<R> {
+  return withParts(store, message as EncodedValue, async parts =>
+    work(await decodeObject(message as EncodedValue, parts)),
+  );
 }

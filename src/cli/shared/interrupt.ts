@@ -51,3 +51,13 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
     if (!controller.signal.aborted) for (const [name, handler] of handlers) process.off(name, handler);
   }
 }
+
+/** Like `interruptible`, for a command that runs until Ctrl-C and then succeeds. */
+export async function untilInterrupted(
+  work: (signal: AbortSignal) => Promise<void>,
+  quit?: AbortSignal,
+): Promise<void> {
+  await interruptible(work, quit).catch(error => {
+    if (!(error instanceof Interrupted)) throw error;
+  });
+}

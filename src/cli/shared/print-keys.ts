@@ -6,14 +6,12 @@ import { namesAlong, parseEntryName } from "../../cache/names.ts";
 import { DecodeError } from "../../codec/index.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
-import type { EncodedValue } from "../../object/item.ts";
 import { inspectorOf } from "../../store/access.ts";
-import { openMessages, type Store } from "../../store/store.ts";
-import { withParts } from "../../transfer/stored-parts.ts";
+import { type Store } from "../../store/store.ts";
 import { cacheOf } from "./cache-key.ts";
-import { decodeObject } from "./decode.ts";
+import { withDecoded } from "./decode.ts";
 import { explainEmpty, heading, jsonText, printLines, report } from "./output.ts";
-import { AS_IS, type StoreOptions, storeNameOf } from "./store-options.ts";
+import { openEncoded, type StoreOptions } from "./store-options.ts";
 import { formatAge, keyLabel } from "./text.ts";
 
 interface Options extends StoreOptions {
@@ -36,7 +34,7 @@ const BATCH = 1000;
 
 /** Prints the keys of a cache. Holds at most the limit and one batch of them in memory. */
 export async function printKeys(options: Options): Promise<void> {
-  using store = openMessages(storeNameOf(options), { directory: options.directory, ...AS_IS });
+  using store = openEncoded(options);
   const { sort, json } = options;
   const order = ORDERS[sort ?? (process.stdout.isTTY && !json ? "name" : "")];
   const limit = options.limit ?? (order === undefined ? Infinity : BATCH);
@@ -125,10 +123,7 @@ const UNDECODABLE = Symbol("undecodable");
 /** Returns a packed entry, whose value must not be used, or undefined if it is gone. */
 async function read(store: Store, name: string): Promise<unknown> {
   try {
-    return await store.lease(name).use(leased => {
-      const message = leased as EncodedValue;
-      return withParts(store, message, parts => decodeObject(message, parts));
-    });
+    return await store.lease(name).use(message => withDecoded(store, message, entry => entry));
   } catch (error) {
     if (error instanceof ObjectNotFoundError || error instanceof FreedError) return undefined;
     if (error instanceof DecodeError) return UNDECODABLE;

@@ -1,17 +1,23 @@
 import type { Command } from "commander";
 import { PlasmidError } from "../../base/errors.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
-import { Store } from "../../store/store.ts";
+import { openMessages, Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { CacheKey } from "./cache-key.ts";
-import { command, type Description, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION, UsageError } from "./command.ts";
+import {
+  type CommonOptions,
+  command,
+  type Description,
+  DIRECTORY_OPTION,
+  JSON_OPTION,
+  STORE_OPTION,
+  UsageError,
+} from "./command.ts";
 import { printJson, report } from "./output.ts";
 
 /** Options shared by commands that operate on one store. */
-export interface StoreOptions {
+export interface StoreOptions extends CommonOptions {
   store?: string;
-  directory?: string;
-  json?: true;
 }
 
 /** Creates a command with `--store`, `--directory` and `--json`. */
@@ -63,6 +69,11 @@ export const AS_IS = { mustExist: true, convert: false } as const;
 
 export function openStore(options: StoreOptions): Store {
   return Store.open(storeNameOf(options), { directory: options.directory, ...AS_IS });
+}
+
+/** Like `openStore`, for encoded values; see `openMessages`. */
+export function openEncoded(options: StoreOptions): Store {
+  return openMessages(storeNameOf(options), { directory: options.directory, ...AS_IS });
 }
 
 /** Parses an argument that names an object: a name, a ref, or in a cache's store a key. */

@@ -1,6 +1,7 @@
 import type { ProcessId } from "../../base/process-id.ts";
 import { formatTable } from "../../base/table.ts";
-import type { StructureName } from "../../store/structure-name.ts";
+import { type ObjectInfo } from "../../store/admin/object-info.ts";
+import { type StructureCounts } from "../../transfer/structures.ts";
 import { printable } from "./output.ts";
 
 /** Formats a duration in a single unit: `90 s`, `5 min`, `7 h`. */
@@ -22,12 +23,7 @@ export function namespaceNote({ pidNamespace }: ProcessId): string {
 }
 
 /** Labels an object by its name, by the structure it implements (such as a lock), or by its ref. */
-export function objectLabel(object: {
-  name: string | undefined;
-  structure: StructureName | undefined;
-  ref: string;
-}): string {
-  const { name, structure, ref } = object;
+export function objectLabel({ name, structure, ref }: Pick<ObjectInfo, "name" | "structure" | "ref">): string {
   return printable(structure === undefined ? (name ?? ref) : `${structure.kind} ${structure.name}`);
 }
 
@@ -46,15 +42,7 @@ export function printableTable(headings: readonly string[], rows: readonly (read
 }
 
 /** Describes what a save or load has covered, like "2 objects, 1 counter, 39 messages". */
-export function contentsText({
-  objects,
-  counters,
-  messages,
-}: {
-  objects: number;
-  counters?: number | undefined;
-  messages?: number | undefined;
-}): string {
+export function contentsText({ objects, counters, messages }: StructureCounts & { objects: number }): string {
   const others = [counters && counted(counters, "counter"), messages && counted(messages, "message")];
   return [counted(objects, "object"), ...others.filter(Boolean)].join(", ");
 }
