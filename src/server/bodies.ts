@@ -11,7 +11,7 @@ const MIN_BODIES = 4;
 const MAX_TAGS = 1024;
 
 /** A response body that stays valid until the last response using it has closed. */
-export class SharedBody {
+class SharedBody {
   readonly body: Body;
   readonly etag: string;
   readonly #release: Release;

@@ -5,30 +5,8 @@ import { Segment } from "../native/segment.ts";
 import { holderRows } from "../store/admin/holders.ts";
 import { verifyPayloads } from "../store/admin/payloads.ts";
 import { statsOf } from "../store/admin/stats.ts";
+import { type Report, type SpillThresholds, type StoreConfig } from "./housekeeping-messages.ts";
 import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "./timeouts.ts";
-
-/** Fractions of the capacity at which spilling starts and stops. */
-export interface SpillThresholds {
-  spillFrom: number;
-  spillTo: number;
-}
-
-/** Housekeeping settings for one store. */
-export interface StoreConfig extends SpillThresholds {
-  store: string;
-  directory: string;
-  /** Seconds between full consistency checks; 0 disables them. */
-  checkEvery: number;
-}
-
-export interface HousekeeperListener {
-  /** A consistency check found damage, or could not lock the store. */
-  failed(check: { store: string; reason: string }): void;
-  /** Spilling has begun to fail, for example because this process cannot see the spill directory. */
-  cannotSpill(failure: { store: string; reason: string }): void;
-  /** The store was destroyed, and its housekeeping has stopped. */
-  destroyed(store: string): void;
-}
 
 /** The housekeeper checks whether to spill every SPILL_EVERY ticks, and compacts every COMPACT_EVERY ticks. */
 const SPILL_EVERY = 4;
@@ -44,7 +22,7 @@ export class Housekeeper {
   readonly #segment: Segment;
   readonly #config: StoreConfig;
   readonly #stats = new Uint32Array(Stats.size / 4);
-  readonly #listener: HousekeeperListener;
+  readonly #report: (message: Report) => void;
   readonly #timers: Timeout[] = [];
   #ticks = 0;
   #isSpilling = false;
@@ -52,11 +30,11 @@ export class Housekeeper {
   #nextSumMs = 0;
 
   /** Runs until its thread exits or the store is destroyed. */
-  constructor(config: StoreConfig, listener: HousekeeperListener) {
+  constructor(config: StoreConfig, report: (message: Report) => void) {
     const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 1000, flags: OpenFlag.EXISTING };
     this.#segment = Segment.open(config.directory, config.store, settings);
     this.#config = config;
-    this.#listener = listener;
+    this.#report = report;
     this.#timers.push(startInterval(() => this.#tick(), HOUSEKEEPING_POLL_MS));
     const { checkEvery } = config;
     if (checkEvery > 0)
@@ -85,7 +63,7 @@ export class Housekeeper {
       this.#segment.check(this.#segment.core.plasmid_check(this.#segment.at));
       if (statsOf(this.#segment).checksums !== 0) verifyPayloads(this.#segment);
     } catch (error) {
-      this.#listener.failed({ store: this.#config.store, reason: (error as Error).message });
+      this.#report({ failedCheck: { store: this.#config.store, reason: (error as Error).message } });
     }
   }
 
@@ -113,7 +91,7 @@ export class Housekeeper {
     // A pass spills a limited number of objects, so the next tick may have to continue.
     const code = core.plasmid_spill(at, Math.ceil(used - goal));
     if (code === Code.SPILL && !this.#hasSpillFailed)
-      this.#listener.cannotSpill({ store: this.#config.store, reason: String(core.plasmid_detail()) });
+      this.#report({ failedSpill: { store: this.#config.store, reason: String(core.plasmid_detail()) } });
     this.#hasSpillFailed ||= code === Code.SPILL;
     if (code <= 0) return;
     this.#hasSpillFailed = false;
@@ -151,6 +129,6 @@ export class Housekeeper {
 
   #onDestroyed(): void {
     for (const timer of this.#timers) timer.cancel();
-    this.#listener.destroyed(this.#config.store);
+    this.#report({ destroyedStore: this.#config.store });
   }
 }

@@ -2,7 +2,20 @@ import type { CacheStats } from "../cache/stats.ts";
 import type { ChannelReport } from "../channel/tools.ts";
 import type { Message } from "../rpc/dispatch.ts";
 import type { Converted } from "../transfer/convert.ts";
-import type { SpillThresholds, StoreConfig } from "./housekeeper.ts";
+
+/** Fractions of the capacity at which spilling starts and stops. */
+export interface SpillThresholds {
+  spillFrom: number;
+  spillTo: number;
+}
+
+/** Housekeeping settings for one store. */
+export interface StoreConfig extends SpillThresholds {
+  store: string;
+  directory: string;
+  /** Seconds between full consistency checks; 0 disables them. */
+  checkEvery: number;
+}
 
 /** Where and how often to remove the files that killed processes left behind. */
 export interface Sweep {
@@ -11,33 +24,23 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** A request for a store's channels, or a page of its objects, cache entries or counters. `list` is the query string. */
-interface PageRequest {
-  store: string;
-  list: string;
-  of: "objects" | "entries" | "counters" | "channels";
-}
-
-/** A request for the list of caches. `caches` names the served stores. */
-interface CachesRequest {
-  caches: string[];
-}
-
 /** The metrics that take a scan or another store to read: the served stores' channels, and all caches. */
 export interface Activity {
   channels: (ChannelReport & { store: string })[];
   caches: (Omit<CacheStats, "processes"> & { name: string })[];
 }
 
-/** A request for the `Activity` in the server's directory. `activity` names the served stores. */
-interface ActivityRequest {
-  activity: string[];
-}
-
-export type ListRequest = PageRequest | CachesRequest | ActivityRequest;
+/** A request for a listing, which the thread answers with JSON. */
+export type ListRequest =
+  /** A store's channels, or a page of its objects, cache entries or counters. `list` is the query string. */
+  | { store: string; list: string; of: "objects" | "entries" | "counters" | "channels" }
+  /** The caches in the server's directory. `caches` names the served stores. */
+  | { caches: string[] }
+  /** The `Activity` in the server's directory. `activity` names the served stores. */
+  | { activity: string[] };
 
 /** `memory` is an optional buffer for a large result. */
-export type Listing<Request = ListRequest> = Request & { memory: SharedArrayBuffer | undefined };
+export type Listing = ListRequest & { memory: SharedArrayBuffer | undefined };
 
 /** Work offloaded from a request: evicting an object by name or ref, converting one to an earlier format, or a listing. */
 export type HousekeepingRequest =
@@ -52,9 +55,9 @@ export interface Commands {
   thresholds: { thresholds: SpillThresholds };
   evict: { id: number; store: string; evict: string };
   convert: { id: number; store: string; convert: string; format: number };
-  list: { id: number } & Listing<PageRequest>;
-  caches: { id: number } & Listing<CachesRequest>;
-  activity: { id: number } & Listing<ActivityRequest>;
+  list: { id: number } & Extract<Listing, { list: string }>;
+  caches: { id: number } & Extract<Listing, { caches: string[] }>;
+  activity: { id: number } & Extract<Listing, { activity: string[] }>;
   /** The id of a request whose result is no longer needed. */
   cancel: { cancel: number };
 }
@@ -68,8 +71,11 @@ export type Body = Converted | Uint8Array | number;
 export interface Reports {
   /** Housekeeping for a store cannot start yet. */
   delayed: { delayed: { store: string; reason: string } };
+  /** Spilling has begun to fail, for example because this process cannot see the spill directory. */
   failedSpill: { failedSpill: { store: string; reason: string } };
+  /** A consistency check found damage, or could not lock the store. */
   failedCheck: { failedCheck: { store: string; reason: string } };
+  /** The store was destroyed, and its housekeeping has stopped. */
   destroyedStore: { destroyedStore: string };
   /** The result of a request. */
   id: { id: number; body?: Body; error?: { status: number; code: string; message: string } };

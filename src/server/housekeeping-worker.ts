@@ -11,8 +11,8 @@ import { sweepStores } from "../store/admin/sweep.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Converted, convertMessage, memoryOf } from "../transfer/convert.ts";
-import { Housekeeper, type HousekeeperListener, type StoreConfig } from "./housekeeper.ts";
-import type { Activity, Commands, Report, Sweep } from "./housekeeping-messages.ts";
+import { Housekeeper } from "./housekeeper.ts";
+import { type Activity, type Commands, type Report, type StoreConfig, type Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL_BODY_BYTES } from "./http/send.ts";
 import { cacheTotals, listCaches } from "./list-caches.ts";
@@ -23,22 +23,16 @@ declare const self: Worker;
 
 const report = (message: Report) => self.postMessage(message);
 
-const listener: HousekeeperListener = {
-  failed: failedCheck => report({ failedCheck }),
-  cannotSpill: failedSpill => report({ failedSpill }),
-  destroyed: destroyedStore => report({ destroyedStore }),
-};
-
 let directory: string | undefined;
 const housekeepers = new Map<string, Housekeeper>();
 const running = new Map<number, AbortController>();
 
 function startHousekeeper(config: StoreConfig): void {
   try {
-    housekeepers.set(config.store, new Housekeeper(config, listener));
+    housekeepers.set(config.store, new Housekeeper(config, report));
   } catch (error) {
     if (error instanceof StoreNotFoundError) {
-      listener.destroyed(config.store);
+      report({ destroyedStore: config.store });
       return;
     }
     // The process may be temporarily out of file descriptors or memory. Carry on with the other stores.

@@ -4,7 +4,6 @@ import { idText, type ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { Converted } from "../transfer/convert.ts";
-import type { StoreConfig } from "./housekeeper.ts";
 import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
@@ -40,13 +39,7 @@ export class Housekeeping {
   start(): void {
     const { stores, spill, spillFrom, spillTo, checkEvery } = this.#settings;
     const directory = directoryOf({ directory: this.#settings.directory });
-    const configs: StoreConfig[] = [...new Set(stores)].map(store => ({
-      store,
-      directory,
-      spillFrom,
-      spillTo,
-      checkEvery,
-    }));
+    const configs = [...new Set(stores)].map(store => ({ store, directory, spillFrom, spillTo, checkEvery }));
     const worker = new Worker(
       import.meta.path.startsWith("/$bunfs/")
         ? COMPILED_WORKER_PATH

@@ -2,9 +2,10 @@ import { messageFor } from "../base/advice.ts";
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { isFailedName } from "../cache/names.ts";
-import { type CacheStats, cacheStatsOf } from "../cache/stats.ts";
+import { cacheStatsOf } from "../cache/stats.ts";
 import { inspectorOf } from "../store/access.ts";
 import { openMessages, Store } from "../store/store.ts";
+import { type Activity } from "./housekeeping-messages.ts";
 import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
 
@@ -31,15 +32,13 @@ export async function listCaches(
   return `${JSON.stringify({ caches, omitted: names.length - listed.length })}\n`;
 }
 
-type CacheTotals = Omit<CacheStats, "processes"> & { name: string };
-
 /** Returns the totals of the caches in a directory that can be read now. Unlike `listCaches`, scans no entries. */
-export function cacheTotals(directory: string | undefined, signal: AbortSignal): Promise<CacheTotals[]> {
+export function cacheTotals(directory: string | undefined, signal: AbortSignal): Promise<Activity["caches"]> {
   return finishInTurns(totalSteps(directory), signal);
 }
 
-function* totalSteps(directory: string | undefined): Generator<void, CacheTotals[]> {
-  const caches: CacheTotals[] = [];
+function* totalSteps(directory: string | undefined): Generator<void, Activity["caches"]> {
+  const caches: Activity["caches"] = [];
   for (const name of cacheStores(directory).slice(0, MAX_MONITORED_CACHES)) {
     try {
       using store = openCache(name, directory);

@@ -30,14 +30,7 @@ import { NODE_ROUTES } from "./routes/nodes.ts";
 import { OBJECT_ROUTES } from "./routes/objects.ts";
 import { PREVIEW_ROUTE } from "./routes/preview.ts";
 import { STOP_WORK_ROUTES } from "./routes/stop-work.ts";
-import {
-  CACHE_ROUTES,
-  COUNTERS_ROUTE,
-  HEAP_ROUTE,
-  HISTORY_ROUTE,
-  PROCESSES_ROUTE,
-  STORE_ROUTES,
-} from "./routes/stores.ts";
+import { STORE_ROUTES } from "./routes/stores.ts";
 import { TASK_ROUTES } from "./routes/tasks.ts";
 import { ServedStores } from "./served-stores.ts";
 import { applyReloadable, type ServeSettings } from "./settings/resolve.ts";
@@ -62,13 +55,8 @@ export const ROUTES: readonly ServerRoute[] = [
   OPENAPI_ROUTE,
   ...STORE_ROUTES,
   ...OBJECT_ROUTES,
-  ...CACHE_ROUTES,
   ...CHANNEL_ROUTES,
-  COUNTERS_ROUTE,
-  HEAP_ROUTE,
-  HISTORY_ROUTE,
   PREVIEW_ROUTE,
-  PROCESSES_ROUTE,
   ...TASK_ROUTES,
   ...STOP_WORK_ROUTES,
   ...CLUSTER_ROUTES,
@@ -79,21 +67,17 @@ export const ROUTES: readonly ServerRoute[] = [
 
 /** A running `plasmid serve`. */
 export class PlasmidServer {
-  readonly #log: Log;
   readonly #router: Router<ServerContext>;
   readonly #context: ServerContext;
-  readonly #locks: LockWatch;
   readonly #snapshots: Snapshots | undefined;
   readonly #listeners: Listener[] = [];
   readonly #running = new WaitGroup();
   readonly #stopping = new AbortController();
 
   private constructor(settings: ServeSettings, log: Log, routes: readonly ServerRoute[]) {
-    this.#log = log;
     this.#router = new Router(routes);
-    const housekeeping = new Housekeeping(settings, log);
-    this.#locks = new LockWatch(log);
-    const stores = new ServedStores(settings, log, this.#locks);
+    const locks = new LockWatch(log);
+    const stores = new ServedStores(settings, log, locks);
     const served = stores.names.map(name => stores.get(name));
     if (settings.snapshot !== undefined) this.#snapshots = new Snapshots(served, settings.snapshot, log);
     this.#context = {
@@ -104,8 +88,8 @@ export class PlasmidServer {
       stalls: new StallWatch(settings.stallTimeout),
       bodies: new Bodies(),
       feeds: new EventFeeds(),
-      housekeeping,
-      locks: this.#locks,
+      housekeeping: new Housekeeping(settings, log),
+      locks,
       startedMs: Date.now(),
       node: undefined,
       drain: undefined,
@@ -224,15 +208,19 @@ export class PlasmidServer {
           if (this.#stopping.signal.aborted) throw stoppingError();
         }
         store = path.store;
-        if (store !== undefined) this.#locks.check(store);
+        if (store !== undefined) this.#context.locks.check(store);
         // PUT handlers send 100 Continue themselves, after checking that the body fits.
         if (route.method !== "PUT") sendContinue(request);
         await route.handle({ context: this.#context, request, response, path, query });
       } catch (error) {
-        if (store !== undefined) this.#locks.recordError(store, error);
+        if (store !== undefined) this.#context.locks.recordError(store, error);
         const httpError = httpErrorOf(error);
         if (httpError.status === 500)
-          this.#log.write("request failed", { method: request.method, url: request.url, reason: String(error) });
+          this.#context.log.write("request failed", {
+            method: request.method,
+            url: request.url,
+            reason: String(error),
+          });
         // Reword the error's advice for HTTP users, except on cluster routes: their client is this library itself.
         const isOwn = request.url?.startsWith("/v1/cluster");
         sendError(response, httpError, isOwn ? httpError.message : messageFor(httpError, "http"));

@@ -5,22 +5,18 @@ import { cacheNameOf } from "../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
 import { gateOf, inspectorOf } from "../store/access.ts";
 import type { HeldBytes } from "../store/admin/held-bytes.ts";
+import { type StoreStats } from "../store/admin/stats.ts";
 import type { Store } from "../store/store.ts";
 import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
 
-/** A store's metrics at one point in time. Sizes and totals are those of `StoreStats`. */
-export interface Sample {
+type Sizes = "capacity" | "used" | "diskBytes" | "objects";
+type Totals = "sealedTotal" | "evictedTotal" | "spilledTotal" | "restoredTotal";
+
+/** A store's metrics at one point in time. */
+export interface Sample extends Pick<StoreStats, Sizes | Totals> {
   /** Unix time in milliseconds. */
   time: number;
-  capacity: number;
-  used: number;
-  diskBytes: number;
-  objects: number;
-  sealedTotal: number;
-  evictedTotal: number;
-  spilledTotal: number;
-  restoredTotal: number;
   held: HeldBytes;
   /** The counters of the cache that the store holds, if any. */
   cache: CacheFigures | undefined;

@@ -3,12 +3,11 @@ import { symbols } from "../native/symbols.ts";
 
 /** Sends state and watchdog notifications to systemd (`Type=notify`). No-op when not run by systemd. */
 export class Supervisor {
-  readonly #socket: string | undefined;
+  readonly #socket = process.env.NOTIFY_SOCKET || undefined;
   #timer: Timeout | undefined;
 
-  constructor(environment: Record<string, string | undefined> = process.env) {
-    this.#socket = environment.NOTIFY_SOCKET || undefined;
-    const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = environment;
+  constructor() {
+    const { WATCHDOG_USEC: interval, WATCHDOG_PID: pid } = process.env;
     if (this.#socket === undefined || !Number(interval) || (pid && Number(pid) !== process.pid)) return;
     // Ping twice per watchdog interval, as systemd recommends. If the event loop hangs, the pings stop.
     this.#timer = startInterval(() => this.#send("WATCHDOG=1"), Number(interval) / 2000).unref();

@@ -3,16 +3,10 @@ import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import protocol from "../tasks/protocol.json" with { type: "json" };
 
 /** What the CLI and the server report about this release. Only for display: no compatibility check reads `version`. */
-export interface VersionInfo {
-  readonly version: string;
-  /** The store layout. Processes can share a store only if theirs are equal. */
-  readonly layout: number;
-  /** The newest message format that this release reads and writes. */
-  readonly messageFormat: number;
-}
-
-export const VERSION_INFO: VersionInfo = {
+export const VERSION_INFO = {
   version: packageJson.version,
+  /** The store layout. Processes can share a store only if theirs are equal. */
   layout: protocol.layout,
-  messageFormat: ENVELOPE_FORMAT,
-};
+  /** The newest message format that this release reads and writes. */
+  messageFormat: ENVELOPE_FORMAT as number,
+} as const;

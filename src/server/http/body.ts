@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { formatBytes } from "../../base/size-text.ts";
-import { HttpError } from "./http-error.ts";
+import { badBody, HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 
 /** The Content-Length, or undefined for a chunked body. */
@@ -37,7 +37,7 @@ export function discard(chunk: Uint8Array): void {
 /** Copies a chunk into `to` at offset `at`, frees it, and returns the offset for the next chunk. */
 export function copyChunk(chunk: Uint8Array, to: Uint8Array, at: number): number {
   const end = at + chunk.length;
-  if (end > to.length) throw new HttpError(400, "ERR_PLASMID_BODY", "the body is longer than its Content-Length");
+  if (end > to.length) throw badBody("the body is longer than its Content-Length");
   to.set(chunk, at);
   discard(chunk);
   return end;
@@ -45,8 +45,7 @@ export function copyChunk(chunk: Uint8Array, to: Uint8Array, at: number): number
 
 /** @throws HttpError if `bytes` exceeds the maximum array size */
 export function checkArrayBytes(bytes: number): void {
-  if (bytes > 2 ** 32)
-    throw new HttpError(413, "ERR_PLASMID_BODY", "an array is limited to 4 GiB: split the body into several objects");
+  if (bytes > 2 ** 32) throw badBody("an array is limited to 4 GiB: split the body into several objects", 413);
 }
 
 /**
@@ -100,18 +99,14 @@ export async function forEachChunk(
     });
   } catch (error) {
     if (error instanceof HttpError) throw error;
-    throw new HttpError(
-      stalled ? 408 : 400,
-      "ERR_PLASMID_BODY",
-      stalled ? "the body arrived too slowly" : "the body is not complete",
-    );
+    throw badBody(stalled ? "the body arrived too slowly" : "the body is not complete", stalled ? 408 : 400);
   } finally {
     await paused;
     unwatch();
   }
   const announced = lengthOf(request);
   if (stalled || (announced !== undefined && bytes !== announced)) {
-    throw new HttpError(stalled ? 408 : 400, "ERR_PLASMID_BODY", "the body is not complete");
+    throw badBody("the body is not complete", stalled ? 408 : 400);
   }
 }
 
@@ -131,10 +126,9 @@ export async function readBody(
 ): Promise<Uint8Array> {
   const check = (bytes: number) => {
     if (bytes <= limit) return;
-    throw new HttpError(
-      413,
-      "ERR_PLASMID_BODY",
+    throw badBody(
       `the body is larger than ${formatBytes(limit)}: see --max-body, or send an octet stream, a .npy file or an Arrow stream with a Content-Length`,
+      413,
     );
   };
   check(lengthOf(request) ?? 0);

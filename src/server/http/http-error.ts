@@ -57,6 +57,14 @@ export function badRequest(message: string): HttpError {
   return new HttpError(400, "ERR_PLASMID_INVALID", message);
 }
 
+export function badBody(message: string, status = 400): HttpError {
+  return new HttpError(status, "ERR_PLASMID_BODY", message);
+}
+
+export function notFound(message: string): HttpError {
+  return new HttpError(404, "ERR_PLASMID_NOT_FOUND", message);
+}
+
 export function stoppingError(): HttpError {
   return new HttpError(503, "ERR_PLASMID_STOPPING", "the server is stopping");
 }

@@ -30,27 +30,28 @@ export function isConditional({ headers }: IncomingMessage): boolean {
  *
  * @throws HttpError 412
  */
-export function evaluatePreconditions({ headers, method }: IncomingMessage, current: Validators | undefined): boolean {
+export function evaluatePreconditions(request: IncomingMessage, current: Validators | undefined): boolean {
+  const unmet = unmetPrecondition(request, current);
+  if (unmet === undefined) return false;
+  if (unmet.startsWith("If-None-Match") && (request.method === "GET" || request.method === "HEAD")) return true;
+  throw new HttpError(412, "ERR_PLASMID_MATCH", unmet);
+}
+
+/** Describes the first precondition that is not met, beginning with the name of its header. */
+export function unmetPrecondition({ headers }: IncomingMessage, current: Validators | undefined): string | undefined {
   const { "if-match": required, "if-none-match": excluded } = headers;
   if (required !== undefined) {
-    if (current === undefined) throw failed("If-Match is set, but no object has this name");
+    if (current === undefined) return "If-Match is set, but no object has this name";
     if (!tagsOf(required).some(tag => tag === "*" || current.satisfies(tag)))
-      throw failed("If-Match does not list a current, strong ETag of the object: GET it again");
+      return "If-Match does not list a current, strong ETag of the object: GET it again";
   }
-  if (excluded === undefined || current === undefined) return false;
+  if (excluded === undefined || current === undefined) return undefined;
   const match = tagsOf(excluded).find(tag => tag === "*" || current.isCurrent(tag.replace(/^W\//, "")));
-  if (match === undefined) return false;
-  if (method === "GET" || method === "HEAD") return true;
-  throw failed(
-    match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match lists an ETag of the object",
-  );
+  if (match === undefined) return undefined;
+  return match === "*" ? "If-None-Match is *, and the object exists" : "If-None-Match lists an ETag of the object";
 }
 
 /** Whether the request may only create its resource. */
 export function isCreateOnly({ headers }: IncomingMessage): boolean {
   return headers["if-none-match"] === "*" && headers["if-match"] === undefined;
-}
-
-function failed(message: string): HttpError {
-  return new HttpError(412, "ERR_PLASMID_MATCH", message);
 }

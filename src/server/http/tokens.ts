@@ -1,4 +1,4 @@
-import { timingSafeEqual } from "node:crypto";
+import { hash, timingSafeEqual } from "node:crypto";
 import { readFileSync, type Stats, statSync } from "node:fs";
 import { decodeText } from "../../base/text-file.ts";
 import { SettingsError } from "../settings/settings-error.ts";
@@ -33,7 +33,7 @@ export class Tokens {
         );
       const [, kind = "write", token] = match as unknown as [string, string | undefined, string];
       if (!secrets.has(kind)) secrets.set(kind, token);
-      if (kind !== "node") this.#tokens.push({ access: kind as Access, digest: digestOf(token) });
+      if (kind !== "node") this.#tokens.push({ access: kind as Access, digest: hash("sha256", token, "buffer") });
     }
     this.nodeSecret = secrets.get("node") ?? secrets.get("write");
     if (this.#tokens.length === 0)
@@ -42,7 +42,7 @@ export class Tokens {
 
   /** Returns the access that a token grants, using a constant-time comparison. */
   accessOf(token: string): Access | undefined {
-    const digest = digestOf(token);
+    const digest = hash("sha256", token, "buffer");
     let access: Access | undefined;
     for (const known of this.#tokens) if (timingSafeEqual(known.digest, digest)) access = known.access;
     return access;
@@ -68,10 +68,4 @@ function readSecretFile(file: string): string {
 function isExposed({ uid, mode }: Stats): boolean {
   const isProvisioned = uid === 0 || (mode & 0o200) === 0;
   return (mode & (isProvisioned ? 0o037 : 0o077)) !== 0;
-}
-
-function digestOf(token: string): Uint8Array {
-  const digest = new Uint8Array(32);
-  Bun.SHA256.hash(token, digest);
-  return digest;
 }

@@ -1,6 +1,17 @@
 import type { NodeService } from "../../cluster/node-service.ts";
+import { openMessages, type Store } from "../../store/store.ts";
 import type { ServerCall, ServerContext } from "../context.ts";
 import { HttpError } from "../http/http-error.ts";
+
+/** Returns the store in the request's path. @throws StoreNotFoundError */
+export function storeOf({ context, path }: ServerCall): Store {
+  return context.stores.get(path.store!);
+}
+
+/** Opens that store again, for encoded values. Closing the result releases all that the request has touched. */
+export function openOwn(call: ServerCall): Store {
+  return openMessages(storeOf(call).name, { directory: call.context.settings.directory, mustExist: true });
+}
 
 /** Returns a signal that aborts when the client disconnects. */
 export function disconnectSignal({ response }: ServerCall): AbortSignal {

@@ -13,10 +13,10 @@ import type { UpdateOptions } from "../../store/update/update-options.ts";
 import type { ServerCall } from "../context.ts";
 import { formatOfType, parseBody, typeOf } from "../http/forms.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
-import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
+import { isConditional } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
 import { requestSignal } from "./call.ts";
-import { objectValidators } from "./object-tags.ts";
+import { checkPreconditions } from "./object-tags.ts";
 
 export type Change = (old: unknown) => unknown;
 
@@ -30,11 +30,8 @@ export async function updateName(
 ): Promise<ObjectRef> {
   if (isRefText(name)) throw badRequest("a ref names one immutable version: to change entries, give the name");
   const checked = (old: unknown) => {
-    if (isConditional(call.request)) {
-      // If this is a later version than `old`, the update's put fails and it tries again.
-      const owner = refsOf(store).lookUp(name);
-      evaluatePreconditions(call.request, owner && objectValidators(owner));
-    }
+    // If the name already has a later version than `old`, the put fails and the update tries again.
+    if (isConditional(call.request)) checkPreconditions(call.request, store, name);
     return change(old);
   };
   try {

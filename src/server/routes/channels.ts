@@ -1,11 +1,11 @@
 import { channelReport, convertMessages, openExistingChannel } from "../../channel/tools.ts";
-import { openMessages, type Store } from "../../store/store.ts";
 import { withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
+import { openOwn, storeOf } from "./call.ts";
 import { sendListing, sendReport } from "./send-report.ts";
 
 const PATH = "/v1/stores/{store}/channels";
@@ -22,7 +22,7 @@ export const CHANNEL_ROUTES: readonly ServerRoute[] = [
     about: "Lists the store's channels, with their message counts, receivers, and the age of the oldest message.",
     access: "read",
     answers: { 200: "the channels, by name" },
-    handle: call => sendListing(call, { store: storeNameOf(call), list: "", of: "channels" }),
+    handle: call => sendListing(call, { store: storeOf(call).name, list: "", of: "channels" }),
   },
   {
     method: "GET",
@@ -58,15 +58,6 @@ export const CHANNEL_ROUTES: readonly ServerRoute[] = [
     handle: purge,
   },
 ];
-
-function storeNameOf({ context, path }: ServerCall): string {
-  return context.stores.get(path.store!).name;
-}
-
-/** Opens a separate Store, so that closing it releases all that the request has touched. */
-function openOwn(call: ServerCall): Store {
-  return openMessages(storeNameOf(call), { directory: call.context.settings.directory, mustExist: true });
-}
 
 async function describe(call: ServerCall): Promise<object> {
   const { path, query } = call;

@@ -3,15 +3,18 @@ import { race } from "../../base/race.ts";
 import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { inspectorOf } from "../../store/access.ts";
-import type { ForcedCollections } from "../../store/admin/forced-collections.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
 import type { Activity } from "../housekeeping-messages.ts";
 import { HttpError } from "../http/http-error.ts";
+import { type ServedStores } from "../served-stores.ts";
 import { demandOf, type ResourceDemand } from "../tasks/demand.ts";
 import { ACTIVITY_TIMEOUT_MS } from "../timeouts.ts";
 import { VERSION_INFO } from "../version.ts";
+
+type Series = readonly [labels: Record<string, string | number>, value: number];
+type Metric = readonly [name: string, help: string, value: number | readonly Series[]];
 
 const STORE_METRICS: readonly [stat: keyof StoreStats, name: string, help: string][] = [
   ["capacity", "capacity_bytes", "Size of the heap"],
@@ -47,22 +50,13 @@ function register(registry: Registry, name: string, help: string, value: number 
   for (const [labels, amount] of series) metric.inc(labels, amount);
 }
 
-/** By Prometheus convention, a version is a label of a gauge that is always 1. */
-function addBuildInfo(registry: Registry): void {
-  const { version, layout, messageFormat } = VERSION_INFO;
-  const labels = { version, layout, message_format: messageFormat };
-  const help = "Version, store layout and message format of the server";
-  const options = { name: "plasmid_build_info", help, labelNames: Object.keys(labels), registers: [registry] };
-  new (promClient().Gauge)(options).set(labels, 1);
-}
-
-function addForcedCollections(registry: Registry, stores: ReadonlyMap<string, ForcedCollections[]>): void {
+function addForcedCollections(registry: Registry, stores: ServedStores): void {
   const labelNames = ["store", "pid", "pid_namespace", "generation"];
   const counter = (name: string, help: string) =>
     new (promClient().Counter)({ name: `plasmid_${name}`, help, labelNames, registers: [registry] });
   const counts = counter("forced_collections_total", "Garbage collections that Plasmid forced in a process");
   const times = counter("forced_collection_seconds_total", "Duration of those garbage collections");
-  for (const [store, processes] of stores) {
+  for (const [store, processes] of stores.inspect(store => inspectorOf(store).forcedCollections())) {
     for (const row of processes) {
       const add = (generation: string, count: number, ms: number) => {
         const labels = { store, pid: row.pid, ...(row.elsewhere && { pid_namespace: row.pidNamespace }), generation };
@@ -102,39 +96,32 @@ function addLineage(registry: Registry, { tasks, bytes, recomputed, refused }: L
   add("unrecoverable_results_total", "Lost results that could not be recomputed", refused);
 }
 
-function addTasks(registry: Registry, hosts: ReadonlyMap<string, TaskHost>): void {
-  const reports = [...hosts].map(([store, { progress, actors, scheduler }]) => ({
+function taskMetrics(hosts: ReadonlyMap<string, TaskHost>): Metric[] {
+  const reports = [...hosts].map(([store, host]) => ({
     store,
-    actors,
-    ...progress,
-    ...demandOf(scheduler),
+    actors: host.actors,
+    ...host.progress,
+    ...demandOf(host.scheduler),
   }));
-  const add = (name: string, help: string, read: (report: (typeof reports)[number]) => number) =>
-    register(
-      registry,
-      `plasmid_${name}`,
-      help,
-      reports.map(report => [{ store: report.store }, read(report)]),
-    );
-  add("waiting_tasks", "Tasks not yet assigned to a worker", report => report.waiting);
-  add("running_tasks", "Tasks assigned to a worker", report => report.running);
-  add("finished_tasks_total", "Finished tasks, including failed ones", report => report.done);
-  add("failed_tasks_total", "Tasks that failed or were cancelled", report => report.failed);
-  add("actors", "Live actors", report => report.actors.length);
-  const oldest = "How long the oldest queued task has been ready to start; 0 if there is none";
-  add("oldest_queued_task_age_seconds", oldest, report => report.oldestQueuedMs / 1000);
-
+  const of = (read: (report: (typeof reports)[number]) => number) =>
+    reports.map((report): Series => [{ store: report.store }, read(report)]);
   const byResource = (field: keyof ResourceDemand, labels = {}) =>
     reports.flatMap(({ store, resources }) =>
       Object.entries(resources).map(([resource, demand]): Series => [{ store, resource, ...labels }, demand[field]]),
     );
   const demand = (["queued", "running"] as const).flatMap(state => byResource(state, { state }));
-  register(registry, "plasmid_resource_demand", "Amount of a resource that queued or running tasks need", demand);
-  register(registry, "plasmid_resource_capacity", "Amount of a resource that the server has", byResource("capacity"));
+  const oldest = "How long the oldest queued task has been ready to start; 0 if there is none";
+  return [
+    ["waiting_tasks", "Tasks not yet assigned to a worker", of(report => report.waiting)],
+    ["running_tasks", "Tasks assigned to a worker", of(report => report.running)],
+    ["finished_tasks_total", "Finished tasks, including failed ones", of(report => report.done)],
+    ["failed_tasks_total", "Tasks that failed or were cancelled", of(report => report.failed)],
+    ["actors", "Live actors", of(report => report.actors.length)],
+    ["oldest_queued_task_age_seconds", oldest, of(report => report.oldestQueuedMs / 1000)],
+    ["resource_demand", "Amount of a resource that queued or running tasks need", demand],
+    ["resource_capacity", "Amount of a resource that the server has", byResource("capacity")],
+  ];
 }
-
-type Series = readonly [labels: Record<string, string>, value: number];
-type Metric = readonly [name: string, help: string, value: number | readonly Series[]];
 
 /** Returns the metrics of channels and caches, or none if the housekeeping thread is stopped or stuck. */
 async function activityMetrics({ housekeeping, stores }: ServerContext): Promise<Metric[]> {
@@ -196,23 +183,17 @@ export async function metricsText(context: ServerContext): Promise<string> {
   const { stores, startedMs, node, tasks } = context;
   const registry = new (promClient().Registry)();
   const all = [...stores.stats()];
-  for (const [stat, name, help] of STORE_METRICS)
-    register(
-      registry,
-      `plasmid_${name}`,
-      help,
-      all.map(([store, stats]) => [{ store }, stats[stat]]),
-    );
-  addForcedCollections(
-    registry,
-    stores.inspect(store => inspectorOf(store).forcedCollections()),
-  );
+  const seriesOf = (stat: keyof StoreStats) => all.map(([store, stats]): Series => [{ store }, stats[stat]]);
+  for (const [stat, name, help] of STORE_METRICS) register(registry, `plasmid_${name}`, help, seriesOf(stat));
+  addForcedCollections(registry, stores);
   if (node !== undefined) addCluster(registry, node);
   if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);
-  if (tasks.hosts.size > 0) addTasks(registry, tasks.hosts);
-  for (const [name, help, series] of await activityMetrics(context))
+  for (const [name, help, series] of [...taskMetrics(tasks.hosts), ...(await activityMetrics(context))])
     register(registry, `plasmid_${name}`, help, series);
-  addBuildInfo(registry);
+  // By Prometheus convention, a version is a label of a gauge that is always 1.
+  const { version, layout, messageFormat } = VERSION_INFO;
+  const build: Series = [{ version, layout, message_format: messageFormat }, 1];
+  register(registry, "plasmid_build_info", "Version, store layout and message format of the server", [build]);
   const add = (name: string, help: string, value: number) => register(registry, `process_${name}`, help, value);
   const { user, system } = process.cpuUsage();
   add("start_time_seconds", "Start time of the server, in seconds since the Unix epoch", startedMs / 1000);

@@ -1,10 +1,11 @@
+import type { IncomingMessage } from "node:http";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { Body, Offer } from "../http/forms.ts";
-import type { Validators } from "../http/preconditions.ts";
+import { evaluatePreconditions, type Validators } from "../http/preconditions.ts";
 
 /** Resolves a name or ref string to a ref, without protecting the object from eviction. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {
@@ -54,6 +55,12 @@ export function objectValidators(ref: ObjectRef): Validators {
   const isOwn = (tag: string) => tag === `"${id}"` || tag.startsWith(`"${id}-`);
   // Also accept the bare id, which earlier releases used as the ETag. A compressing proxy may have added `W/`.
   return { satisfies: tag => isOwn(tag) || tag === `W/"${id}"`, isCurrent: isOwn };
+}
+
+/** Evaluates the preconditions of a request that rebinds a name, against its current object. @throws HttpError */
+export function checkPreconditions(request: IncomingMessage, store: Store, name: string): void {
+  const owner = refsOf(store).lookUp(name);
+  evaluatePreconditions(request, owner && objectValidators(owner));
 }
 
 /** Returns the ETag checks for a GET whose response would have this `etag`. */

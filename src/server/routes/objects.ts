@@ -15,13 +15,13 @@ import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
-import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
+import { evaluatePreconditions, isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
 import { flag, seconds } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
-import { requestSignal } from "./call.ts";
+import { requestSignal, storeOf } from "./call.ts";
 import { updateName } from "./change-entries.ts";
-import { formTag, lookUp, objectValidators } from "./object-tags.ts";
+import { checkPreconditions, formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { hasRecords, putRecords } from "./put-records.ts";
 import { sendObject } from "./send-object.ts";
@@ -87,7 +87,7 @@ async function fetchAndSend(call: ServerCall, store: Store, text: string): Promi
 
 /** Handles a GET of an object. Not async, so that a small object's headers and body go out in one system call. */
 function read(call: ServerCall): Promise<void> | undefined {
-  const store = call.context.stores.get(call.path.store!);
+  const store = storeOf(call);
   const name = targetOf(call);
   if (isRemote(call, store, name)) return fetchAndSend(call, store, name);
   const arriving = waitForObject(call, store, name);
@@ -95,24 +95,18 @@ function read(call: ServerCall): Promise<void> | undefined {
 }
 
 async function write(call: ServerCall): Promise<void> {
-  const { request, response, context, query } = call;
+  const { request, response, query } = call;
   const isRecords = hasRecords(call);
   checkContent(request, isRecords ? "gzip" : undefined);
-  const store = context.stores.get(call.path.store!);
+  const store = storeOf(call);
   const name = targetOf(call);
   const onlyNew = isCreateOnly(request);
   const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
   const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
   const hasCondition = isConditional(request) && !onlyNew;
-  const check = (owner: ObjectRef | undefined) => evaluatePreconditions(request, owner && objectValidators(owner));
   const condition = (): PutCondition => {
     const owner = refsOf(store).lookUp(name);
-    try {
-      check(owner);
-      return stillBoundTo(owner);
-    } catch {
-      return NEVER;
-    }
+    return unmetPrecondition(request, owner && objectValidators(owner)) === undefined ? stillBoundTo(owner) : NEVER;
   };
   // Only a replacing put needs the condition. Without `replace`, the store already rejects a name that is taken.
   const options = {
@@ -122,7 +116,7 @@ async function write(call: ServerCall): Promise<void> {
     [CONDITION]: hasCondition && replace ? condition : undefined,
   } satisfies ConditionalPutOptions;
   // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
-  if (hasCondition) check(refsOf(store).lookUp(name));
+  if (hasCondition) checkPreconditions(request, store, name);
   let ref: ObjectRef;
   let warning: string | undefined;
   try {
@@ -130,7 +124,7 @@ async function write(call: ServerCall): Promise<void> {
     else ref = await putBody(call, store, options);
   } catch (error) {
     if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
-    if (hasCondition && error instanceof NameTakenError) check(refsOf(store).lookUp(name));
+    if (hasCondition && error instanceof NameTakenError) checkPreconditions(request, store, name);
     throw error;
   }
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
@@ -150,7 +144,7 @@ async function removeEntries(call: ServerCall, store: Store): Promise<void> {
 }
 
 function remove(call: ServerCall): Promise<void> | undefined {
-  const store = call.context.stores.get(call.path.store!);
+  const store = storeOf(call);
   if (call.query.has("key")) return removeEntries(call, store);
   const text = checkedTargetOf(call, store);
   let freed: boolean;
@@ -295,7 +289,7 @@ function routesFor(path: string): ServerRoute[] {
         access: "write",
         answers: { 204: "done", 412: UNMET, ...errors },
         async handle(call) {
-          const store = call.context.stores.get(call.path.store!);
+          const store = storeOf(call);
           await act(store, checkedTargetOf(call, store), call.context);
           call.response.writeHead(204).end();
         },
@@ -306,7 +300,7 @@ function routesFor(path: string): ServerRoute[] {
 
 async function listOrRead(call: ServerCall): Promise<void> {
   if (call.query.has("name")) return await read(call);
-  const store = call.context.stores.get(call.path.store!).name;
+  const store = storeOf(call).name;
   await sendListing(call, { store, list: String(call.query), of: "objects" });
 }
 

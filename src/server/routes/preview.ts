@@ -5,17 +5,18 @@ import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, structuresOf } from "../../store/access.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
-import { openMessages, type Store } from "../../store/store.ts";
+import { type Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
 import { counterValueOf } from "../../sync/counter.ts";
 import { partRefsOf, withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
-import { badRequest, HttpError } from "../http/http-error.ts";
+import { badRequest, notFound } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
 import type { Preview } from "../preview/types.ts";
 import { finishInTurns } from "../turns.ts";
+import { openOwn, storeOf } from "./call.ts";
 import { objectValidators } from "./object-tags.ts";
 import { sendReport } from "./send-report.ts";
 
@@ -58,16 +59,15 @@ export const PREVIEW_ROUTE: ServerRoute = {
   handle: call => sendReport(call, () => describe(call)),
 };
 
-async function describe({ context, request, path, query }: ServerCall): Promise<object> {
-  const store = context.stores.get(path.store!);
+async function describe(call: ServerCall): Promise<object> {
+  const { request, query } = call;
+  const store = storeOf(call);
   const name = query.get("name");
   if (name === null || name === "") throw badRequest("name the object: ?name=NAME");
-  // Use a separate Store and close it afterwards, so that previewing an object does not leave it held.
-  const open = () => openMessages(store.name, { directory: context.settings.directory, mustExist: true });
-  const ref = isRefText(name) ? ObjectRef.parse(name) : find(open, name);
+  const ref = isRefText(name) ? ObjectRef.parse(name) : find(call, name);
   const holders = store.holders(ref);
   const object = inspectorOf(store).objectInfo(ref);
-  if (object === undefined) throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", "the object is gone");
+  if (object === undefined) throw notFound("the object is gone");
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
   const creator = processId(object.creator, object.creatorNamespace);
@@ -75,13 +75,13 @@ async function describe({ context, request, path, query }: ServerCall): Promise<
   const containers = object.contained === 0 ? [] : await finishInTurns(inspectorOf(store).containerSteps(ref));
   const containedIn = relatedOf(store, containers);
   if (object.structure !== undefined) {
-    using own = open();
+    using own = openOwn(call);
     return { object, holders, contains: [], containedIn, value: previewStructure(own, object.structure) };
   }
   const staysOnDisk = (info: ObjectInfo | undefined) =>
     info?.state === "spilled" && info.bytes > MAX_RESTORED_BYTES && !flag(query, "restore");
   if (staysOnDisk(object)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
-  using messages = open();
+  using messages = openOwn(call);
   const lease = messages.lease(ref);
   try {
     const message = lease.value as EncodedValue;
@@ -105,10 +105,9 @@ function previewStructure(store: Store, { kind, name }: StructureName): Preview 
   return value === undefined ? { kind: "structure" } : { kind: "counter", value: String(value) };
 }
 
-function find(open: () => Store, name: string): ObjectRef {
-  using store = open();
+function find(call: ServerCall, name: string): ObjectRef {
+  using store = openOwn(call);
   const ref = store.find(name);
-  if (ref === undefined)
-    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", `nothing has the name ${JSON.stringify(name)}`);
+  if (ref === undefined) throw notFound(`nothing has the name ${JSON.stringify(name)}`);
   return ObjectRef.parse(ref.toString());
 }

@@ -16,7 +16,7 @@ import type { Tensor } from "../../tensor/tensor.ts";
 import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, copyChunk, forEachChunk, lengthOf, readBody } from "../http/body.ts";
 import { ARROW, ARROW_FILE, asBodyOf, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
-import { HttpError } from "../http/http-error.ts";
+import { badBody, HttpError } from "../http/http-error.ts";
 import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 
@@ -149,10 +149,9 @@ function memoryFor({ context }: ServerCall, body: Uint8Array, convertedBytes: nu
   const { maxBody } = context.settings;
   const larger = Math.max(body.length, convertedBytes);
   if (larger <= maxBody) return body.length + convertedBytes;
-  throw new HttpError(
-    413,
-    "ERR_PLASMID_BODY",
+  throw badBody(
     `the Arrow body must be converted and has ${formatBytes(larger)}, more than ${formatBytes(maxBody)}: see --max-body, or send it uncompressed and little-endian, with a Content-Length`,
+    413,
   );
 }
 
@@ -220,7 +219,7 @@ class Header {
     this.#needed = asBodyOf(NPY, head, () => npyHeaderEnd(head, this.bodyBytes));
     if (this.#needed > this.limit) {
       const message = `the header of the .npy file is larger than ${formatBytes(this.limit)}: see --max-body`;
-      throw new HttpError(413, "ERR_PLASMID_BODY", message);
+      throw badBody(message, 413);
     }
     if (this.#bytes < this.#needed) return undefined;
     this.#chunks.length = 0;

@@ -19,7 +19,7 @@ import type { Store } from "../../store/store.ts";
 import type { ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerCall } from "../context.ts";
 import { ARROW_FILE, asBodyOf, formatOfType, howToSend, JSON_LINES, typeOf } from "../http/forms.ts";
-import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";
+import { badBody, badRequest, HttpError, stoppingError } from "../http/http-error.ts";
 import { flag } from "../http/query.ts";
 import { TIME_SLICE_MS } from "../timeouts.ts";
 import { disconnectSignal } from "./call.ts";
@@ -145,11 +145,7 @@ function notOneEntry(warning?: string): HttpError {
   );
 }
 
-function badBody(message: string): HttpError {
-  return new HttpError(400, "ERR_PLASMID_BODY", message);
-}
-
 function tooLarge(limit: number): HttpError {
   const message = `the body expands to more than ${formatBytes(limit)}: see --max-body, or use plasmid put`;
-  return new HttpError(413, "ERR_PLASMID_BODY", message);
+  return badBody(message, 413);
 }

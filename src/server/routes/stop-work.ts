@@ -8,7 +8,7 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { isFinal } from "../../tasks/state-machine/job.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
-import { badRequest, HttpError } from "../http/http-error.ts";
+import { badRequest, notFound } from "../http/http-error.ts";
 import { sendJson } from "../http/send.ts";
 import { ACTOR_SEARCH_TIMEOUT_MS, CANCEL_WAIT_MS } from "../timeouts.ts";
 
@@ -74,7 +74,7 @@ async function cancelTask(call: ServerCall): Promise<void> {
   if (job === undefined) {
     const elsewhere = host.placement === undefined ? "" : ". Only its own node and the one that runs it know a task";
     const what = `there is no unfinished task ${idText(result)} on this server${elsewhere}`;
-    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", what);
+    throw notFound(what);
   }
   const first = job.call.results[0]!;
   const named = { id: idText(first), task: withoutFingerprints(job.call.task) };
@@ -109,7 +109,7 @@ async function findActor(
   const found = await race(placement?.findActor(key), { timeoutMs: ACTOR_SEARCH_TIMEOUT_MS, onTimeout });
   if (found === undefined) {
     const elsewhere = placement === undefined ? "" : ". An ID is valid only on the actor's own node";
-    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", `there is no actor with the name or ID ${quoted}${elsewhere}`);
+    throw notFound(`there is no actor with the name or ID ${quoted}${elsewhere}`);
   }
   const node = found.node!;
   return {

@@ -8,16 +8,19 @@ import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
-import { HttpError } from "../http/http-error.ts";
+import { notFound } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_LISTED_CACHES } from "../list-caches.ts";
 import { EVENT_HEARTBEAT_MS, HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { finishInTurns } from "../turns.ts";
-import { requestSignal } from "./call.ts";
+import { requestSignal, storeOf } from "./call.ts";
 import { PAGING, sendListing, sendReport } from "./send-report.ts";
 
-const storeOf = ({ context, path }: ServerCall) => context.stores.get(path.store!);
+const MAX_PARTS = 16_384;
+const DEFAULT_PARTS = 1024;
+const MAX_COMMAND_LENGTH = 1000;
+
 const holderRowsOf = (call: ServerCall) => finishInTurns(inspectorOf(storeOf(call)).holderSteps());
 
 function reportRoute(about: string, path: string, build: (call: ServerCall) => unknown): ServerRoute {
@@ -73,9 +76,6 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     answers: { 200: "the events, until the client closes" },
     handle: sendEvents,
   },
-];
-
-export const CACHE_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/caches",
@@ -94,48 +94,50 @@ export const CACHE_ROUTES: readonly ServerRoute[] = [
     answers: { 200: "the entries, and the cursor of the next page", 404: "the store is not served, or is not a cache" },
     handle: listEntries,
   },
+  {
+    method: "GET",
+    path: "/v1/stores/{store}/counters",
+    about: "Lists the store's counters, a page at a time. Their values are decimal strings.",
+    access: "read",
+    query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING],
+    answers: { 200: "the counters, and the cursor of the next page" },
+    handle: call => sendListing(call, { store: storeOf(call).name, list: String(call.query), of: "counters" }),
+  },
+  {
+    ...reportRoute(
+      "Divides the heap into equal parts and returns the held and evictable bytes in each.",
+      "heap",
+      heapOf,
+    ),
+    query: [
+      { name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" },
+    ],
+  },
+  {
+    ...reportRoute(
+      `Returns the store's current metrics, and those of the last hour at intervals of ${HISTORY_INTERVAL_MS / 1000} seconds.`,
+      "history",
+      historyOf,
+    ),
+    query: [{ name: "since", about: "only samples after this Unix time, in milliseconds", type: "integer" }],
+  },
+  reportRoute(
+    "Lists the processes that have the store open, with their command lines, holds, waits and forced garbage collections.",
+    "processes",
+    processesOf,
+  ),
 ];
 
 function listEntries(call: ServerCall): Promise<void> {
-  const store = call.context.stores.get(call.path.store!).name;
-  if (cacheNameOf(store) === undefined)
-    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", `the store "${store}" is not a cache: see /v1/caches`);
+  const store = storeOf(call).name;
+  if (cacheNameOf(store) === undefined) throw notFound(`the store "${store}" is not a cache: see /v1/caches`);
   return sendListing(call, { store, list: String(call.query), of: "entries" });
 }
-
-export const COUNTERS_ROUTE: ServerRoute = {
-  method: "GET",
-  path: "/v1/stores/{store}/counters",
-  about: "Lists the store's counters, a page at a time. Their values are decimal strings.",
-  access: "read",
-  query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING],
-  answers: { 200: "the counters, and the cursor of the next page" },
-  handle: call => sendListing(call, { store: storeOf(call).name, list: String(call.query), of: "counters" }),
-};
-
-const MAX_PARTS = 16_384;
-const DEFAULT_PARTS = 1024;
-
-export const HEAP_ROUTE: ServerRoute = {
-  ...reportRoute("Divides the heap into equal parts and returns the held and evictable bytes in each.", "heap", heapOf),
-  query: [
-    { name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" },
-  ],
-};
 
 function heapOf(call: ServerCall): Promise<unknown> {
   const parts = wholeNumber(call.query, "parts", DEFAULT_PARTS, MAX_PARTS);
   return finishInTurns(inspectorOf(storeOf(call)).heapMapSteps(parts));
 }
-
-export const HISTORY_ROUTE: ServerRoute = {
-  ...reportRoute(
-    `Returns the store's current metrics, and those of the last hour at intervals of ${HISTORY_INTERVAL_MS / 1000} seconds.`,
-    "history",
-    historyOf,
-  ),
-  query: [{ name: "since", about: "only samples after this Unix time, in milliseconds", type: "integer" }],
-};
 
 async function historyOf({ context, path, query }: ServerCall): Promise<object> {
   const since = wholeNumber(query, "since", 0, Number.MAX_SAFE_INTEGER, 0);
@@ -143,14 +145,6 @@ async function historyOf({ context, path, query }: ServerCall): Promise<object> 
   const current = await history.current();
   return { intervalMs: HISTORY_INTERVAL_MS, samples: history.after(since), current };
 }
-
-const MAX_COMMAND_LENGTH = 1000;
-
-export const PROCESSES_ROUTE = reportRoute(
-  "Lists the processes that have the store open, with their command lines, holds, waits and forced garbage collections.",
-  "processes",
-  processesOf,
-);
 
 async function processesOf(call: ServerCall): Promise<object> {
   const holders = holdersOf(await holderRowsOf(call));
@@ -171,8 +165,8 @@ async function processesOf(call: ServerCall): Promise<object> {
 
 /** Streams a store's events until the client disconnects. A slow client gets a `gap` instead of unbounded buffering. */
 async function sendEvents(call: ServerCall): Promise<void> {
-  const { context, path, request, response } = call;
-  const store = context.stores.get(path.store!);
+  const { context, request, response } = call;
+  const store = storeOf(call);
   // `stats()` throws if the store was destroyed. Check that now, because no error can be sent after the headers.
   store.stats();
   const last = /^\d+$/.exec(String(request.headers["last-event-id"]))?.[0];

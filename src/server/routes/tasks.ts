@@ -1,7 +1,7 @@
 import { traceOf } from "../../tasks/protocol/trace.ts";
 import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../../tasks/scheduler/task-journal.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
-import { HttpError } from "../http/http-error.ts";
+import { notFound } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { demandOf } from "../tasks/demand.ts";
@@ -83,7 +83,6 @@ function listRecent({ context, path }: ServerCall): object {
 function sendRecent({ context, path, response }: ServerCall): void {
   const { tasks, failures } = context.tasks.journalOf(path.store!);
   const record = [...tasks, ...failures].find(({ id }) => String(id) === path.task);
-  if (record === undefined)
-    throw new HttpError(404, "ERR_PLASMID_NOT_FOUND", `task ${path.task} is not among the recent tasks`);
+  if (record === undefined) throw notFound(`task ${path.task} is not among the recent tasks`);
   sendJson(response, 200, record);
 }
