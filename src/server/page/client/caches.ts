@@ -1,7 +1,7 @@
 import { follow, get, storePath } from "./api.ts";
 import { Chart, increaseOf, rateOf } from "./chart.ts";
 import type { CacheCounters, CacheEntry, CacheList, CacheStats, CacheSummary, Sample } from "./data.ts";
-import { button, choice, el, facts, failure, onTyped, table } from "./elements.ts";
+import { button, caption, choice, el, facts, failure, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { historyCharts } from "./history.ts";
 import { ageText, bytesText, countText, percentText, plural, processText, rateText } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
@@ -32,7 +32,7 @@ export const caches: View = {
   draw({ store, container, signal }) {
     const list = el("div", { class: "figures" }, el("p", {}, "Loading…"));
     const about = "The caches in the server's directory, with the totals of all processes since each was created.";
-    container.append(el("p", { class: "caption" }, about), list);
+    container.append(caption(about), list);
     follow<CacheList>(list, "v1/caches", signal, ({ caches: found, omitted }) => {
       if (found.length === 0)
         return [el("p", {}, "There are no caches. A program creates one with ", el("code", {}, "Cache.open"), ".")];
@@ -91,22 +91,19 @@ function entriesOf(store: string, signal: AbortSignal): HTMLElement[] {
   const status = el("p", { class: "caption", role: "status" }, "Loading…");
   const list = el("div");
   const load = () => {
-    const query: Record<string, string> = { search: search.value, sort: order.value, limit: PAGE };
+    const query = { search: search.value, sort: order.value, limit: PAGE };
     const entries = new WindowTable<CacheEntry>({
       name: "Entries",
       columns: ["Key", "Size", "Namespace", "Kind", "Age"],
       cells: entry => entryCells(store, entry),
-      async load() {
-        const path = storePath(store, "entries", query);
+      async load(after) {
+        const path = storePath(store, "entries", { ...query, ...after });
         const { entries: rows, cursor } = await get<{ entries: CacheEntry[]; cursor: string | null }>(path, signal);
-        if (cursor !== null) query.cursor = cursor;
-        return { rows, isLast: cursor === null };
+        return { rows, cursor };
       },
-      onChange(count, isAll) {
-        const text = plural(count, "entry", "entries");
-        status.textContent = isAll ? text : `the first ${text}; scroll for more`;
-      },
-      onError: error => void (signal.aborted || status.replaceChildren(failure(error))),
+      describe: count => plural(count, "entry", "entries"),
+      status,
+      signal,
     });
     list.replaceChildren(entries.element);
   };
@@ -116,14 +113,8 @@ function entriesOf(store: string, signal: AbortSignal): HTMLElement[] {
   load();
   return [
     el("h2", {}, "Entries"),
-    el("p", { class: "caption" }, "Expired and invalidated entries are listed until the cache frees them."),
-    el(
-      "div",
-      { class: "fields", role: "search" },
-      el("label", {}, "Key contains ", search),
-      el("label", {}, "Order ", order),
-      button("Refresh", load),
-    ),
+    caption("Expired and invalidated entries are listed until the cache frees them."),
+    searchFields(labelled("Key contains", search), labelled("Order", order), button("Refresh", load)),
     status,
     list,
   ];

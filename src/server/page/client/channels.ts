@@ -1,7 +1,7 @@
 import type { ChannelSummary } from "../../preview/types.ts";
 import { follow, get, request, showRefusal, storePath } from "./api.ts";
 import type { ChannelDetails, ChannelMessage } from "./data.ts";
-import { button, choice, confirmed, el, failure, table } from "./elements.ts";
+import { button, caption, choice, confirmed, el, failure, fields, labelled, table } from "./elements.ts";
 import { bytesText, countText, plural, spanText } from "./units.ts";
 import { channelFacts, valueElements } from "./value.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
@@ -28,18 +28,13 @@ export const channels: View = {
   draw({ store, container, signal }) {
     const list = el("div", { class: "figures" }, el("p", {}, "Loading…"));
     const about = "Running messages are leased to a receiver. Oldest is the age of the message at the front.";
-    container.append(el("p", { class: "caption" }, about), list);
+    container.append(caption(about), list);
     follow<{ channels: ChannelSummary[] }>(list, storePath(store, "channels"), signal, ({ channels }) => {
       if (channels.length === 0)
         return [el("p", {}, "There are no channels. A program creates one with ", el("code", {}, "Channel.open"), ".")];
       const columns = ["Channel", "Ready", "Delayed", "Running", "Dropped", "Receivers", "Oldest"];
-      return [
-        table(
-          "Channels",
-          columns,
-          channels.map(info => rowOf(store, info)),
-        ),
-      ];
+      const rows = channels.map(info => rowOf(store, info));
+      return [table("Channels", columns, rows)];
     });
   },
 };
@@ -55,7 +50,7 @@ function failureCells(store: string, { failure }: ChannelMessage): (Node | strin
   if (failure === undefined) return ["–", "–"];
   const { source, attempts, error, stack, at } = failure;
   const title = el("span", { class: "failure" }, error ?? "No error was recorded.");
-  const time = at === undefined ? [] : [el("p", { class: "caption" }, new Date(at).toLocaleString("en-GB"))];
+  const time = at === undefined ? [] : [caption(new Date(at).toLocaleString("en-GB"))];
   const trace = stack === undefined ? [] : [el("pre", { class: "output" }, stack)];
   return [
     el("span", {}, linkTo(store, source), `, ${plural(attempts, "attempt")}`),
@@ -73,13 +68,8 @@ function messageTable(store: string, messages: readonly ChannelMessage[]): HTMLE
     ...(hasFailures ? failureCells(store, message) : [countText(message.attempts)]),
     valueCell(store, message),
   ]);
-  const element = table(
-    "Messages",
-    ["State", "Age", "Size", ...(hasFailures ? ["Failed in", "Last error"] : ["Attempts"]), "Value"],
-    rows,
-  );
-  element.classList.add("messages");
-  return element;
+  const columns = ["State", "Age", "Size", ...(hasFailures ? ["Failed in", "Last error"] : ["Attempts"]), "Value"];
+  return table("Messages", columns, rows, "messages");
 }
 
 /** A channel's messages. They load only on request, so that they don't move while the user reads them. */
@@ -88,7 +78,7 @@ class MessageList {
   readonly #name: string;
   readonly #state = choice(STATES, "", () => void this.load(0));
   readonly #summary = el("div", {}, el("p", {}, "Loading…"));
-  readonly #actions = el("div", { class: "fields" });
+  readonly #actions = fields();
   readonly #status = el("div", { role: "status" });
   readonly #paging = el("p", { class: "caption" });
   readonly #previous = button("Previous", () => void this.load(this.#offset - PAGE));
@@ -108,21 +98,14 @@ class MessageList {
       this.#requeue,
       purge,
     );
-    const fields = el(
-      "div",
-      { class: "fields" },
-      el("label", {}, "State ", this.#state),
-      this.#previous,
-      this.#next,
-      this.#paging,
-    );
+    const controls = fields(labelled("State", this.#state), this.#previous, this.#next, this.#paging);
     context.container.append(
       el("h2", { class: "name" }, name),
       this.#summary,
       this.#actions,
       this.#status,
       el("h2", {}, "Messages"),
-      fields,
+      controls,
       this.#list,
     );
   }

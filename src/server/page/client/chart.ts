@@ -1,6 +1,6 @@
 import uPlot from "uplot";
 import type { Sample } from "./data.ts";
-import { color, el } from "./elements.ts";
+import { caption, color, el } from "./elements.ts";
 import { bytesText, clockText } from "./units.ts";
 
 const HEIGHT = 200;
@@ -43,7 +43,7 @@ export class Chart {
   readonly #format: (value: number) => string;
   #plot: uPlot | undefined;
 
-  constructor(title: string, caption: string, format: (value: number) => string, lines: readonly Line[]) {
+  constructor(title: string, about: string, format: (value: number) => string, lines: readonly Line[]) {
     this.#lines = lines;
     this.#format = format;
     this.#values = lines.map(() => el("dd", {}, "…"));
@@ -54,7 +54,7 @@ export class Chart {
       "section",
       { class: "chart" },
       el("h2", {}, title),
-      el("p", { class: "caption" }, caption),
+      caption(about),
       el(
         "dl",
         { class: "legend" },

@@ -1,6 +1,6 @@
 import { get, poll } from "./api.ts";
 import type { Cluster, ClusterNode } from "./data.ts";
-import { el, facts, failure, table, tableRow } from "./elements.ts";
+import { el, facts, failure, setRows, table } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
@@ -93,14 +93,12 @@ export const cluster: View = {
   title: "Cluster",
   draw({ container, signal }) {
     const top = el("div", {}, el("p", {}, "Loading…"));
-    const list = table("Nodes", COLUMNS, []);
-    list.classList.add("nodes");
-    const body = list.querySelector("tbody")!;
+    const list = table("Nodes", COLUMNS, [], "nodes");
     const rates = new TransferRates();
     container.append(top, el("h2", {}, "Nodes"), list, finder(signal));
     poll(POLL_MS, signal, top, async () => {
       const found = await get<Cluster>("v1/cluster", signal);
-      body.replaceChildren(...rates.rows(found.nodes).map(tableRow));
+      setRows(list, rates.rows(found.nodes));
       top.replaceChildren(summary(found));
     });
   },

@@ -1,6 +1,6 @@
 import { follow, storePath } from "./api.ts";
 import type { CounterRow } from "./data.ts";
-import { el, onTyped, table } from "./elements.ts";
+import { el, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { countText } from "./units.ts";
 import { addressOf, type View } from "./view.ts";
 
@@ -37,10 +37,7 @@ export const counters: View = {
       );
     };
     onTyped(search, load);
-    container.append(
-      el("div", { class: "fields", role: "search" }, el("label", {}, "Name begins with ", search)),
-      list,
-    );
+    container.append(searchFields(labelled("Name begins with", search)), list);
     load();
   },
 };

@@ -177,15 +177,11 @@ export interface StructureName {
   name: string;
 }
 
-export interface ObjectRow {
-  ref: string;
-  name?: string;
-  structure?: StructureName;
+export interface ObjectRow extends Related {
   state: string;
   bytes: number;
   /** The size of the parts that a version of a collection shares with others. */
   partBytes?: number;
-  extent: number;
   made: string;
   pins: number;
   contained: number;
@@ -200,6 +196,7 @@ export interface ObjectPage {
   cursor: string | null;
 }
 
+/** What identifies an object. */
 export interface Related {
   ref: string;
   name?: string;
@@ -232,14 +229,9 @@ export interface Process extends ProcessId {
   forcedYoungCollectionMs?: number;
 }
 
-export interface StoreEvent {
+export interface StoreEvent extends Partial<Related>, Partial<ProcessId> {
   kind: string;
-  ref?: string;
-  name?: string;
-  structure?: StructureName;
   bytes?: number;
-  pid?: number;
-  pidNamespace?: number;
   time?: string;
   /** For a `gap` event, the number of missed events. */
   missed?: number;

@@ -1,4 +1,5 @@
 type Child = Node | string;
+type Rows = readonly (readonly Child[])[];
 
 /** Creates an element. String children become text nodes and are never parsed as HTML. */
 export function el<K extends keyof HTMLElementTagNameMap>(
@@ -10,6 +11,24 @@ export function el<K extends keyof HTMLElementTagNameMap>(
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
   element.append(...children);
   return element;
+}
+
+export function caption(text: string): HTMLElement {
+  return el("p", { class: "caption" }, text);
+}
+
+/** A row of buttons and form fields. */
+export function fields(...children: Child[]): HTMLElement {
+  return el("div", { class: "fields" }, ...children);
+}
+
+/** Like `fields`, for controls that filter a list. */
+export function searchFields(...children: Child[]): HTMLElement {
+  return el("div", { class: "fields", role: "search" }, ...children);
+}
+
+export function labelled(text: string, control: HTMLElement): HTMLElement {
+  return el("label", {}, `${text} `, control);
 }
 
 export function button(text: string, onClick: () => void, attributes: Record<string, string> = {}): HTMLButtonElement {
@@ -42,13 +61,18 @@ export function tableRow(cells: readonly Child[]): HTMLElement {
 }
 
 /** A table that scrolls when it is too wide. `name` labels it for screen readers. */
-export function table(name: string, columns: readonly string[], rows: readonly (readonly Child[])[]): HTMLElement {
+export function table(name: string, columns: readonly string[], rows: Rows, className = ""): HTMLElement {
   const head = el("tr", {}, ...columns.map(column => el("th", { scope: "col" }, column)));
   return el(
     "div",
-    { class: "scroll", tabindex: "0", role: "region", "aria-label": name },
+    { class: `scroll ${className}`.trim(), tabindex: "0", role: "region", "aria-label": name },
     el("table", {}, el("thead", {}, head), el("tbody", {}, ...rows.map(tableRow))),
   );
+}
+
+/** Replaces the rows of a `table`. */
+export function setRows(element: HTMLElement, rows: Rows): void {
+  element.querySelector("tbody")!.replaceChildren(...rows.map(tableRow));
 }
 
 /** A description list of labels and values. */
@@ -73,7 +97,7 @@ export function confirmed(question: string, about: string, action: string): Prom
     const dialog = el("dialog", { "aria-labelledby": "question" }, title, el("p", {}, about));
     const cancel = button("Cancel", () => dialog.close("no"), { autofocus: "" });
     const go = button(action, () => dialog.close("yes"), { class: "danger" });
-    dialog.append(el("div", { class: "fields" }, cancel, go));
+    dialog.append(fields(cancel, go));
     dialog.addEventListener("close", () => {
       dialog.remove();
       resolve(dialog.returnValue === "yes");

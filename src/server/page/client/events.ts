@@ -1,6 +1,6 @@
 import { request, storePath } from "./api.ts";
 import type { StoreEvent } from "./data.ts";
-import { button, el, failure, table, tableRow } from "./elements.ts";
+import { button, el, failure, fields, table, tableRow } from "./elements.ts";
 import { titleOf } from "./objects.ts";
 import { bytesText, clockText, countText, processText } from "./units.ts";
 import { addressOf, type View } from "./view.ts";
@@ -10,10 +10,8 @@ const MAX_ROWS = 200;
 const DRAW_MS = 500;
 const RETRY_MS = 2000;
 
-function cellsOf(
-  store: string,
-  { kind, time, name, structure, ref, bytes, pid, pidNamespace, missed }: StoreEvent,
-): (Node | string)[] {
+function cellsOf(store: string, event: StoreEvent): (Node | string)[] {
+  const { kind, time, name, structure, ref, bytes, pid, pidNamespace, missed } = event;
   const what =
     missed !== undefined
       ? `${countText(missed)} events missed`
@@ -33,9 +31,8 @@ export const events: View = {
   id: "events",
   title: "Events",
   draw({ store, container, signal }) {
-    const list = table("Events, newest first", ["Time", "Event", "Object", "Size", "Process"], []);
+    const list = table("Events, newest first", ["Time", "Event", "Object", "Size", "Process"], [], "events");
     const body = list.querySelector("tbody")!;
-    list.classList.add("events");
     const status = el("p", { class: "caption", role: "status" }, "Waiting for events.");
     let fresh: StoreEvent[] = [];
     let last: string | undefined;
@@ -78,22 +75,17 @@ export const events: View = {
         status.textContent = "Paused. The server buffers new events for a short time.";
       }
     });
-    container.append(el("div", { class: "fields" }, pause), status, list);
+    container.append(fields(pause), status, list);
     void read();
   },
 };
-
-interface Message {
-  id: string;
-  data: string;
-}
 
 /** Reads server-sent events using fetch, because EventSource cannot send a token. @throws ApiError */
 async function* readEvents(
   path: string,
   after: string | undefined,
   signal: AbortSignal,
-): AsyncGenerator<Message, void> {
+): AsyncGenerator<{ id: string; data: string }, void> {
   const headers: Record<string, string> = after === undefined ? {} : { "last-event-id": after };
   const { body } = await request(path, { headers, signal });
   const reader = body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -104,11 +96,11 @@ async function* readEvents(
     const blocks = (rest + value).split("\n\n");
     rest = blocks.pop()!;
     for (const block of blocks) {
-      const fields = new Map(
+      const values = new Map(
         block.split("\n").map(line => [line.split(": ", 1)[0]!, line.slice(line.indexOf(": ") + 2)]),
       );
-      const data = fields.get("data");
-      if (data !== undefined) yield { id: fields.get("id") ?? "", data };
+      const data = values.get("data");
+      if (data !== undefined) yield { id: values.get("id") ?? "", data };
     }
   }
 }

@@ -1,6 +1,6 @@
 import { get, poll, storePath } from "./api.ts";
 import type { HeapMap } from "./data.ts";
-import { color, el } from "./elements.ts";
+import { caption, color, el } from "./elements.ts";
 import { bytesText, countText } from "./units.ts";
 
 const POLL_MS = 2000;
@@ -22,7 +22,7 @@ const sum = (values: readonly number[]) => values.reduce((total, value) => total
 export class HeapPicture {
   readonly element: HTMLElement;
   readonly #canvas = el("canvas", { class: "heap", role: "img", "aria-label": "Map of the heap" });
-  readonly #caption = el("p", { class: "caption" }, "…");
+  readonly #caption = caption("…");
   readonly #values = { held: el("dd", {}, "…"), cache: el("dd", {}, "…"), free: el("dd", {}, "…") };
   #map: HeapMap | undefined;
 

@@ -1,7 +1,7 @@
 import { get, poll, storePath } from "./api.ts";
 import type { Chart } from "./chart.ts";
 import type { History, Sample } from "./data.ts";
-import { choice, el } from "./elements.ts";
+import { choice, el, fields, labelled } from "./elements.ts";
 import type { ViewContext } from "./view.ts";
 
 const POLL_MS = 1000;
@@ -29,7 +29,7 @@ export function historyCharts(
   const range = choice(RANGES, String(HOUR_MS), draw);
   const status = el("div");
   container.append(
-    el("div", { class: "fields" }, el("label", {}, "Period ", range), status),
+    fields(labelled("Period", range), status),
     el("div", { class: "charts" }, ...charts.map(({ element }) => element), ...more),
   );
   signal.addEventListener("abort", () => {

@@ -2,7 +2,7 @@ import type { Preview } from "../../preview/types.ts";
 import { ApiError, get, request, showRefusal, storePath } from "./api.ts";
 import { holdersOf } from "./cluster.ts";
 import type { ObjectDetails, ObjectRow, Process, Related } from "./data.ts";
-import { button, confirmed, el, facts, failure, onTyped, table } from "./elements.ts";
+import { button, confirmed, el, facts, failure, fields, labelled, onTyped, searchFields, table } from "./elements.ts";
 import { reasonsOf, titleOf } from "./objects.ts";
 import { bytesText, countText, processText } from "./units.ts";
 import { valueElements } from "./value.ts";
@@ -96,7 +96,7 @@ function valueSection({ store, query, signal }: ViewContext, { ref }: ObjectRow,
   onTyped(field, () => void lookUp());
   if (field.value !== "") void lookUp();
   const hint = el("span", { class: "caption" }, 'A whole key, such as sku-17, 17 or ["DE",17], or the index in a list');
-  return [el("div", { class: "fields", role: "search" }, el("label", {}, "Look up a key ", field), hint), box];
+  return [searchFields(labelled("Look up a key", field), hint), box];
 }
 
 function withoutSite(): HTMLElement {
@@ -152,17 +152,11 @@ function actions(context: ViewContext, row: ObjectRow): HTMLElement {
     if (await run(`Free ${titleOf(row)}?`, about, "Free", "DELETE", "objects")) showRemoved("was freed");
   };
   const refresh = () => void show(context, false).catch(error => status.replaceChildren(failure(error)));
-  return el(
-    "div",
-    {},
-    el(
-      "div",
-      { class: "fields" },
-      button("Refresh", refresh),
-      ...(row.pins > 0 ? [button("Unpin…", () => void unpin())] : []),
-      ...(row.state === "sealed" ? [button("Evict…", () => void evict())] : []),
-      button("Free…", () => void free(), { class: "danger" }),
-    ),
-    status,
+  const buttons = fields(
+    button("Refresh", refresh),
+    ...(row.pins > 0 ? [button("Unpin…", () => void unpin())] : []),
+    ...(row.state === "sealed" ? [button("Evict…", () => void evict())] : []),
+    button("Free…", () => void free(), { class: "danger" }),
   );
+  return el("div", {}, buttons, status);
 }

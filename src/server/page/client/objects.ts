@@ -1,6 +1,6 @@
 import { get, storePath } from "./api.ts";
-import type { ObjectPage, ObjectRow, StructureName } from "./data.ts";
-import { button, choice, el, failure, onTyped } from "./elements.ts";
+import { type ObjectPage, type ObjectRow, type Related } from "./data.ts";
+import { button, choice, el, labelled, onTyped, searchFields } from "./elements.ts";
 import { ageText, bytesText, countText, plural } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 import { WindowTable } from "./window-table.ts";
@@ -24,13 +24,12 @@ export function reasonsOf({ pins, contained, leases, handles }: ObjectRow): stri
 }
 
 /** The name of an object or structure, or a prefix of its ref. */
-export function titleOf({ name, ref, structure }: { name?: string; ref?: string; structure?: StructureName }): string {
+export function titleOf({ name, ref, structure }: Partial<Related>): string {
   if (structure !== undefined) return `${structure.kind} ${structure.name}`;
   return name ?? (ref === undefined ? "" : `${ref.slice(0, 16)}…`);
 }
 
 function tableOf({ store, signal }: ViewContext, prefix: string, sort: string, status: HTMLElement): HTMLElement {
-  let cursor: string | undefined;
   const windowTable = new WindowTable<ObjectRow>({
     name: "Objects",
     columns: ["Name", "Size", "Held by", "State", "Age"],
@@ -41,22 +40,15 @@ function tableOf({ store, signal }: ViewContext, prefix: string, sort: string, s
       row.state,
       ageText(row.made),
     ],
-    async load() {
+    async load(after) {
       const order: Record<string, string> =
-        sort === "" ? { limit: cursor === undefined ? FIRST_PAGE : PAGE } : { limit: SORTED_PAGE, sort };
-      const query = { ...order, prefix, ...(cursor !== undefined && { cursor }) };
-      const page = await get<ObjectPage>(storePath(store, "objects", query), signal);
-      cursor = page.cursor ?? undefined;
-      return { rows: page.objects, isLast: page.cursor === null };
+        sort === "" ? { limit: after.cursor === undefined ? FIRST_PAGE : PAGE } : { limit: SORTED_PAGE, sort };
+      const page = await get<ObjectPage>(storePath(store, "objects", { ...order, prefix, ...after }), signal);
+      return { rows: page.objects, cursor: page.cursor };
     },
-    onChange: (count, isAll) => {
-      status.textContent = isAll
-        ? `${countText(count)} objects`
-        : `the first ${countText(count)} objects; scroll for more`;
-    },
-    onError: error => {
-      if (!signal.aborted) status.replaceChildren(failure(error));
-    },
+    describe: count => `${countText(count)} objects`,
+    status,
+    signal,
   });
   return windowTable.element;
 }
@@ -76,14 +68,12 @@ export const objects: View = {
     };
     const order = choice(ORDERS, query.get("sort") ?? "", load);
     onTyped(search, load);
-    const fields = el(
-      "div",
-      { class: "fields", role: "search" },
-      el("label", {}, "Name begins with ", search),
-      el("label", {}, "Order ", order),
+    const controls = searchFields(
+      labelled("Name begins with", search),
+      labelled("Order", order),
       button("Refresh", load),
     );
-    container.append(fields, status, list);
+    container.append(controls, status, list);
     load();
   },
 };

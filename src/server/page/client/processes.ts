@@ -1,6 +1,6 @@
 import { get, poll, storePath } from "./api.ts";
 import type { Process } from "./data.ts";
-import { el, table, tableRow } from "./elements.ts";
+import { caption, el, setRows, table } from "./elements.ts";
 import { bytesText, countText, durationText, plural, processText } from "./units.ts";
 import type { View } from "./view.ts";
 
@@ -31,24 +31,16 @@ export const processes: View = {
   title: "Processes",
   draw({ store, container, signal }) {
     const headings = ["Process", "Leases", "Handles", "Drafts", "Full GCs", "Young GCs", "Waiting for", "Command"];
-    const list = table("Processes", headings, []);
-    list.classList.add("processes");
-    const body = list.querySelector("tbody")!;
+    const list = table("Processes", headings, [], "processes");
     const status = el("div");
-    container.append(
-      el(
-        "p",
-        { class: "caption" },
-        "Processes that have the store open, what they hold and wait for, and the garbage collections that Plasmid has forced in them. An object that several processes hold counts for each.",
-      ),
-      status,
-      list,
-    );
+    const about =
+      "Processes that have the store open, what they hold and wait for, and the garbage collections that Plasmid has forced in them. An object that several processes hold counts for each.";
+    container.append(caption(about), status, list);
     poll(POLL_MS, signal, status, async () => {
       const { processes } = await get<{ processes: Process[] }>(storePath(store, "processes"), signal);
       const weight = (each: Process) => each.leasedBytes + each.handledBytes + each.draftBytes;
       processes.sort((a, b) => weight(b) - weight(a) || a.pid - b.pid);
-      body.replaceChildren(...processes.map(each => tableRow(rowOf(each))));
+      setRows(list, processes.map(rowOf));
       status.replaceChildren();
     });
   },

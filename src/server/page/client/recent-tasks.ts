@@ -1,6 +1,6 @@
 import { get, poll, storePath } from "./api.ts";
 import type { RecentTask, RecentTasks, TaskDetails } from "./data.ts";
-import { button, choice, el, facts, table, tableRow } from "./elements.ts";
+import { button, caption, choice, el, facts, fields, labelled, setRows, table } from "./elements.ts";
 import { timeline } from "./timeline.ts";
 import { clockText, countText, durationText } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
@@ -37,8 +37,7 @@ export function recentTasks({ store, query, signal }: ViewContext, ...actions: H
   let isPaused = false;
   let rowCount = FIRST_ROWS;
   const picture = el("div", { class: "picture" });
-  const list = table("Recent tasks", ["Task", "State", "Ended", "Duration", "Process", "Note"], []);
-  list.classList.add("recent");
+  const list = table("Recent tasks", ["Task", "State", "Ended", "Duration", "Process", "Note"], [], "recent");
   const count = el("span", { class: "caption" });
 
   const drawTimeline = () => {
@@ -49,8 +48,8 @@ export function recentTasks({ store, query, signal }: ViewContext, ...actions: H
   const drawList = () => {
     const all = kind.value === "failed" ? recent.failures : recent.tasks;
     const matching = all.filter(({ task }) => task.includes(search.value));
-    const rows = matching.slice(0, rowCount).map(task => tableRow(cellsOf(store, task)));
-    list.querySelector("tbody")!.replaceChildren(...rows);
+    const rows = matching.slice(0, rowCount).map(task => cellsOf(store, task));
+    setRows(list, rows);
     more.hidden = rows.length === matching.length;
     count.textContent = rows.length === 0 ? "No such tasks." : `${rows.length} of ${countText(matching.length)}`;
   };
@@ -89,14 +88,14 @@ export function recentTasks({ store, query, signal }: ViewContext, ...actions: H
     "div",
     {},
     el("h2", {}, "Timeline"),
-    el("p", { class: "caption" }, "Up to 1,000 tasks by worker, ending with the latest. Click a bar for details."),
-    el("div", { class: "fields" }, el("label", {}, "Span ", span), pause, ...actions),
+    caption("Up to 1,000 tasks by worker, ending with the latest. Click a bar for details."),
+    fields(labelled("Span", span), pause, ...actions),
     status,
     picture,
     el("h2", {}, "Recent tasks"),
-    el("div", { class: "fields" }, el("label", {}, "State ", kind), el("label", {}, "Name contains ", search)),
+    fields(labelled("State", kind), labelled("Name contains", search)),
     list,
-    el("div", { class: "fields" }, more, count),
+    fields(more, count),
   );
 }
 
@@ -115,9 +114,7 @@ function detailsOf(details: TaskDetails): HTMLElement[] {
     ...(error === null ? [] : [el("h2", {}, "Error"), el("pre", { class: "output failure" }, error.message)]),
     ...(error?.stack ? [el("h2", {}, "Stack"), el("pre", { class: "output" }, error.stack)] : []),
     el("h2", {}, "Log"),
-    ...(isLogTruncated
-      ? [el("p", { class: "caption" }, "This is only the end. See the server's output for all.")]
-      : []),
+    ...(isLogTruncated ? [caption("This is only the end. See the server's output for all.")] : []),
     log.length === 0
       ? el("p", {}, "The task has not written to the console.")
       : el("pre", { class: "output" }, ...lines),

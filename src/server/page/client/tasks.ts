@@ -26,41 +26,29 @@ function summary({ waiting, running, done, failed }: TaskReport): HTMLElement {
 
 function drawReport({ workers, tasks: found, actors }: TaskReport): HTMLElement[] {
   const process = (pid: number) => (pid === 0 ? "–" : String(pid));
+  const workerRows = workers.map(({ pid, tasks: count, finished, rss }) => [
+    String(pid),
+    plural(count, "task"),
+    plural(finished, "task"),
+    rss === 0 ? "–" : bytesText(rss),
+  ]);
+  const taskRows = found.map(({ task, state, pid }) => [task, state, process(pid)]);
+  const actorRows = actors.map(({ type, name, pid, calls, restarts, isOutdated }) => [
+    type,
+    name ?? "–",
+    String(pid),
+    String(calls),
+    String(restarts),
+    isOutdated ? "outdated code" : "",
+  ]);
+  const section = (title: string, columns: string[], rows: string[][], ifEmpty?: string) => [
+    el("h2", {}, title),
+    rows.length === 0 && ifEmpty !== undefined ? el("p", {}, ifEmpty) : table(title, columns, rows),
+  ];
   return [
-    el("h2", {}, "Workers"),
-    table(
-      "Workers",
-      ["Process", "Assigned", "Finished", "Memory"],
-      workers.map(({ pid, tasks: count, finished, rss }) => [
-        String(pid),
-        plural(count, "task"),
-        plural(finished, "task"),
-        rss === 0 ? "–" : bytesText(rss),
-      ]),
-    ),
-    el("h2", {}, "Unfinished tasks"),
-    found.length === 0
-      ? el("p", {}, "All tasks are done.")
-      : table(
-          "Unfinished tasks",
-          ["Task", "State", "Process"],
-          found.map(({ task, state, pid }) => [task, state, process(pid)]),
-        ),
-    el("h2", {}, "Actors"),
-    actors.length === 0
-      ? el("p", {}, "No actors.")
-      : table(
-          "Actors",
-          ["Class", "Name", "Process", "Calls", "Restarts", "Note"],
-          actors.map(({ type, name, pid, calls, restarts, isOutdated }) => [
-            type,
-            name ?? "–",
-            String(pid),
-            String(calls),
-            String(restarts),
-            isOutdated ? "outdated code" : "",
-          ]),
-        ),
+    ...section("Workers", ["Process", "Assigned", "Finished", "Memory"], workerRows),
+    ...section("Unfinished tasks", ["Task", "State", "Process"], taskRows, "All tasks are done."),
+    ...section("Actors", ["Class", "Name", "Process", "Calls", "Restarts", "Note"], actorRows, "No actors."),
   ];
 }
 

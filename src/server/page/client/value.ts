@@ -1,5 +1,5 @@
 import type { ChannelSummary, Histogram, Preview, TreePart } from "../../preview/types.ts";
-import { el, facts, table } from "./elements.ts";
+import { caption, el, facts, table } from "./elements.ts";
 import { bytesText, countText, plural, spanText } from "./units.ts";
 import { addressOf } from "./view.ts";
 
@@ -18,7 +18,7 @@ export function valueElements(store: string, value: Preview, openLevels = OPEN_L
       const { rows, width, columns, cells } = value;
       const about = `Table of ${countText(rows)} rows and ${countText(width)} columns; here are the first ${cells.length} rows`;
       return [
-        el("p", { class: "caption" }, columns.length < width ? `${about} and ${columns.length} columns.` : `${about}.`),
+        caption(columns.length < width ? `${about} and ${columns.length} columns.` : `${about}.`),
         table("First rows", columns, cells),
       ];
     }
@@ -26,7 +26,7 @@ export function valueElements(store: string, value: Preview, openLevels = OPEN_L
       const { type, shape, first, histogram } = value;
       const count = shape.reduce((product, length) => product * length, 1);
       return [
-        el("p", { class: "caption" }, `${type}, ${shape.join(" × ")}`),
+        caption(`${type}, ${shape.join(" × ")}`),
         ...(histogram === undefined ? [] : [histogramElement(histogram)]),
         el("h3", {}, first.length < count ? `The first ${first.length} elements` : "Elements"),
         el("p", { class: "elements" }, first.join("  ")),

@@ -1,4 +1,4 @@
-import { el } from "./elements.ts";
+import { el, failure } from "./elements.ts";
 
 /** Must match the row height in style.css. */
 const ROW_HEIGHT = 36;
@@ -9,17 +9,20 @@ const MAX_HEIGHT = 16_000_000;
 
 export interface Batch<Row> {
   rows: Row[];
-  isLast: boolean;
+  /** Where the next batch begins; null after the last. */
+  cursor: string | null;
 }
 
 interface Options<Row> {
   name: string;
   columns: readonly string[];
   cells(row: Row): (Node | string)[];
-  /** Loads the next batch of rows. */
-  load(): Promise<Batch<Row>>;
-  onChange(count: number, isAll: boolean): void;
-  onError(error: unknown): void;
+  /** Loads a batch of rows: the first one if `after` is empty. */
+  load(after: { cursor?: string }): Promise<Batch<Row>>;
+  /** Formats the number of rows, for `status`. */
+  describe(count: number): string;
+  status: HTMLElement;
+  signal: AbortSignal;
 }
 
 /** A virtualized table: rows are loaded as the user scrolls, and only the visible ones are rendered. */
@@ -32,6 +35,7 @@ export class WindowTable<Row> {
   readonly #below = el("tr", { class: "spacer", "aria-hidden": "true" });
   readonly #body = el("tbody", {}, this.#above, this.#below);
   readonly #table: HTMLElement;
+  #after: { cursor?: string } = {};
   #isAll = false;
   #isLoading = false;
 
@@ -56,17 +60,20 @@ export class WindowTable<Row> {
   async #load(): Promise<void> {
     if (this.#isLoading || this.#isAll) return;
     this.#isLoading = true;
+    const { load, describe, status, signal } = this.#options;
     try {
-      const { rows, isLast } = await this.#options.load();
+      const { rows, cursor } = await load(this.#after);
       for (const row of rows) this.#rows.push(row);
-      this.#isAll = isLast;
+      if (cursor === null) this.#isAll = true;
+      else this.#after = { cursor };
       // The total row count is unknown until the last batch.
-      this.#table.setAttribute("aria-rowcount", isLast ? String(this.#rows.length + 1) : "-1");
-      this.#options.onChange(this.#rows.length, isLast);
+      this.#table.setAttribute("aria-rowcount", this.#isAll ? String(this.#rows.length + 1) : "-1");
+      const count = describe(this.#rows.length);
+      status.textContent = this.#isAll ? count : `the first ${count}; scroll for more`;
       this.#isLoading = false;
       this.#draw();
     } catch (error) {
-      this.#options.onError(error);
+      if (!signal.aborted) status.replaceChildren(failure(error));
     }
   }
 
