@@ -499,7 +499,7 @@ export class Cache<T = unknown> implements Disposable {
         if (stale !== undefined) entries.failures.warnOfRefresh(key, error);
         // Storing this error would wait for the lock again, and it says nothing about the key.
         if (error instanceof LockTimeoutError) return;
-        entries.writeError(name, key, error, times.errorTtl, found?.since ?? invalidations.sequence, tagSlots);
+        entries.failures.write(name, key, error, times.errorTtl, found?.since ?? invalidations.sequence, tagSlots);
       },
       storedOutcome: (): Outcome | undefined => {
         const ref = entries.objects.find(name);
@@ -510,7 +510,7 @@ export class Cache<T = unknown> implements Disposable {
           job.createdAt = entry.createdAt;
           return { value: entry.value };
         }
-        const failed = entries.readError(name, key, this.#levels, requestedAt);
+        const failed = entries.failures.read(name, key, this.#levels, requestedAt);
         return failed && { error: failed.value };
       },
       run: async (signal, hasOthers) => {

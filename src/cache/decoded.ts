@@ -61,15 +61,11 @@ export class DecodedEntries {
     const bytes = size.bytes + (template?.bytes ?? 0) + OVERHEAD_BYTES + 2 * key.length;
     if (bytes > this.#maxBytes) return entry;
     const decoded = { entry, template, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
-    this.#add(prefix, key, decoded);
-    return entryOf(decoded);
-  }
-
-  #add(prefix: string, key: string, decoded: DecodedEntry): void {
     this.delete(prefix, key);
     this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
     while (this.#bytes > this.#maxBytes) this.#evictOne();
+    return entryOf(decoded);
   }
 
   delete(prefix: string, key: string): void {

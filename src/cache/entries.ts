@@ -1,8 +1,7 @@
 import { now, startTimeout } from "../base/clock.ts";
 import { LockTimeoutError, NameTakenError, StoreError } from "../base/errors.ts";
 import { SharedClock } from "../base/fake-time.ts";
-import { encodableError } from "../codec/encodable-error.ts";
-import { DecodeError, EncodeError, withPath } from "../codec/wire/errors.ts";
+import { withPath } from "../codec/wire/errors.ts";
 import { isFull, isGone } from "../native/failure.ts";
 import { Exchange } from "../native/layout.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
@@ -28,10 +27,10 @@ import { EXPIRATIONS_NAME, Expirations, expirationBytes } from "./expirations.ts
 import { Failures } from "./failures.ts";
 import { Flights } from "./flights.ts";
 import { INVALIDATIONS_NAME, Invalidations, invalidationBytes } from "./invalidations.ts";
-import { type EntryNames, failedName, isHashed } from "./names.ts";
+import { type EntryNames, isHashed } from "./names.ts";
 import { type CacheOptions, type Durations, ttlOf } from "./options.ts";
 import { STATS_BYTES, STATS_NAME, StatsRecorder } from "./stats.ts";
-import { ERROR_TTL_MS, SWEEP_SLICE_MS } from "./timeouts.ts";
+import { SWEEP_SLICE_MS } from "./timeouts.ts";
 
 /** A cache's store is named with this prefix followed by the cache's name. */
 const STORE_PREFIX = "cache/";
@@ -74,7 +73,7 @@ export class Entries implements Disposable {
 
   constructor(name: string, options: CacheOptions<never>) {
     const { capacity, directory, lifetime, gc } = options;
-    this.failures = new Failures(name);
+    this.failures = new Failures(this, name);
     // Never wait for space: a value that doesn't fit is still returned to the caller.
     this.store = Store.open(storeNameOf(name), { capacity, directory, lifetime, gc, fullTimeoutMs: 0 });
     this.#structures = structuresOf(this.store);
@@ -106,25 +105,20 @@ export class Entries implements Disposable {
 
   /** Returns a key's entry, unless it is past its grace period or invalidated. `levels` identifies its namespaces. */
   read(name: string, key: string, levels: readonly number[], ref?: ObjectRef): Entry | undefined {
-    return this.validEntry(this.#peek(ref ?? name), name, key, levels);
+    return this.validEntry(this.peek(ref ?? name), name, key, levels);
   }
 
   /** Like `read`, for an object that is already decoded. */
   validEntry(stored: unknown, name: string, key: string, levels: readonly number[]): Entry | undefined {
     const entry = unpackEntry(stored);
     if (entry === undefined) {
-      if (stored !== undefined) this.#rejectLaterVersion(stored, key);
-      return undefined;
+      const version = laterVersionOf(stored);
+      if (version === undefined) return undefined;
+      // Treating a newer release's entry as a miss would make two releases overwrite each other.
+      throw laterFormatError(`the cache entry ${JSON.stringify(key)}`, version, ENTRY_VERSION, this.store.name);
     }
     if (isHashed(name) && entry.key !== key) return undefined;
     return this.revalidate(entry, levels) && this.isServable(entry) ? entry : undefined;
-  }
-
-  // Throws if a newer release wrote the entry. Treating it as a miss would make two releases overwrite each other.
-  #rejectLaterVersion(stored: unknown, key: string): void {
-    const version = laterVersionOf(stored);
-    if (version === undefined) return;
-    throw laterFormatError(`the cache entry ${JSON.stringify(key)}`, version, ENTRY_VERSION, this.store.name);
   }
 
   /**
@@ -314,59 +308,9 @@ export class Entries implements Disposable {
     }
   }
 
-  /**
-   * Stores a computation's error for the threads that wait for its value. `since` is the invalidation sequence number
-   * at the start of the computation.
-   */
-  writeError(
-    name: string,
-    key: string,
-    error: unknown,
-    errorTtl: number,
-    since: number,
-    tagSlots: readonly number[],
-  ): void {
-    const entryName = failedName(name);
-    const grace = Math.max(0, ERROR_TTL_MS - errorTtl);
-    const slots = [...tagSlots, this.invalidations.slotOfKey(name)];
-    const createdAt = this.clock();
-    const entryKey = isHashed(entryName) ? key : undefined;
-    this.failures.rememberClass(name, createdAt, error);
-    try {
-      const packed = packEntry(encodableError(error), createdAt, errorTtl, grace, since, slots, entryKey);
-      this.put(entryName, packed, errorTtl + grace);
-    } catch (failure) {
-      // The caller should get the computation's error, even if the cache was closed or destroyed meanwhile.
-      if (!(failure instanceof StoreError || failure instanceof EncodeError)) throw failure;
-    }
-  }
-
-  /** Returns a key's stored error if it occurred after time `since`, or is still within its `errorTtl`. */
-  readError(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
-    const entry = this.#errorEntry(name, key, levels);
-    // Under fake timers the error's timestamp can equal `since`. Such an error counts as having occurred before.
-    if (entry === undefined || entry.createdAt > since) return entry;
-    if (!entry.isFresh) return undefined;
-    // A value set after the error supersedes it, even if that value has since expired.
-    const value = unpackEntry(this.#peek(name));
-    return value !== undefined && value.createdAt >= entry.createdAt ? undefined : entry;
-  }
-
-  #errorEntry(name: string, key: string, levels: readonly number[]): Entry | undefined {
-    try {
-      const entry = this.read(failedName(name), key, levels);
-      if (entry !== undefined) this.failures.restoreClass(name, entry);
-      return entry;
-    } catch (error) {
-      // The error's class is not registered in this process. Report no error, so this thread computes the value itself.
-      if (error instanceof DecodeError) return undefined;
-      throw error;
-    }
-  }
-
   /** Returns the key of an entry with a hashed name, or undefined if the entry is gone or in another namespace. */
   hashedKey(name: string, names: EntryNames): string | undefined {
-    const key = isHashed(name) ? unpackEntry(this.#peek(name))?.key : undefined;
+    const key = isHashed(name) ? unpackEntry(this.peek(name))?.key : undefined;
     return key !== undefined && names.of(key) === name ? key : undefined;
   }
 
@@ -397,7 +341,7 @@ export class Entries implements Disposable {
   // Frees an entry if its namespace was cleared. Frees by ref, so a new value under the same name is not affected.
   #freeIfDead(name: string, level: number): void {
     const ref = this.objects.find(name);
-    const entry = ref && unpackEntry(this.#peek(ref));
+    const entry = ref && unpackEntry(this.peek(ref));
     if (entry !== undefined && !this.invalidations.isAlive(entry.since, [level])) this.store.free(ref!);
   }
 
@@ -408,7 +352,8 @@ export class Entries implements Disposable {
     for (const table of this.#tables) this.#structures.close(table);
   }
 
-  #peek(target: ObjectRef | string): unknown {
+  /** Returns an object's packed entry, or undefined if it is gone. */
+  peek(target: ObjectRef | string): unknown {
     try {
       return this.store.peek(target);
     } catch (error) {

@@ -49,25 +49,9 @@ export class DeadLetters {
   /**
    * Moves a message whose last attempt has just failed with `error` to the dead-letter channel. If that has no room, the
    * message stays in its own channel for a later try. Returns false if the receiver does not hold the message.
+   * With `isFallback`, a failure that the message already has takes precedence.
    */
-  reject(receiver: number, row: number, attempts: number, error: unknown): boolean {
-    return this.#reject(receiver, row, attempts, error, false);
-  }
-
-  /** Like `reject`, for a message that arrived without attempts left: its receiver died, or the target had no room. */
-  rejectExhausted(receiver: number, row: number, attempts: number): void {
-    if (this.#target !== undefined) this.#sourceFailures.open({ creates: false });
-    this.#reject(receiver, row, attempts, UNSETTLED, true);
-  }
-
-  close(): void {
-    this.#spareFailure?.[Symbol.dispose]();
-    this.#sourceFailures[Symbol.dispose]();
-    this.#targetFailures?.[Symbol.dispose]();
-    this.#target?.[Symbol.dispose]();
-  }
-
-  #reject(receiver: number, row: number, attempts: number, error: unknown, isFallback: boolean): boolean {
+  reject(receiver: number, row: number, attempts: number, error: unknown, isFallback = false): boolean {
     this.#replaceIfDestroyed();
     using failure = this.#target && this.#prepare(encodeFailure(this.#source.name, attempts, error, unixMs()));
     const move = () => this.#source.reject(receiver, row, this.#target, failure ?? this.#spareFailure, isFallback);
@@ -86,6 +70,19 @@ export class DeadLetters {
     const text = `The dead-letter channel ${target} ${state}, so failed messages stay in ${source} for now.`;
     warnOnce(text);
     return true;
+  }
+
+  /** Like `reject`, for a message that arrived without attempts left: its receiver died, or the target had no room. */
+  rejectExhausted(receiver: number, row: number, attempts: number): void {
+    if (this.#target !== undefined) this.#sourceFailures.open({ creates: false });
+    this.reject(receiver, row, attempts, UNSETTLED, true);
+  }
+
+  close(): void {
+    this.#spareFailure?.[Symbol.dispose]();
+    this.#sourceFailures[Symbol.dispose]();
+    this.#targetFailures?.[Symbol.dispose]();
+    this.#target?.[Symbol.dispose]();
   }
 
   // Stores a failure and opens its table, as far as that is possible without waiting for space or a stuck lock.

@@ -141,7 +141,7 @@ export class Inbox {
         continue;
       }
       if (message.isSpilled) return this.#restore(message);
-      if (message.ref !== undefined && !this.#read(message, () => this.#store.peek(message.ref!))) continue;
+      if (message.ref !== undefined && !this.#read(message)) continue;
       if (this.#markTaken(message)) return message;
     }
   }
@@ -415,9 +415,9 @@ export class Inbox {
   }
 
   // Reads a large message in place. Returns false if the channel dropped it or another receiver took it.
-  #read(message: Received, read: () => unknown): boolean {
+  #read(message: Received): boolean {
     try {
-      message.value = this.#valueIn(read(), message);
+      message.value = this.#valueIn(this.#store.peek(message.ref!), message);
     } catch (error) {
       if (isGone(error)) return false;
       message.error = decodeError(error);
@@ -505,7 +505,7 @@ export class Inbox {
         attempts: dataWords[w + Message.attempts / 4]!,
         stateAt: dataWords[w + Message.stateAt / 4]!,
         state: dataWords[w + Message.state / 4]!,
-        ref: bytes < 0 ? refsOf(this.#store).borrowAt(this.#calls.segment.dataWords, w + Message.ref / 4) : undefined,
+        ref: bytes < 0 ? refsOf(this.#store).borrowAt(dataWords, w + Message.ref / 4) : undefined,
         isSpilled: bytes === Code.SPILLED,
         part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
         original: undefined,

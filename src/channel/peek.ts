@@ -44,7 +44,7 @@ export interface PeekOptions {
 }
 
 const OPTION_NAMES = new OptionNames<PeekOptions>("peek", { limit: 1, offset: 1, state: 1 });
-const STATES = [undefined, "ready", "running", "delayed"];
+export const MESSAGE_STATES = ["ready", "running", "delayed"] as const;
 
 /** See `Channel.peek`. `read` returns a message's value. */
 export async function peek<T>(
@@ -58,7 +58,7 @@ export async function peek<T>(
   const context = { store: store.name };
   if (limit !== Infinity) checkInteger(limit, "limit", 0, Infinity, context);
   checkInteger(offset, "offset", 0, Infinity, context);
-  if (!STATES.includes(state))
+  if (state !== undefined && !MESSAGE_STATES.includes(state))
     throw new InvalidArgumentError(`state is ${showValue(state)}`, context, "use ready, running or delayed");
   const { messages, nowMs } = listInOrder(store, channel);
   const slice = new TimeSlice(TIME_SLICE_MS);

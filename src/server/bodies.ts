@@ -40,39 +40,25 @@ export class Bodies {
   readonly copies = new Budget(MAX_COPIED_BYTES, MAX_COPIED_BYTES / MIN_BODIES);
   /** Budget for buffered request bodies. */
   readonly reads = new Budget(MAX_READ_BYTES, MAX_READ_BYTES / MIN_BODIES);
-  readonly #shared = new Map<string, SharedBody>();
-  readonly #tags = new Map<string, string>();
-
-  get isEmpty(): boolean {
-    return this.#shared.size === 0;
-  }
-
-  find(key: string): SharedBody | undefined {
-    return this.#shared.get(key);
-  }
-
-  get hasTags(): boolean {
-    return this.#tags.size > 0;
-  }
-
-  findTag(key: string): string | undefined {
-    return this.#tags.get(key);
-  }
+  /** The bodies of large responses in progress. */
+  readonly shared = new Map<string, SharedBody>();
+  /** The ETags of recent large bodies, by the same keys. */
+  readonly tags = new Map<string, string>();
 
   /** Caches the ETag of a large body, so that conditional requests don't rebuild the body each time. */
   cacheTag(key: string, etag: string): void {
-    this.#tags.delete(key);
-    this.#tags.set(key, etag);
-    if (this.#tags.size > MAX_TAGS) this.#tags.delete(this.#tags.keys().next().value!);
+    this.tags.delete(key);
+    this.tags.set(key, etag);
+    if (this.tags.size > MAX_TAGS) this.tags.delete(this.tags.keys().next().value!);
   }
 
   /** Makes a body available to other requests. The caller must call `use` on the result immediately. */
   share(key: string, body: Body, etag: string, release: Release): SharedBody {
     const shared = new SharedBody(body, etag, () => {
-      if (this.#shared.get(key) === shared) this.#shared.delete(key);
+      if (this.shared.get(key) === shared) this.shared.delete(key);
       release();
     });
-    this.#shared.set(key, shared);
+    this.shared.set(key, shared);
     return shared;
   }
 }

@@ -12,9 +12,8 @@ import { FailureTable } from "../channel/failures.ts";
 import { listAtOnce, listInSteps, type Queued } from "../channel/queued.ts";
 import { QueuedRow } from "../native/layout.ts";
 import { unixMs } from "../runtime/process.ts";
-import { structuresOf } from "../store/access.ts";
+import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import { namesOfKind } from "./find-structures.ts";
 
 /** A message can move to a channel that is created meanwhile, so the last step is repeated if there is one. */
 const MAX_REPEATS = 3;
@@ -87,7 +86,7 @@ export function* listForSave(store: Store, held: DisposableStack): Generator<und
 /** Adds the channels that `listings` lacks. Returns whether there were any. */
 function* openNew(store: Store, listings: Map<string, Listing>, held: DisposableStack): Generator<undefined, boolean> {
   const known = listings.size;
-  for (const name of namesOfKind(store, "channel")) {
+  for (const name of inspectorOf(store).structureNames("channel")) {
     yield;
     const channel = name === undefined || listings.has(name) ? undefined : ChannelCalls.find(structuresOf(store), name);
     if (channel === undefined) continue;

@@ -27,11 +27,6 @@ const MAX_PREFIX_LENGTH = 150;
 
 const NO_ROOM = "the channel had no room for it when a snapshot was loaded";
 
-interface LoadSettings {
-  readonly onlyIfMissing: boolean;
-  readonly signal: AbortSignal | undefined;
-}
-
 /**
  * Appends the saved messages of one channel. The core skips those that were restored before. From the first that finds no
  * room, they become dead letters in an overflow channel, so that none is lost and their order is kept.
@@ -46,7 +41,7 @@ export class ChannelLoader implements Disposable {
   #overflow: Target | undefined;
   #waitedMs = 0;
 
-  constructor(store: Store, record: ChannelRecord, { onlyIfMissing, signal }: LoadSettings) {
+  constructor(store: Store, record: ChannelRecord, onlyIfMissing: boolean, signal: AbortSignal | undefined) {
     const structures = structuresOf(store);
     const { name, save, options } = record;
     this.name = name;

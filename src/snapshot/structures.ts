@@ -2,9 +2,13 @@ import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT, counterValueOf } from "../sync/counter.ts";
-import type { StoreHeader } from "../transfer/save-format.ts";
-import type { Restorer, StructureCounts, StructureRecord, Structures } from "../transfer/structures.ts";
-import { namesOfKind } from "./find-structures.ts";
+import {
+  type Restorer,
+  type StoreHeader,
+  type StructureCounts,
+  type StructureRecord,
+  type Structures,
+} from "../transfer/save-format.ts";
 import { ChannelLoader } from "./load-channel.ts";
 import { Mark, takeTurn } from "./marks.ts";
 import { type ChannelRecord, type CounterRecord } from "./records.ts";
@@ -74,7 +78,7 @@ export class StructureLoader implements Restorer, Disposable {
     if (this.#channel?.name !== record.name) {
       this.#channel?.[Symbol.dispose]();
       this.#channel = undefined;
-      this.#channel = new ChannelLoader(store, record, { onlyIfMissing: !isFirstFile, signal: this.#signal });
+      this.#channel = new ChannelLoader(store, record, !isFirstFile, this.#signal);
     }
     return await this.#channel.load(record, objects?.[0]);
   }
@@ -85,7 +89,7 @@ const STEP = 0;
 const BEFORE = 1;
 
 function* counterRecords(store: Store, save: number): Generator<StructureRecord | undefined, void> {
-  for (const name of namesOfKind(store, "counter")) {
+  for (const name of inspectorOf(store).structureNames("counter")) {
     const value = name && counterValueOf(store, name)?.toString();
     yield value ? { fields: { type: "counter", name, save, value } satisfies CounterRecord } : undefined;
   }

@@ -1,6 +1,6 @@
 import { formatOf } from "../codec/wire/header.ts";
 import type { EncodedValue } from "../object/item.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { idText, type ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 import { PART_FETCH_TIMEOUT_MS } from "../store/timeouts.ts";
 import { applied, type Converted, convertMessage } from "./convert.ts";
@@ -40,11 +40,6 @@ interface OpenObject<K> {
   readonly contained: K[];
 }
 
-/** Returns the object id in a ref string, without the slot and node, which can change. */
-export function idOf(ref: ObjectRef | string): string {
-  return ref.toString().slice("plasmid:".length, "plasmid:".length + 32);
-}
-
 /**
  * Copies each object once, after the objects that it contains. An object that disappears during the copy is skipped.
  * Contained objects can't be evicted, because their container keeps them alive.
@@ -74,7 +69,7 @@ export class ObjectCopier<K> {
    * @throws FreedError, ObjectLostError, and the errors of the copy
    */
   async copy(root: ObjectRef, isContained: boolean, copyRoot = this.#copy): Promise<K> {
-    const copied = isContained ? this.#copies.get(idOf(root)) : undefined;
+    const copied = isContained ? this.#copies.get(idText(root)) : undefined;
     if (copied !== undefined) return copied;
     // Iterative, because deeply nested objects would overflow the call stack.
     const open = [await this.#open(root, isContained ? this.#containersOf(root) : "none")];
@@ -82,7 +77,7 @@ export class ObjectCopier<K> {
       const top = open.at(-1)!;
       const child = top.references[top.contained.length];
       if (child !== undefined) {
-        const known = this.#copies.get(idOf(child));
+        const known = this.#copies.get(idText(child));
         if (known !== undefined) top.contained.push(known);
         // Whoever needs a shared object again may need its contents too.
         else open.push(await this.#open(child, top.containers === "many" ? "many" : this.#containersOf(child)));
@@ -95,7 +90,7 @@ export class ObjectCopier<K> {
         const message = top.converted === undefined ? stored : applied(this.#store, stored, top.converted);
         return await (open.length === 0 ? copyRoot : this.#copy)({ ref, message, contained, containers });
       });
-      if (containers === "many") this.#copies.set(idOf(ref), copy);
+      if (containers === "many") this.#copies.set(idText(ref), copy);
       if (open.length === 0) return copy;
       open.at(-1)!.contained.push(copy);
     }

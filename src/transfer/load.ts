@@ -7,13 +7,13 @@ import { RecordReader } from "./read-records.ts";
 import {
   messageBytes,
   type ObjectHeader,
+  type Restorer,
   SaveFileError,
   START,
   type StoreHeader,
   type StructureHeader,
   unknownStartError,
 } from "./save-format.ts";
-import type { Restorer } from "./structures.ts";
 
 export interface LoadSettings extends ObjectSettings {
   /** Without it, counters and channels are left out. */

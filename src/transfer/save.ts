@@ -6,15 +6,24 @@ import { formatOf } from "../codec/wire/header.ts";
 import { Mine, ObjectState, ScanFlag } from "../native/code.ts";
 import { ObjectRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { idText, type ObjectRef } from "../object/ref.ts";
 import { inspectorOf, refsOf, valuesOf } from "../store/access.ts";
 import type { ObjectInfo, ObjectRows } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
-import { type CopiedObject, idOf, ObjectCopier } from "./copy-objects.ts";
+import { type CopiedObject, ObjectCopier } from "./copy-objects.ts";
 import { Pace, PIECE_BYTES } from "./pace.ts";
-import { encodeHeader, type Header, type ObjectHeader, START, type StoreHeader, wordOf } from "./save-format.ts";
-import type { StructureCounts, StructureRecord, Structures } from "./structures.ts";
+import {
+  encodeHeader,
+  type Header,
+  type ObjectHeader,
+  START,
+  type StoreHeader,
+  type StructureCounts,
+  type StructureRecord,
+  type Structures,
+  wordOf,
+} from "./save-format.ts";
 
 /** Names are saved in batches of this size, each in the order of its slots. */
 const BATCH = 1024;
@@ -96,7 +105,7 @@ class Saver {
       store,
       { format, sharesParts: true },
       object => this.#write(object),
-      ref => this.#bindings.has(idOf(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
+      ref => this.#bindings.has(idText(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
     );
   }
 
@@ -112,7 +121,7 @@ class Saver {
         if (root === undefined) continue;
         const { name } = root.binding;
         if (name !== undefined && this.#containedByName.has(name)) continue;
-        const id = idOf(root.ref);
+        const id = idText(root.ref);
         this.#bindings.set(id, root.binding);
         if (name !== undefined) this.#containedByName.set(name, { id, isWritten: false });
       }
@@ -184,7 +193,7 @@ class Saver {
       if (contained?.isWritten) continue;
       let root: Root | undefined = listed;
       while (root !== undefined) {
-        if (contained !== undefined && contained.id !== idOf(root.ref)) this.#bindings.delete(contained.id);
+        if (contained !== undefined && contained.id !== idText(root.ref)) this.#bindings.delete(contained.id);
         root = (await this.#saveRoot(root)) ? undefined : this.#successorOf(name, root.ref);
       }
       if (this.#pace.isDue()) await this.#pace.pause();
@@ -193,7 +202,7 @@ class Saver {
 
   /** Returns false if the object has been removed since it was listed, or contains one that was freed. */
   async #saveRoot({ ref, binding }: Root): Promise<boolean> {
-    const id = this.#bindings.size > 0 ? idOf(ref) : undefined;
+    const id = this.#bindings.size > 0 ? idText(ref) : undefined;
     const isContained = id !== undefined && this.#bindings.has(id);
     const small = isContained
       ? undefined
@@ -230,7 +239,7 @@ class Saver {
   }
 
   #write({ ref, message, contained, containers }: CopiedObject<number>, own?: Binding): Promise<number> {
-    const binding = own ?? this.#bindings.get(idOf(ref));
+    const binding = own ?? this.#bindings.get(idText(ref));
     const named = binding?.name === undefined ? undefined : this.#containedByName.get(binding.name);
     if (named !== undefined) named.isWritten = true;
     const header = {

@@ -1,5 +1,6 @@
 import { formatBytes } from "../../base/size-text.ts";
 import type { Channel, MessageInfo } from "../../channel/index.ts";
+import { MESSAGE_STATES } from "../../channel/peek.ts";
 import {
   type ChannelReport,
   channelReport,
@@ -25,7 +26,6 @@ interface Options extends StoreOptions {
   purge?: true;
 }
 
-const STATES = ["ready", "running", "delayed"];
 const DEFAULT_LIMIT = 100;
 const MAX_ERROR_LENGTH = 200;
 
@@ -87,8 +87,8 @@ function checkOptions(name: string | undefined, options: Options): void {
     if (name === undefined) throw new UsageError(`--${option} needs a channel: specify STORE and CHANNEL`);
     if (!ACCEPTED[action]!.includes(option)) throw new UsageError(`--${option} does not apply to ${action}`);
   }
-  if (options.state !== undefined && !STATES.includes(options.state))
-    throw new UsageError(`--state needs ${STATES.join(", ")}, not "${options.state}"`);
+  if (options.state !== undefined && !MESSAGE_STATES.includes(options.state))
+    throw new UsageError(`--state needs ${MESSAGE_STATES.join(", ")}, not "${options.state}"`);
 }
 
 function list(store: Store, { json }: Options): void {

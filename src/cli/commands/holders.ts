@@ -33,13 +33,13 @@ function showHolders(store: Store, name: string, { json }: StoreOptions): void {
 }
 
 function line(row: Holder & { command: string | null }): string {
-  const { pid, kind, count, command } = row;
-  const who = pid === 0 ? "-" : String(pid);
-  return `${who.padStart(8)}  ${kind.padEnd(11)} ${String(count).padStart(9)}${lastColumn(row, command)}`;
+  return columns(row, row.kind, String(row.count), row.command);
 }
 
-function lastColumn(id: ProcessId, command: string | null): string {
-  return command === null ? namespaceNote(id) : `  ${printable(command)}`;
+function columns(id: ProcessId, kind: string, figure: string, command: string | null): string {
+  const who = id.pid === 0 ? "-" : String(id.pid);
+  const last = command === null ? namespaceNote(id) : `  ${printable(command)}`;
+  return `${who.padStart(8)}  ${kind.padEnd(11)} ${figure.padStart(9)}${last}`;
 }
 
 function showLocks(store: Store, { json }: StoreOptions): void {
@@ -51,7 +51,7 @@ function showLocks(store: Store, { json }: StoreOptions): void {
 function lockLines({ kind, name, owners, waiters }: LockInfo): string[] {
   const lineOf = (verb: string) => (user: LockUser) => {
     const permits = kind === "lock" ? "" : ` ${user.permits}`;
-    return `${String(user.pid).padStart(8)}  ${`${verb}${permits}`.padEnd(11)} ${formatAge(user.ms).padStart(9)}${lastColumn(user, processCommand(user))}`;
+    return columns(user, verb + permits, formatAge(user.ms), processCommand(user));
   };
   return [`${kind} ${printable(name)}`, ...owners.map(lineOf("has")), ...waiters.map(lineOf("waits"))];
 }

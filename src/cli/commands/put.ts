@@ -23,6 +23,7 @@ import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../formats/
 import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
+import { MAX_VIEW_BYTES } from "../../store/write/drafts.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
 import { type CollectionFlags, collectionRequestOf } from "../shared/collection-request.ts";
 import { collect, command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
@@ -32,8 +33,6 @@ import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { openStore, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
 import { updateName } from "../shared/update.ts";
-
-const MAX_VIEW_BYTES = 2 ** 32;
 
 const KINDS = {
   json: "the file is JSON: put its value",

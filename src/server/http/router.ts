@@ -36,11 +36,7 @@ export interface Call<Context> {
   query: URLSearchParams;
 }
 
-export interface RouteMatch<Context> {
-  route: Route<Context>;
-  path: Record<string, string>;
-  query: URLSearchParams;
-}
+export type RouteMatch<Context> = Pick<Call<Context>, "path" | "query"> & { route: Route<Context> };
 
 function percentDecoded(text: string): string {
   try {
@@ -70,10 +66,6 @@ class CompiledRoute<Context> {
     this.#names = parts.flatMap((part, i) => (part.startsWith("{") ? [[i, part.slice(1, -1)] as const] : []));
   }
 
-  get length(): number {
-    return this.#literals.length;
-  }
-
   /** Whether a request's path matches. `segments` must have the same length as the route's path. */
   matches(segments: readonly string[]): boolean {
     for (let i = 0; i < segments.length; i++) {
@@ -98,10 +90,8 @@ export class Router<Context> {
   readonly #byLength = new Map<number, CompiledRoute<Context>[]>();
 
   constructor(routes: readonly Route<Context>[]) {
-    for (const route of routes) {
-      const compiled = new CompiledRoute(route);
-      this.#byLength.getOrInsert(compiled.length, []).push(compiled);
-    }
+    for (const route of routes)
+      this.#byLength.getOrInsert(route.path.split("/").length, []).push(new CompiledRoute(route));
   }
 
   /** @throws HttpError 404 for an unknown path, 405 for an unsupported method */

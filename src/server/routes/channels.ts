@@ -1,3 +1,4 @@
+import { MESSAGE_STATES } from "../../channel/peek.ts";
 import { channelReport, convertMessages, openExistingChannel } from "../../channel/tools.ts";
 import { withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
@@ -9,7 +10,6 @@ import { openOwn, storeOf } from "./call.ts";
 import { sendListing, sendReport } from "./send-report.ts";
 
 const PATH = "/v1/stores/{store}/channels";
-const STATES = ["ready", "running", "delayed"] as const;
 const DEFAULT_LIMIT = 20;
 const MAX_LIMIT = 100;
 const MAX_NODES_PER_MESSAGE = 200;
@@ -30,7 +30,7 @@ export const CHANNEL_ROUTES: readonly ServerRoute[] = [
     about: "Describes a channel and previews its messages, without consuming them. No stored code is run.",
     access: "read",
     query: [
-      { name: "state", about: `only messages in this state: ${STATES.join(", ")}` },
+      { name: "state", about: `only messages in this state: ${MESSAGE_STATES.join(", ")}` },
       { name: "limit", about: `number of messages, at most ${MAX_LIMIT} (default ${DEFAULT_LIMIT})`, type: "integer" },
       { name: "offset", about: "number of messages to skip", type: "integer" },
     ],
@@ -61,9 +61,9 @@ export const CHANNEL_ROUTES: readonly ServerRoute[] = [
 
 async function describe(call: ServerCall): Promise<object> {
   const { path, query } = call;
-  const state = STATES.find(state => state === query.get("state"));
+  const state = MESSAGE_STATES.find(state => state === query.get("state"));
   if (state === undefined && query.has("state"))
-    throw badRequest(`state is ${query.get("state")}: expected one of ${STATES.join(", ")}`);
+    throw badRequest(`state is ${query.get("state")}: expected one of ${MESSAGE_STATES.join(", ")}`);
   const limit = wholeNumber(query, "limit", DEFAULT_LIMIT, MAX_LIMIT);
   const offset = wholeNumber(query, "offset", 0, Number.MAX_SAFE_INTEGER, 0);
   using store = openOwn(call);

@@ -22,14 +22,8 @@ import { sendReport } from "./send-report.ts";
 
 const MAX_RELATED = 1000;
 
-/** An object that contains, or is contained in, the previewed one. */
-export interface Related {
-  ref: string;
-  name: string | undefined;
-  structure: StructureName | undefined;
-}
-
-function relatedOf(store: Store, refs: readonly ObjectRef[]): Related[] {
+/** Describes objects that contain, or are contained in, the previewed one. */
+function relatedOf(store: Store, refs: readonly ObjectRef[]): object[] {
   return refs.slice(0, MAX_RELATED).map(ref => {
     const info = inspectorOf(store).objectInfo(ref);
     return { ref: ref.toString(), name: info?.name, structure: info?.structure };

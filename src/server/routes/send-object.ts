@@ -155,11 +155,11 @@ function sendBody({ request, response, context }: ServerCall, { type, bytes }: B
  */
 function sendCached({ call, store, name, reserved }: Get): Promise<void> | undefined {
   const { bodies } = call.context;
-  if (bodies.isEmpty && !(bodies.hasTags && isConditional(call.request))) return undefined;
+  if (bodies.shared.size === 0 && !(bodies.tags.size > 0 && isConditional(call.request))) return undefined;
   const ref = lookUp(store, name);
   const key = keyOf(call, store, ref);
-  const shared = bodies.find(key);
-  const etag = shared?.etag ?? bodies.findTag(key);
+  const shared = bodies.shared.get(key);
+  const etag = shared?.etag ?? bodies.tags.get(key);
   // Once an object is freed, only responses already in progress may use its body.
   if (etag === undefined || !maintenanceOf(store).touch(ref)) return undefined;
   if (sendNotModified(call, ref, etag)) return Promise.resolve();

@@ -6,6 +6,7 @@ import type { Segment, SpillSettings } from "../../native/segment.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { ObjectRef, unpackRefs } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
+import { prefixOfKind, StructureKind } from "../structure-name.ts";
 import { type ForcedCollections, forcedCollectionsOf } from "./forced-collections.ts";
 import { type HeapMap, heapMapOf } from "./heap-map.ts";
 import { type HeldBytes, heldBytesOf } from "./held-bytes.ts";
@@ -107,6 +108,17 @@ export class Inspector {
   /** See `pagesOf`. */
   pages(scan?: Scan): Generator<ObjectRows, void> {
     return pagesOf(this.#segment, scan);
+  }
+
+  /** Yields the names of the structures of one kind, and undefined after each short step of the scan. */
+  *structureNames(kind: keyof typeof StructureKind): Generator<string | undefined, void> {
+    for (const rows of this.pages({ patterns: [prefixOfKind(StructureKind[kind])] })) {
+      for (let row = 0; row < rows.count; row++) {
+        const { structure } = rows.names(row);
+        if (structure?.kind === kind) yield structure.name;
+      }
+      yield;
+    }
   }
 
   holderSteps(): Generator<void, HolderRowSummary[]> {
