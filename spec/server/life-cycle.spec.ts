@@ -3,7 +3,6 @@ import { chmodSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
-import { LockWatch } from "../../src/server/lock-watch.ts";
 import { Log } from "../../src/server/log.ts";
 import { ServedStores } from "../../src/server/served-stores.ts";
 import { collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
@@ -192,11 +191,7 @@ test("a failed start keeps a new store that a program already uses", async () =>
   using folder = new TestFolder();
   const directory = folder.path;
   const line = { stores: ["filled", "open", "unused"], capacity: "16MiB", directory };
-  const stores = new ServedStores(
-    resolveSettings(collectSettings(line, undefined, {})),
-    new Log("text"),
-    new LockWatch(new Log("text")),
-  );
+  const stores = new ServedStores(resolveSettings(collectSettings(line, undefined, {})), new Log("text"));
   stores.get("filled").put(1, { name: "one", pin: true });
   const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
     using store = Store.open("open", { directory: process.argv[1] });

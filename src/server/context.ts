@@ -5,7 +5,6 @@ import type { EventFeeds } from "./event-feeds.ts";
 import type { Housekeeping } from "./housekeeping.ts";
 import type { Call, Route } from "./http/router.ts";
 import type { StallWatch } from "./http/stall-watch.ts";
-import type { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import type { ServedStores } from "./served-stores.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -20,7 +19,6 @@ export interface ServerContext {
   readonly bodies: Bodies;
   readonly feeds: EventFeeds;
   readonly housekeeping: Housekeeping;
-  readonly locks: LockWatch;
   readonly startedMs: number;
   readonly tasks: ServedTasks;
   /** The cluster node, once the server has joined a cluster. */

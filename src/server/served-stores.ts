@@ -1,3 +1,4 @@
+import { startInterval } from "../base/clock.ts";
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
 import { pidLabel } from "../base/process-id.ts";
 import { formatBytes } from "../base/size-text.ts";
@@ -6,31 +7,30 @@ import type { StoreStats } from "../store/admin/stats.ts";
 import type { CreationDefaults } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import { POOL_DEFAULTS } from "../tasks/process/child.ts";
-import type { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { OccupiedError } from "./settings/settings-error.ts";
 import { StoreHistory } from "./store-history.ts";
+import { LOCK_PROBE_INTERVAL_MS } from "./timeouts.ts";
 
-/** The stores of a server, by name. */
+/** The stores of a server, by name. Also watches for locks that a stopped process holds. */
 export class ServedStores {
   readonly #stores = new Map<string, Store>();
   /** Stores that this server created at startup. */
   readonly #created = new Set<Store>();
   readonly #histories = new Map<Store, StoreHistory>();
-  readonly #locks: LockWatch;
+  readonly #lockProbe = startInterval(() => this.probeLocks(), LOCK_PROBE_INTERVAL_MS).unref();
   readonly #directory: string | undefined;
 
   /** Opens the stores, creating any that are missing. @throws OccupiedError if one already has a server */
-  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log, locks: LockWatch) {
+  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log) {
     const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && POOL_DEFAULTS) };
-    this.#locks = locks;
     this.#directory = directory;
     try {
       for (const name of new Set(stores)) {
         const { store, isCreated } = openServed(name, wanted);
         this.#stores.set(name, store);
-        locks.add(name, gateOf(store));
+        logStuckLocks(store, log);
         this.#histories.set(store, new StoreHistory(store));
         if (isCreated) this.#created.add(store);
       }
@@ -71,14 +71,32 @@ export class ServedStores {
     const all = new Map<string, T>();
     for (const [name, store] of this.#stores) {
       try {
-        this.#locks.check(name);
+        this.checkLock(name);
         all.set(name, read(store));
       } catch (error) {
-        this.#locks.recordError(name, error);
+        this.recordError(name, error);
         if (!(error instanceof StoreDestroyedError)) throw error;
       }
     }
     return all;
+  }
+
+  /** @throws LockTimeoutError if a served store of this name is known to be locked */
+  checkLock(name: string): void {
+    const store = this.#stores.get(name);
+    const error = store && gateOf(store).error;
+    if (error !== undefined) throw error;
+  }
+
+  /** Records an error from a store call. After a lock timeout, `checkLock` throws until the lock is free again. */
+  recordError(name: string, error: unknown): void {
+    const store = this.#stores.get(name);
+    if (store !== undefined) gateOf(store).catches(error);
+  }
+
+  /** Tries the lock of each store, and returns the error of the first that is stuck. */
+  probeLocks(): Error | undefined {
+    return [...this.#stores.values()].map(store => gateOf(store).probe()).find(Boolean);
   }
 
   /** After a failed startup, destroys the stores it created. If they remained, new options would not apply to them. */
@@ -97,7 +115,7 @@ export class ServedStores {
   }
 
   close(): void {
-    this.#locks.stop();
+    this.#lockProbe.cancel();
     for (const history of this.#histories.values()) history.stop();
     for (const store of this.#stores.values()) {
       // Unregister as the store's server first: `close` doesn't detach this process while it still has views or refs.
@@ -105,6 +123,14 @@ export class ServedStores {
       store.close();
     }
   }
+}
+
+function logStuckLocks(store: Store, log: Log): void {
+  gateOf(store).enable({
+    stuck: ({ message }) => log.write("store locked", { store: store.name, reason: message }),
+    resumed: ms => log.write("store unlocked", { store: store.name, ms: Math.round(ms) }),
+    failed: error => log.write("postponed work failed", { store: store.name, reason: String(error) }),
+  });
 }
 
 type OpenOptions = Pick<ServeSettings, "capacity" | "directory" | "spill" | "checksum"> & CreationDefaults;

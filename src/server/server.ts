@@ -18,7 +18,6 @@ import { sendError, sendJson } from "./http/send.ts";
 import { StallWatch } from "./http/stall-watch.ts";
 import { joinCluster } from "./joining.ts";
 import { type Listener, listenOnSocket, listenOnTcp } from "./listeners.ts";
-import { LockWatch } from "./lock-watch.ts";
 import type { Log } from "./log.ts";
 import { PAGE_ROUTES } from "./page/routes.ts";
 import { CHANNEL_ROUTES } from "./routes/channels.ts";
@@ -76,8 +75,7 @@ export class PlasmidServer {
 
   private constructor(settings: ServeSettings, log: Log, routes: readonly ServerRoute[]) {
     this.#router = new Router(routes);
-    const locks = new LockWatch(log);
-    const stores = new ServedStores(settings, log, locks);
+    const stores = new ServedStores(settings, log);
     const served = stores.names.map(name => stores.get(name));
     if (settings.snapshot !== undefined) this.#snapshots = new Snapshots(served, settings.snapshot, log);
     this.#context = {
@@ -89,7 +87,6 @@ export class PlasmidServer {
       bodies: new Bodies(),
       feeds: new EventFeeds(),
       housekeeping: new Housekeeping(settings, log),
-      locks,
       startedMs: Date.now(),
       node: undefined,
       drain: undefined,
@@ -208,12 +205,12 @@ export class PlasmidServer {
           if (this.#stopping.signal.aborted) throw stoppingError();
         }
         store = path.store;
-        if (store !== undefined) this.#context.locks.check(store);
+        if (store !== undefined) this.#context.stores.checkLock(store);
         // PUT handlers send 100 Continue themselves, after checking that the body fits.
         if (route.method !== "PUT") sendContinue(request);
         await route.handle({ context: this.#context, request, response, path, query });
       } catch (error) {
-        if (store !== undefined) this.#context.locks.recordError(store, error);
+        if (store !== undefined) this.#context.stores.recordError(store, error);
         const httpError = httpErrorOf(error);
         if (httpError.status === 500)
           this.#context.log.write("request failed", {

@@ -31,8 +31,7 @@ import { inputName, optionOf, readingFile, useCommandFor } from "../shared/files
 import { interruptible } from "../shared/interrupt.ts";
 import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
-import { openStore, type StoreOptions, storeNameOf } from "../shared/store-options.ts";
-import { updateName } from "../shared/update.ts";
+import { openStore, type StoreOptions, storeNameOf, updateName } from "../shared/store-options.ts";
 
 const KINDS = {
   json: "the file is JSON: put its value",

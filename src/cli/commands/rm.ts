@@ -9,8 +9,7 @@ import {
 import { collect, Failure, UsageError } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { printJson, report } from "../shared/output.ts";
-import { forEachTarget, openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
-import { updateName } from "../shared/update.ts";
+import { forEachTarget, openStore, type StoreOptions, storeCommand, updateName } from "../shared/store-options.ts";
 
 interface Options extends StoreOptions, CacheOptions {
   key?: string[];

@@ -1,8 +1,12 @@
 import type { Command } from "commander";
 import { PlasmidError } from "../../base/errors.ts";
+import { isRefText } from "../../object/ref.ts";
+import { valuesOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
+import { type UpdateOptions } from "../../store/update/update-options.ts";
+import { type WaitOptions } from "../../store/wait/wait-options.ts";
 import { CacheKey } from "./cache-key.ts";
 import {
   type CommonOptions,
@@ -94,6 +98,18 @@ export function forEachTarget(
   forEachName(names, name => {
     if (work(store, targetOf(store, name), name) !== false && options.json) printJson({ name });
   });
+}
+
+/** Updates a name. Like `plasmid get`, it never runs code from the old value, and doesn't need its classes. */
+export async function updateName(
+  store: Store,
+  name: string,
+  change: (old: unknown) => unknown,
+  options: UpdateOptions & WaitOptions,
+): Promise<void> {
+  if (isRefText(name)) throw new UsageError("a ref names one immutable version: to change entries, give the name");
+  valuesOf(store).codec.disallowUserCode();
+  await store.updateAsync(name, change, options);
 }
 
 /**

@@ -11,8 +11,7 @@ import { cellText, elementAt, primitiveText } from "../../formats/value-text.ts"
 import type { EncodedValue } from "../../object/item.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
-import { MAX_TEXT_LENGTH, truncate } from "./text.ts";
-import { treeOf } from "./tree.ts";
+import { MAX_TEXT_LENGTH, treeOf, truncate } from "./tree.ts";
 import type { Histogram, Preview } from "./types.ts";
 
 /** Maximum encoded size of a previewed value, excluding its buffers. Decoding more would block the event loop. */

@@ -42,7 +42,7 @@ export async function updateName(
   }
 }
 
-/** Whether the `?key` of a PUT can name an entry, rather than a field of the body's records. The body has the last word. */
+/** Whether the `?key` of a PUT can name an entry, rather than a field of the body's records. `entryChange` decides. */
 export function mayNameEntry({ request, query }: ServerCall, store: Store, name: string): boolean {
   const format = formatOfType(typeOf(request));
   return (

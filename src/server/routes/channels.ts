@@ -6,8 +6,7 @@ import { badRequest } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
-import { openOwn, storeOf } from "./call.ts";
-import { sendListing, sendReport } from "./send-report.ts";
+import { openOwn, sendListing, sendReport, storeOf } from "./call.ts";
 
 const PATH = "/v1/stores/{store}/channels";
 const DEFAULT_LIMIT = 20;

@@ -22,7 +22,7 @@ export const HEALTH_ROUTES: readonly ServerRoute[] = [
       if (context.stopping.aborted) throw stoppingError();
       if (context.housekeeping.destroyed.size > 0)
         throw new HttpError(503, "ERR_PLASMID_DESTROYED", "a store was destroyed: restart the server to recreate it");
-      const stuck = context.locks.probe();
+      const stuck = context.stores.probeLocks();
       if (stuck !== undefined) throw stuck;
       const problem = context.tasks.nodeProblem;
       if (problem !== undefined)

@@ -19,13 +19,12 @@ import { evaluatePreconditions, isConditional, isCreateOnly, unmetPrecondition }
 import { flag, seconds } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
-import { requestSignal, storeOf } from "./call.ts";
+import { PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
 import { updateName } from "./change-entries.ts";
 import { checkPreconditions, formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { hasRecords, putRecords } from "./put-records.ts";
 import { sendObject } from "./send-object.ts";
-import { PAGING, sendListing } from "./send-report.ts";
 
 const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
 

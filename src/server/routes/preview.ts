@@ -16,9 +16,8 @@ import { flag } from "../http/query.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
 import type { Preview } from "../preview/types.ts";
 import { finishInTurns } from "../turns.ts";
-import { openOwn, storeOf } from "./call.ts";
+import { openOwn, sendReport, storeOf } from "./call.ts";
 import { objectValidators } from "./object-tags.ts";
-import { sendReport } from "./send-report.ts";
 
 const MAX_RELATED = 1000;
 

@@ -14,8 +14,7 @@ import { sendJson } from "../http/send.ts";
 import { MAX_LISTED_CACHES } from "../list-caches.ts";
 import { EVENT_HEARTBEAT_MS, HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { finishInTurns } from "../turns.ts";
-import { requestSignal, storeOf } from "./call.ts";
-import { PAGING, sendListing, sendReport } from "./send-report.ts";
+import { PAGING, requestSignal, sendListing, sendReport, storeOf } from "./call.ts";
 
 const MAX_PARTS = 16_384;
 const DEFAULT_PARTS = 1024;

@@ -5,7 +5,7 @@ import { notFound } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { demandOf } from "../tasks/demand.ts";
-import { sendReport } from "./send-report.ts";
+import { sendReport } from "./call.ts";
 
 const LISTED = { usual: 1000, max: 100_000 };
 
