@@ -254,27 +254,23 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    */
   each(work: (value: T, job: Job<T>) => unknown, options?: EachOptions): Consumer {
     try {
-      return this.#each(work, options);
+      checkOptionsStrict(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
+      const { concurrency = 1, signal, onError } = options ?? {};
+      if (typeof work !== "function") throw this.#invalid(`the work is ${showValue(work)}`, "pass a function");
+      if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
+      if (onError !== undefined && typeof onError !== "function")
+        throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
+      checkSignal(options, this.#store.name);
+      const limits = limitsOf(options);
+      const reloads = hotReloads();
+      const key = `${this[LOCATION]} channel ${this.name}`;
+      if (reloads?.admit(key, COPY_NUMBER) === false) return idleConsumer();
+      const settings = { store: this.#store.name, concurrency, signal, onError, limits };
+      const consumer = runEach(this.#receive(limits), work, settings);
+      return reloads?.addLoop(consumer, stopConsumer, key) ?? consumer;
     } catch (error) {
       return consumerOf(Promise.reject(error));
     }
-  }
-
-  #each(work: (value: T, job: Job<T>) => unknown, options: EachOptions | undefined): Consumer {
-    checkOptionsStrict(options, "{ concurrency: 4 }", EACH_OPTION_NAMES);
-    const { concurrency = 1, signal, onError } = options ?? {};
-    if (typeof work !== "function") throw this.#invalid(`the work is ${showValue(work)}`, "pass a function");
-    if (concurrency !== Infinity) checkInteger(concurrency, "concurrency", 1, Infinity, { store: this.#store.name });
-    if (onError !== undefined && typeof onError !== "function")
-      throw this.#invalid(`onError is ${showValue(onError)}`, "pass a function");
-    checkSignal(options, this.#store.name);
-    const limits = limitsOf(options);
-    const reloads = hotReloads();
-    const key = `${this[LOCATION]} channel ${this.name}`;
-    if (reloads?.admit(key, COPY_NUMBER) === false) return idleConsumer();
-    const settings = { store: this.#store.name, concurrency, signal, onError, limits };
-    const consumer = runEach(this.#receive(limits), work, settings);
-    return reloads?.addLoop(consumer, stopConsumer, key) ?? consumer;
   }
 
   /**

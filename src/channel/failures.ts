@@ -53,6 +53,8 @@ export function decodeFailure(bytes: Uint8Array): Failure | undefined {
   }
 }
 
+const PART_LAYOUT = { isPersistent: true, isOptional: true, isPassive: true };
+
 /**
  * Keeps a channel's failure table in memory, where the core can use it: see csrc/object/structures/channel_failures.h.
  * Messages matter more than their failures, so a table that cannot be opened is no error.
@@ -74,14 +76,8 @@ export class FailureTable implements Disposable {
         const open = this.#parts.get(end);
         if (open !== undefined && !structures.exists(open)) this.#close(end);
         const settings = String(end).padStart(5, "0");
-        const layout = {
-          bytes: creates ? 8 : 0,
-          references: end - start,
-          isPersistent: true,
-          isOptional: true,
-          isPassive: true,
-        };
-        const part = this.#parts.get(end) ?? structures.open(StructureKind.failures, name, { ...layout, settings });
+        const layout = { ...PART_LAYOUT, bytes: creates ? 8 : 0, references: end - start, settings };
+        const part = this.#parts.get(end) ?? structures.open(StructureKind.failures, name, layout);
         if (part !== undefined) this.#parts.set(end, part);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;

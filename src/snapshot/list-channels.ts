@@ -29,7 +29,7 @@ export interface Listing {
   readonly hasEnded: boolean;
   /** The sequence number up to which `messages` were listed in steps. */
   order: number;
-  /** In no particular order. None in a fanout channel, whose messages belong to receivers that a reboot ends. */
+  /** In no particular order. None in a fanout channel, whose messages belong to receivers that don't survive a reboot. */
   messages: Queued[];
   /** The channel's clock and the Unix time at the last step, in milliseconds. */
   nowMs: number;
@@ -49,7 +49,7 @@ export function* listForSave(store: Store, held: DisposableStack): Generator<und
     for (const [i, { channel }] of all.entries()) if (answers[i]!.status !== 0) listings.delete(channel.name);
     return all.map((listing, i) => ({ listing, ...answers[i]!, at: unixMs() })).filter(({ status }) => status === 0);
   };
-  // The handle keeps a failure whose message is requeued before it is written.
+  // Hold the failures, because requeuing a message would free its failure before that is saved.
   const holdFailures = (messages: Queued[]) => {
     for (const message of messages) held.use(message.holdFailure(store));
     return messages;

@@ -109,7 +109,7 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
         if (error instanceof SaveFileError && error.cause === undefined) mark.state = LoadState.REFUSED;
         throw error;
       });
-    // Nobody may undo what the mark counts as completed.
+    // Without `onObject`, the caller cannot remove objects that the mark counts as loaded.
     result = await loadVerified(store, file, { ...settings, onObject: undefined }, digest);
   }
   mark.state = LoadState.DONE;
@@ -133,7 +133,7 @@ async function loadVerified(
   return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries }, digest);
 }
 
-/** Also loads from a pipe, which cannot be verified in advance. With `digest`, the load is resumable, and the caller has the turn. */
+/** Also loads from a pipe, which cannot be verified in advance. With `digest`, it is resumable, and needs `takeTurn`. */
 export async function loadRecords(
   owner: Store,
   saved: SavedStore,
@@ -156,7 +156,7 @@ export async function loadRecords(
     restorer,
     completed: mark?.completed,
     onCompleted(records) {
-      // Closing the store ends this loader's turn.
+      // Closing the store releases the lock of `takeTurn`, so another loader may be using the mark.
       if (owner.closed) checkRunning(owner, settings);
       if (mark !== undefined) mark.completed = records;
     },

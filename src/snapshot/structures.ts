@@ -21,7 +21,7 @@ const LOCK_NAME = "plasmid load channels and counters";
 export const STRUCTURES: Structures = {
   *records(store) {
     const save = Number(crypto.getRandomValues(new BigUint64Array(1))[0]! >> 12n) + 1;
-    // In this order, a counter includes the jobs that the file lacks, and covers the ids that its jobs drew from it.
+    // Counters come last, so they include the finished jobs that the file lacks, and the ids of the jobs that it has.
     yield* channelRecords(store, save);
     yield* counterRecords(store, save);
   },

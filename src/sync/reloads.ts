@@ -24,7 +24,7 @@ export class Acquisition implements Resource {
   #permit: Held | undefined;
   /** The promise that `acquire` has returned. */
   #promise: object | undefined;
-  /** The newer code that was refused the permits, if any. */
+  /** Which kind of newer code has asked for the permits in vain, if any. */
   #wantedBy: "top level" | "other" | undefined;
   #graceEnd: number | undefined;
 
@@ -51,7 +51,7 @@ export class Acquisition implements Resource {
     return promise;
   }
 
-  /** Asks the holders of earlier loads for their permits. If the caller cannot wait, they don't wait for jobs. */
+  /** Asks the holders of earlier loads for their permits. If the caller cannot wait, top-level code gives them up at once. */
   onRefused(canWait: boolean): void {
     for (const earlier of this.#reloads.outdated(this.key) as Acquisition[]) earlier.want(this.#isTopLevel, canWait);
   }

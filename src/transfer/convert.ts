@@ -30,7 +30,7 @@ export interface Converted {
 export async function convertMessage(store: Store, message: EncodedValue, format: number): Promise<Converted> {
   if (formatOf(message.inband) < ENVELOPE_FORMAT) return { inband: toFormat1(message) };
   const flat = await withParts(store, message, parts => flatten(message, parts, format));
-  // By way of format 2, so that a node which has only that form converts it to the same bytes.
+  // Convert through format 2, so that a node whose copy has that format produces the same bytes.
   return formatOf(flat.inband) > format ? { ...flat, inband: toFormat1(applied(store, message, flat)) } : flat;
 }
 
@@ -49,7 +49,7 @@ export function applied(
   };
 }
 
-/** The memory of a conversion's own. */
+/** The buffers that a conversion has allocated, which can be transferred to another thread. */
 export function memoryOf({ inband, buffers = [] }: Converted): ArrayBuffer[] {
   return [inband, ...buffers].flatMap(bytes => (typeof bytes === "number" ? [] : bytes.buffer));
 }
@@ -57,7 +57,7 @@ export function memoryOf({ inband, buffers = [] }: Converted): ArrayBuffer[] {
 function flatten(message: EncodedValue, parts: PartMessages, format: number): Converted {
   const { FlatteningDecoder } =
     require("../collections/versions/flatten.ts") as typeof import("../collections/versions/flatten.ts");
-  // A merge would retain real refs, until a garbage collection.
+  // Use stand-ins, because flattening would retain real refs until a garbage collection.
   const standIns = ({ references }: EncodedValue) => references.map(ref => ({ [REFERENCE_MARK]: true, ref }));
   const table = referenceTable(standIns(message), parts, part =>
     new InertDecoder().decode(part.inband, part.buffers, standIns(part)),

@@ -21,7 +21,7 @@ type Containers = "none" | "one" | "many";
 
 type Copy<K> = (object: CopiedObject<K>) => Promise<K>;
 
-/** What the copies may use. */
+/** The form in which objects are copied. */
 export interface CopyForm {
   /** The latest message format. */
   format: number;
@@ -79,7 +79,7 @@ export class ObjectCopier<K> {
       if (child !== undefined) {
         const known = this.#copies.get(idText(child));
         if (known !== undefined) top.contained.push(known);
-        // Whoever needs a shared object again may need its contents too.
+        // A loader that stores a shared object again needs its contents again, so they count as shared too.
         else open.push(await this.#open(child, top.containers === "many" ? "many" : this.#containersOf(child)));
         continue;
       }

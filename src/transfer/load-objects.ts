@@ -32,7 +32,7 @@ export interface Converter {
 /** How long an object waits for space. Most often the store is simply too small. */
 export const SPACE_TIMEOUT_MS = 2000;
 
-/** The options of an object that has no name or pins, and ends with the last that retains it. */
+/** The options of an object that has no name or pins, and is freed as soon as nothing retains it. */
 const TRANSIENT: PutOptions = {};
 
 /** Loads the objects of a saved file. Each method is called after a record's header, and reads the rest of the record. */
@@ -79,9 +79,9 @@ export class ObjectLoader implements Disposable {
     return isLoaded;
   }
 
-  /** For an object that is not to be loaded. Later records may still need it as their content. */
+  /** Skips an object that is not to be loaded, but keeps a copy if later records may contain it. */
   async recall(header: ObjectHeader, number: number): Promise<void> {
-    if (!header.isContained || header.sole) return this.#skip(header);
+    if (!header.isContained || header.sole) return this.#records.skipToEnd(messageBytes(header), this.#pace);
     const copy = await this.#put(header, TRANSIENT);
     const named = header.name === undefined ? undefined : this.#store.find(header.name);
     const isSame = copy !== null && named !== undefined && this.#isSame(copy, named);
@@ -123,16 +123,11 @@ export class ObjectLoader implements Disposable {
     if (!this.#store.closed) ref?.[Symbol.dispose]();
   }
 
-  async #skip(header: ObjectHeader): Promise<void> {
-    await this.#records.skip(messageBytes(header), this.#pace);
-    await this.#records.end();
-  }
-
   /** Returns null if the object is left out. */
   async #put(header: ObjectHeader, options: PutOptions): Promise<ObjectRef | null> {
     const records = this.#records;
     const references = this.referencesOf(header);
-    if (references === undefined) return this.#skip(header).then(() => null);
+    if (references === undefined) return records.skipToEnd(messageBytes(header), this.#pace).then(() => null);
     const end = records.position + messageBytes(header);
     const inband = await records.part(header.inband, this.#pace);
     const bytes = header.buffers.reduce((end, length) => bufferStart(end) + length, 0);
@@ -143,7 +138,7 @@ export class ObjectLoader implements Disposable {
       for (const length of header.buffers) buffers.push(await records.part(length, this.#pace));
       await records.end();
     }
-    // A part must end with the last object that contains it.
+    // A part must be freed with the last object that contains it.
     if (options.name === undefined && !options.pin && isPart(inband)) options = TRANSIENT;
     for (;;) {
       try {
@@ -162,15 +157,13 @@ export class ObjectLoader implements Disposable {
           options = TRANSIENT;
           continue;
         }
-        if (records.position > end) return null;
-        await records.skip(end - records.position, this.#pace);
-        await records.end();
+        if (records.position <= end) await records.skipToEnd(end - records.position, this.#pace);
         return null;
       }
     }
   }
 
-  /** The common case, which needs no handle and no waiting. Returns undefined for any other. */
+  /** Puts a small named object without a handle or a wait. Returns undefined for any other object, or if it must wait. */
   #putPlain({ name, isContained, contains, buffers }: ObjectHeader, inband: Uint8Array, options: PutOptions) {
     if (name === undefined || options === TRANSIENT || isContained || contains || buffers.length > 0) return undefined;
     const { writer } = valuesOf(this.#store);

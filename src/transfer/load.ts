@@ -66,12 +66,8 @@ export class SavedStore {
   /** Checks all records without loading any. `check` gets each header. @throws SaveFileError */
   async verify(check: (header: ObjectHeader | StructureHeader) => void, onPause: () => void): Promise<void> {
     const pace = new Pace(onPause);
-    const records = this.#records;
     await this.#each(pace, async header => {
-      if ("inband" in header) {
-        await records.skip(messageBytes(header), pace);
-        await records.end();
-      }
+      if ("inband" in header) await this.#records.skipToEnd(messageBytes(header), pace);
       check(header);
     });
   }

@@ -49,11 +49,12 @@ export class RecordReader {
     }
   }
 
-  /** Passes over bytes of the record. They still count for its checksum. */
-  async skip(length: number, pace: Pace): Promise<void> {
-    if (this.#buffered(length) !== undefined) return;
+  /** Passes over the last `length` bytes of the message, and verifies the checksum as `end` does. */
+  async skipToEnd(length: number, pace: Pace): Promise<void> {
+    if (this.#buffered(length) !== undefined) return await this.end();
     const scratch = new Uint8Array(Math.min(length, PIECE_BYTES));
     for (let left = length; left > 0; left -= scratch.length) await this.fill(scratch.subarray(0, left), pace);
+    await this.end();
   }
 
   /** Verifies the record's checksum. */

@@ -19,9 +19,9 @@ export interface StoreHeader {
   store: string;
   capacity: number;
   maxObjects: number;
-  /** The random id of the saved store, which differs in each of its lives. */
+  /** The random id of the saved store, which changes whenever the store is created again. */
   origin?: string;
-  /** Whether the saved store began by loading this path with `once`. Its next life must do the same before it saves. */
+  /** Whether the saved store began by loading this path with `once`. Its successor must do the same before it saves. */
   once?: true;
   /** The store's spill settings, if objects were on disk. `bytes` is the size of all objects, in memory or on disk. */
   spill?: { directories: readonly string[]; limit: number; fileBytes: number; bytes: number };
