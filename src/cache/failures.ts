@@ -3,7 +3,7 @@ import { now } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError } from "../codec/wire/errors.ts";
-import { type Entries } from "./entries.ts";
+import type { Entries } from "./entries.ts";
 import { type Entry, packEntry, unpackEntry } from "./entry.ts";
 import { failedName, isHashed } from "./names.ts";
 import { ERROR_TTL_MS, REFRESH_WARNING_INTERVAL_MS } from "./timeouts.ts";

@@ -5,7 +5,7 @@ import { Segment } from "../native/segment.ts";
 import { holderRows } from "../store/admin/holders.ts";
 import { verifyPayloads } from "../store/admin/payloads.ts";
 import { statsOf } from "../store/admin/stats.ts";
-import { type Report, type SpillThresholds, type StoreConfig } from "./housekeeping-messages.ts";
+import type { Report, SpillThresholds, StoreConfig } from "./housekeeping-messages.ts";
 import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "./timeouts.ts";
 
 /** The housekeeper checks whether to spill every SPILL_EVERY ticks, and compacts every COMPACT_EVERY ticks. */

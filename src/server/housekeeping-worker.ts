@@ -12,7 +12,7 @@ import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { type Converted, convertMessage, memoryOf } from "../transfer/convert.ts";
 import { Housekeeper } from "./housekeeper.ts";
-import { type Activity, type Commands, type Report, type StoreConfig, type Sweep } from "./housekeeping-messages.ts";
+import type { Activity, Commands, Report, StoreConfig, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL_BODY_BYTES } from "./http/send.ts";
 import { cacheTotals, listCaches } from "./list-caches.ts";

@@ -5,7 +5,7 @@ import { isFailedName } from "../cache/names.ts";
 import { cacheStatsOf } from "../cache/stats.ts";
 import { inspectorOf } from "../store/access.ts";
 import { openMessages, Store } from "../store/store.ts";
-import { type Activity } from "./housekeeping-messages.ts";
+import type { Activity } from "./housekeeping-messages.ts";
 import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
 import { finishInTurns } from "./turns.ts";
 

@@ -4,7 +4,7 @@ import { QueuedFlag } from "../native/code.ts";
 import { QueuedRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { Store } from "../store/store.ts";
-import { type StructureRecord } from "../transfer/save-format.ts";
+import type { StructureRecord } from "../transfer/save-format.ts";
 import { type Listing, listForSave } from "./list-channels.ts";
 import { type ChannelRecord, INLINE_BYTES, type SavedMessage } from "./records.ts";
 

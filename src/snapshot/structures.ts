@@ -2,16 +2,10 @@ import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT, counterValueOf } from "../sync/counter.ts";
-import {
-  type Restorer,
-  type StoreHeader,
-  type StructureCounts,
-  type StructureRecord,
-  type Structures,
-} from "../transfer/save-format.ts";
+import type { Restorer, StoreHeader, StructureCounts, StructureRecord, Structures } from "../transfer/save-format.ts";
 import { ChannelLoader } from "./load-channel.ts";
 import { Mark, takeTurn } from "./marks.ts";
-import { type ChannelRecord, type CounterRecord } from "./records.ts";
+import type { ChannelRecord, CounterRecord } from "./records.ts";
 import { channelRecords } from "./save-channels.ts";
 
 /** Not the lock of `once`, which the loader may hold already. */

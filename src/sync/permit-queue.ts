@@ -5,7 +5,7 @@ import { isThisProcess, pidLabel } from "../base/process-id.ts";
 import { idText } from "../object/ref.ts";
 import { structuresOf } from "../store/access.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
-import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
+import type { SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { kindName } from "../store/structure-name.ts";
 import { countAsWait } from "../store/wait/thread-waits.ts";

@@ -11,7 +11,7 @@ import { idText, refAt } from "../object/ref.ts";
 import { sha256 } from "../runtime/hash.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
-import { type SharedStructures } from "../store/shared/structures.ts";
+import type { SharedStructures } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { STRUCTURE_RESTORE_TIMEOUT_MS } from "../store/timeouts.ts";
 import { checkCount } from "./arguments.ts";

@@ -9,8 +9,8 @@ import { isCount } from "../base/arguments.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { decode } from "../codec/index.ts";
 import type { StandardWriter } from "../codec/standard.ts";
-import { type ObjectRef } from "../object/ref.ts";
-import { type Store } from "../store/store.ts";
+import type { ObjectRef } from "../object/ref.ts";
+import type { Store } from "../store/store.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 

@@ -9,7 +9,7 @@ import { writeJson } from "../../formats/write-json.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { prefixOfKind, StructureKind, type StructureName } from "../../store/structure-name.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
 import { counterValueOf } from "../../sync/counter.ts";

@@ -1,7 +1,7 @@
 import { Decoder } from "../../codec/index.ts";
 import { loadArrow } from "../../formats/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { type PartMessages, referenceTable, withParts } from "../../transfer/stored-parts.ts";
 
 /** Whether a message names a module of this package, or merely contains that text. */

@@ -7,7 +7,7 @@ import { DecodeError } from "../../codec/index.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import { inspectorOf } from "../../store/access.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { cacheOf } from "./cache-key.ts";
 import { withDecoded } from "./decode.ts";
 import { explainEmpty, heading, jsonText, printLines, report } from "./output.ts";

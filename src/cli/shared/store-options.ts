@@ -5,8 +5,8 @@ import { valuesOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { openMessages, Store } from "../../store/store.ts";
 import { parseTarget, type Target } from "../../store/target.ts";
-import { type UpdateOptions } from "../../store/update/update-options.ts";
-import { type WaitOptions } from "../../store/wait/wait-options.ts";
+import type { UpdateOptions } from "../../store/update/update-options.ts";
+import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { CacheKey } from "./cache-key.ts";
 import {
   type CommonOptions,

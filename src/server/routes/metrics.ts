@@ -8,7 +8,7 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
 import type { Activity } from "../housekeeping-messages.ts";
 import { HttpError } from "../http/http-error.ts";
-import { type ServedStores } from "../served-stores.ts";
+import type { ServedStores } from "../served-stores.ts";
 import { demandOf, type ResourceDemand } from "../tasks/demand.ts";
 import { ACTIVITY_TIMEOUT_MS } from "../timeouts.ts";
 import { VERSION_INFO } from "../version.ts";

@@ -19,7 +19,7 @@ import type { Store } from "../../store/store.ts";
 import type { ConditionalPutOptions } from "../../store/write/put-condition.ts";
 import type { ServerCall } from "../context.ts";
 import { ARROW_FILE, asBodyOf, formatOfType, howToSend, JSON_LINES, typeOf } from "../http/forms.ts";
-import { badBody, badRequest, HttpError, stoppingError } from "../http/http-error.ts";
+import { badBody, badRequest, type HttpError, stoppingError } from "../http/http-error.ts";
 import { flag } from "../http/query.ts";
 import { TIME_SLICE_MS } from "../timeouts.ts";
 import { disconnectSignal } from "./call.ts";

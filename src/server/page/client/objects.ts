@@ -1,5 +1,5 @@
 import { get, storePath } from "./api.ts";
-import { type ObjectPage, type ObjectRow, type Related } from "./data.ts";
+import type { ObjectPage, ObjectRow, Related } from "./data.ts";
 import { button, choice, el, labelled, onTyped, searchFields } from "./elements.ts";
 import { ageText, bytesText, countText, plural } from "./units.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
