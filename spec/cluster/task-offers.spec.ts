@@ -297,29 +297,30 @@ test("a duplicate cancellation counts once", () => {
 async function actorService() {
   const seen: string[] = [];
   const host = { callActor: () => seen.push("call"), cancel: () => seen.push("cancel") };
+  const run = (work: (store: unknown) => unknown): unknown => work(store);
   const store = {
     internals: {
-      refs: { promise: () => "result" },
-      originOf: () => ({ node: "own" }),
+      refs: { originOf: () => ({ node: "own" }) },
+      pending: { promise: () => "result" },
       node: { number: "own" },
-      lock: { run: (work: () => void) => work(), retry: async (work: () => unknown) => work() },
+      lock: { run, retry: run },
     },
     parse: () => "args",
     wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(() => undefined)),
   };
-  const node = { nodeTimeoutMs: 60_000, state: "gone", stateOf: () => node.state };
-  const service = new ActorService(node as never, store as never, host as never, {} as never, () => undefined);
+  const node = { directory: { timeoutMs: 60_000 }, state: "gone" };
+  const service = new ActorService({ node, peers: { stateOf: () => node.state }, store, host } as never);
   const result = `plasmid:${"1".repeat(32)}@1`;
   service.call("other", { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result }] });
   await until(() => seen.pop() === "call");
-  return { service, seen, node };
+  return { service, seen, node, store: store as never };
 }
 
 test("a duplicate cancellation of an actor call counts once", async () => {
-  const { service, seen } = await actorService();
-  for (const parts of [[1], [1]]) service.cancel("other", { epoch: "a", parts });
+  const { service, seen, store } = await actorService();
+  for (const parts of [[1], [1]]) service.cancel(store, "other", { epoch: "a", parts });
   expect(seen).toEqual(["cancel"]);
-  service.cancel("other", { epoch: "a", parts: [1, 1] });
+  service.cancel(store, "other", { epoch: "a", parts: [1, 1] });
   expect(seen).toEqual(["cancel", "cancel"]);
 });
 

@@ -331,6 +331,13 @@ export function idText({ a, b, c, d }: Omit<RefId, "slot">): string {
   return idBytes.toHex();
 }
 
+/** The reverse of `idText`. The ref retains nothing, and has slot 0, so lookups go by the id alone. */
+export function refOfId(text: string): ObjectRef {
+  idBytes.set(Uint8Array.fromHex(text));
+  const word = (index: number) => idWords.getInt32(4 * index);
+  return new ObjectRef(0, word(0), word(1), word(2), word(3), null, null);
+}
+
 /** Returns the ref string without a node id, as it appears in object listings. */
 export function localText(ref: RefId): string {
   return `plasmid:${idText(ref)}@${ref.slot >>> 0}`;

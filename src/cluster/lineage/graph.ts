@@ -113,7 +113,7 @@ export class LineageGraph<D extends Derivation> {
     return this.#byResult.has(id) || this.#refusalOf(id) !== undefined;
   }
 
-  /** Why `request` has refused a result. Its readers have stored an error in its place, which must not pass for it. */
+  /** Why `request` has refused a result. Check it first: an error is stored under the result's id, and looks like a copy. */
   earlierRefusalOf(id: string): Refusal | undefined {
     const refusal = this.#refusalOf(id);
     return refusal !== undefined && this.#given.has(refusal) ? refusal : undefined;
@@ -143,12 +143,12 @@ export class LineageGraph<D extends Derivation> {
     this.#refusals.set(id, refusal);
   }
 
-  /** Whether an entry uses this object, which can neither be recomputed nor is retained yet. */
+  /** Whether this object is an entry's input that cannot be recomputed, and is not retained yet. */
   wantsRetained(id: string): boolean {
     return this.#uses.has(id) && !this.#byResult.has(id) && !this.#retained.has(id);
   }
 
-  /** Returns whether the caller should retain an input that `wantsRetained`, until `onRelease`. */
+  /** Charges such an input to the budget. If it fits, returns true, and the caller retains it until `onRelease`. */
   retain(id: string, bytes: number): boolean {
     const { maxBytes, maxRetainedBytes } = this.#options;
     if (this.#retainedBytes + bytes > maxRetainedBytes || this.bytes + bytes > maxBytes) return false;
@@ -159,7 +159,7 @@ export class LineageGraph<D extends Derivation> {
 
   /**
    * Decides what to do about a result that no node has. `hasFailed` tells whether a node has died or lost the result.
-   * Only that counts against the limit: a result that had merely been released may be needed by many lost ones in turn.
+   * Only that counts as a loss. A result that was merely released may be recomputed any number of times, as an input.
    */
   request(id: string, hasFailed: (node: string) => boolean): Decision<D> {
     const entry = this.#byResult.get(id);
@@ -198,7 +198,7 @@ export class LineageGraph<D extends Derivation> {
     if (entry !== undefined && !entry.freed?.includes(id)) entry.freed = [...(entry.freed ?? []), id];
   }
 
-  /** Returns up to `count` entries for which the caller should check whether `markUnreferenced` applies, in turn. */
+  /** Returns up to `count` entries, round-robin. The caller checks their results, and may call `markUnreferenced`. */
   nextToCheck(count: number): Entry<D>[] {
     const entries: Entry<D>[] = [];
     while (entries.length < Math.min(count, this.#referenced.size)) {
@@ -234,7 +234,7 @@ export class LineageGraph<D extends Derivation> {
   }
 
   #deny(id: string, reason: Refusal): Decision<D> {
-    // The results of a task share their reason, but only this one has been refused.
+    // Copy it, because the task's other results share `reason`, and must not count as refused.
     const refusal = { ...reason };
     this.#given.add(refusal);
     this.exclude(id, refusal);

@@ -1,6 +1,7 @@
 import { coalesced, startTimeout } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { gateOf, maintenanceOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
@@ -9,13 +10,12 @@ import { isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { Failure } from "../../tasks/protocol/failure.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
-import type { NodeService } from "../node-service.ts";
 import { LOST_INPUT_POLL_MS, REFUSAL_TTL_MS } from "../timeouts.ts";
 import { usesOf } from "./ids.ts";
 import { type Answer, checkIds, checkLosses, type Loss, reasonOf } from "./messages.ts";
 import { type Outcome, OwnerSearch } from "./owner-search.ts";
-import { type EventLog, Recomputer } from "./recomputer.ts";
-import { type RecordSettings, Records } from "./records.ts";
+import { Recomputer } from "./recomputer.ts";
+import { type LineageParts, Records } from "./records.ts";
 
 export interface LineageStats {
   readonly tasks: number;
@@ -30,10 +30,8 @@ export interface LineageStats {
  * keeps its lineage and recomputes it. A node without a `TaskHost` only asks others to.
  */
 export class Lineage {
-  readonly #node: NodeService;
-  readonly #store: Store;
+  readonly #parts: LineageParts;
   readonly #host: TaskHost | undefined;
-  readonly #log: EventLog;
   readonly #search: OwnerSearch;
   readonly #records: Records | undefined;
   readonly #recomputer: Recomputer | undefined;
@@ -42,29 +40,20 @@ export class Lineage {
   #refusedCount = 0;
   #isStopped = false;
 
-  constructor(
-    node: NodeService,
-    store: Store,
-    host: TaskHost | undefined,
-    code: ServedCode | undefined,
-    settings: RecordSettings,
-    log: EventLog,
-  ) {
-    this.#node = node;
-    this.#store = store;
+  /** `host` and `code` are undefined on a node without workers. */
+  constructor(parts: LineageParts & { readonly store: Store }, host?: TaskHost, code?: ServedCode) {
+    const { node, store, log } = parts;
+    this.#parts = parts;
     this.#host = host;
-    this.#log = log;
     this.#search = new OwnerSearch(node);
     if (host !== undefined) {
-      this.#records = new Records(node, store, code!, settings, (event, reason) =>
-        log(event, { reason: String(reason) }),
-      );
-      this.#recomputer = new Recomputer(node, store, host, this.#records, this.#search, log);
+      this.#records = new Records(parts, code!, store.stats().capacity);
+      this.#recomputer = new Recomputer({ ...parts, host, records: this.#records, search: this.#search });
       host.observer = this.#records;
     }
     node.fetcher.explainLoss = ref => {
       gateOf(store)
-        .retry(() => this.#recover(ref))
+        .retry(store => this.#recover(store, ref))
         .catch(error => log("recovering a lost object failed", { reason: String(error) }));
       return true;
     };
@@ -88,99 +77,80 @@ export class Lineage {
   }
 
   /** Handles a message to `RECOVER_PATH`. @throws ClusterProtocolError */
-  answerLosses(message: unknown): Answer[] {
+  answerLosses(store: Store, message: unknown): Answer[] {
     this.#watchInputs();
-    return checkLosses(message).map(loss => this.#recomputer?.answer(loss) ?? null);
+    return checkLosses(message).map(loss => this.#recomputer?.answer(store, loss) ?? null);
   }
 
   /** Handles a message to `REFERENCED_PATH`. @throws ClusterProtocolError */
-  answerUses(message: unknown): Uint8Array {
-    return usesOf(this.#store, checkIds(message));
+  answerUses(store: Store, message: unknown): Uint8Array {
+    return usesOf(store, checkIds(message));
   }
 
-  async #recover(ref: ObjectRef): Promise<void> {
+  async #recover(store: Store, ref: ObjectRef): Promise<void> {
     const id = idText(ref);
     if (this.#lost.has(id)) return;
-    const home = refsOf(this.#store).originOf(ref)!.node;
+    const home = refsOf(store).originOf(ref)!.node;
     // The entry may be fulfilled, redirected or removed at any time, for example by a recomputation on this node.
-    const isWanted = () => !this.#isStopped && isPending(this.#store, ref) && this.#isStillAt(ref, home);
-    if (home === this.#node.number) return;
+    // While the lock is stuck, it cannot change.
+    const hasMoved = () => gateOf(store).unlessStuck(store => !isAt(store, ref, home));
+    const isWanted = () => !this.#isStopped && isPending(store, ref) && !hasMoved();
+    const find = async (loss: Loss) =>
+      (await this.#recomputer?.recover(store, loss)) ?? this.#search.find(loss, isWanted);
+    if (home === this.#parts.node.number) return;
     this.#lost.add(id);
     this.#watchInputs();
     try {
-      let outcome = await this.#find({ id, node: home }, isWanted);
-      // The task ran here while this store had a copy of its result, which has been evicted since.
-      if (isWanted() && this.#isHere(outcome)) outcome = await this.#find({ id, node: this.#node.number }, isWanted);
-      if (isWanted()) this.#apply(ref, home, this.#isHere(outcome) ? undefined : outcome);
+      let outcome = await find({ id, node: home });
+      // The task ran here, but this store has evicted the result since. Report it as lost on this node too.
+      if (isWanted() && this.#isHere(outcome)) outcome = await find({ id, node: this.#parts.node.number });
+      if (isWanted()) this.#apply(store, ref, home, this.#isHere(outcome) ? undefined : outcome);
     } finally {
       this.#lost.delete(id);
     }
   }
 
-  // While the lock is stuck, nothing can change.
-  #isStillAt(ref: ObjectRef, home: string): boolean {
-    try {
-      return refsOf(this.#store).originOf(ref)?.node === home;
-    } catch (error) {
-      if (gateOf(this.#store).catches(error)) return true;
-      throw error;
-    }
-  }
-
-  async #find(loss: Loss, isWanted: () => boolean): Promise<Outcome> {
-    return (await this.#recomputer?.recover(loss)) ?? (await this.#search.find(loss, isWanted));
-  }
-
   #isHere(outcome: Outcome): boolean {
-    return outcome !== undefined && "at" in outcome && outcome.at.node === this.#node.number;
+    return outcome !== undefined && "at" in outcome && outcome.at.node === this.#parts.node.number;
   }
 
-  #apply(ref: ObjectRef, home: string, outcome: Outcome): void {
-    const access = nodeAccessOf(this.#store);
-    if (outcome === undefined) access.reportMissing(ref);
-    else if ("at" in outcome) access.redirect(ref, outcome.at);
-    else if ("silentOwner" in outcome)
-      this.#reject(
-        ref,
-        home,
-        "",
-        `node ${this.#node.peers.nameOf(outcome.silentOwner)}, which submitted its task, is gone`,
-      );
-    else if (outcome.refusal.cause === "freed") pendingOf(this.#store).fail(ref, Code.FREED);
+  #apply(store: Store, ref: ObjectRef, home: string, outcome: Outcome): void {
+    if (outcome === undefined) nodeAccessOf(store).reportMissing(ref);
+    else if ("at" in outcome) nodeAccessOf(store).redirect(ref, outcome.at);
+    else if ("silentOwner" in outcome) {
+      const owner = this.#parts.node.peers.nameOf(outcome.silentOwner);
+      this.#reject(ref, home, "", `node ${owner}, which submitted its task, is gone`);
+    } else if (outcome.refusal.cause === "freed") pendingOf(store).fail(ref, Code.FREED);
     else this.#reject(ref, home, outcome.task, reasonOf(outcome.refusal));
   }
 
   // Stores an error in place of a lost result. `task` is empty if it is unknown.
   #reject(ref: ObjectRef, home: string, task: string, reason: string): void {
     const what = task === "" ? "it" : `the result of task "${task}"`;
-    const state = this.#node.peers.stateOf(home) === "gone" ? "is gone" : "no longer has it";
-    const loss = `${what} was only on node ${this.#node.peers.nameOf(home)}, which ${state}`;
+    const state = this.#parts.node.peers.stateOf(home) === "gone" ? "is gone" : "no longer has it";
+    const loss = `${what} was only on node ${this.#parts.node.peers.nameOf(home)}, which ${state}`;
     const message = withoutFingerprints(`an object cannot be recomputed, because ${reason}: ${loss}`);
     this.#refusedCount++;
-    this.#log("a lost result cannot be recomputed", { reason: message });
-    rejectResults(this.#store, [ref], new Failure({ kind: "lost", message, task, pid: 0 }));
-    startTimeout(() => gateOf(this.#store).run(() => this.#dropError(ref, home)), REFUSAL_TTL_MS).unref();
-  }
-
-  // The store treats the error as a copy of the result. Without it, a read asks `home` again, which may have returned.
-  #dropError(ref: ObjectRef, home: string): void {
-    try {
-      if (!this.#isStopped && this.#isStillAt(ref, home)) maintenanceOf(this.#store).evict(ref);
-    } catch (error) {
-      // Any other error means that the entry has been evicted or removed already.
-      if (gateOf(this.#store).catches(error)) throw error;
-    }
+    this.#parts.log("a lost result cannot be recomputed", { reason: message });
+    rejectResults(this.#parts.store, [ref], new Failure({ kind: "lost", message, task, pid: 0 }));
+    // The store treats the error as a copy of the result. Once it is evicted, a read asks `home`, which may be back.
+    const evict = (store: Store) => !this.#isStopped && isAt(store, ref, home) && maintenanceOf(store).evict(ref);
+    // It throws if the entry has been evicted or removed already.
+    startTimeout(() => gateOf(this.#parts.store).run(evict, ignore), REFUSAL_TTL_MS).unref();
   }
 
   // Admitted jobs that wait for lost inputs must give up their bytes, which the recomputation may need.
   readonly #watchInputs: () => void = coalesced(() => {
     if (this.#isStopped || (this.#lost.size === 0 && !this.#recomputer?.isBusy)) return;
-    const isLost = (ref: ObjectRef) =>
-      isPending(this.#store, ref) &&
-      (this.#lost.has(idText(ref)) || refsOf(this.#store).originOf(ref)?.isHere === true);
-    gateOf(this.#store).run(() => {
+    gateOf(this.#parts.store).run(store => {
+      const isLost = (ref: ObjectRef) =>
+        isPending(store, ref) && (this.#lost.has(idText(ref)) || refsOf(store).originOf(ref)?.isHere === true);
       this.#host?.scheduler.awaitLostInputs(isLost);
       this.#watchInputs();
     });
   }, LOST_INPUT_POLL_MS);
+}
+
+function isAt(store: Store, ref: ObjectRef, home: string): boolean {
+  return refsOf(store).originOf(ref)?.node === home;
 }

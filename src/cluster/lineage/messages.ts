@@ -3,7 +3,7 @@
 import type { Origin } from "../../object/ref.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import * as is from "../../rpc/schema.ts";
-import type { NodeService } from "../node-service.ts";
+import type { Peers } from "../objects/peers/peers.ts";
 import { validator } from "../objects/protocol-error.ts";
 import type { Refusal } from "./graph.ts";
 
@@ -65,35 +65,25 @@ export const checkLosses = validator("a list of lost objects", is.array(isLoss, 
 export const checkIds = validator("a list of object ids", is.array(isId, 0, MAX_IDS));
 
 /** Asks a node to recompute lost objects. @throws (rejects) NodeUnavailableError, LinkError, ClusterProtocolError */
-export async function askToRecover(node: NodeService, peer: string, losses: readonly Loss[]): Promise<Answer[]> {
-  const reply = await ask(node, peer, RECOVER_PATH, losses, () => losses.map(() => null));
+export async function askToRecover(peers: Peers, peer: string, losses: readonly Loss[]): Promise<Answer[]> {
+  const reply = await orIfUnknown(peers.send(peer, RECOVER_PATH, losses), () => losses.map(() => null));
   return validator("an answer per lost object", is.array(isAnswer, losses.length, losses.length))(reply);
 }
 
 /** Asks a node for the `Use` of results. @throws (rejects) NodeUnavailableError, LinkError, ClusterProtocolError */
-export async function askForUses(node: NodeService, peer: string, ids: readonly string[]): Promise<Uint8Array> {
+export async function askForUses(peers: Peers, peer: string, ids: readonly string[]): Promise<Uint8Array> {
   const uses = new Uint8Array(ids.length);
   for (let at = 0; at < ids.length; at += MAX_IDS) {
     const batch = ids.slice(at, at + MAX_IDS);
-    const reply = await ask(node, peer, REFERENCED_PATH, batch, () => new Uint8Array(batch.length));
+    const reply = await orIfUnknown(peers.send(peer, REFERENCED_PATH, batch), () => new Uint8Array(batch.length));
     const isUses = is.where(is.instanceOf(Uint8Array), ({ length }) => length === batch.length);
     uses.set(validator("a use per object", isUses)(reply), at);
   }
   return uses;
 }
 
-// Nodes of earlier releases don't know these messages. `fallback` returns the reply that stands in for theirs.
-async function ask(
-  node: NodeService,
-  peer: string,
-  path: string,
-  message: unknown,
-  fallback: () => unknown,
-): Promise<unknown> {
-  try {
-    return await node.peers.send(peer, path, message);
-  } catch (error) {
-    if (error instanceof LinkError && error.code === "ERR_PLASMID_ROUTE") return fallback();
-    throw error;
-  }
+// Nodes of earlier releases don't know these messages. `fallback` stands in for their reply.
+function orIfUnknown(reply: Promise<unknown>, fallback: () => unknown): Promise<unknown> {
+  const isUnknown = (error: unknown) => error instanceof LinkError && error.code === "ERR_PLASMID_ROUTE";
+  return reply.catch(error => (isUnknown(error) ? fallback() : Promise.reject(error)));
 }

@@ -6,7 +6,7 @@ import type { NodeService } from "../node-service.ts";
 import { RECOVERY_BACKOFF_MS } from "../timeouts.ts";
 import { type Answer, askToRecover, type Loss, MAX_IDS, type Verdict } from "./messages.ts";
 
-/** `silentOwner` had begun to recompute the object, but has died or stopped responding. Undefined: no node knows it. */
+/** `silentOwner` began to recompute the object, and then stopped responding. Undefined if no node has its lineage. */
 export type Outcome = Verdict | { readonly silentOwner: string } | undefined;
 
 interface Search {
@@ -15,7 +15,7 @@ interface Search {
   candidates: Set<string>;
   /** The node that is recomputing the object. */
   owner: string | undefined;
-  /** When the search began, or a candidate last gave a reason to wait. */
+  /** When the search began, or a candidate was last known to be recomputing or restarting. */
   heardAt: number;
   readonly isWanted: () => boolean;
   readonly resolve: (outcome: Outcome) => void;
@@ -67,9 +67,9 @@ export class OwnerSearch {
   async #ask(node: string, searches: readonly Search[]): Promise<void> {
     let answers: Answer[] | undefined;
     try {
-      // A loss is reported only once, because the new result may be on the same node.
+      // Name the failed node only in the first request, because the recomputed result may be on that node again.
       const losses = searches.map(({ loss, owner }) => (owner === undefined ? loss : { ...loss, node: "" }));
-      answers = await askToRecover(this.#node, node, losses);
+      answers = await askToRecover(this.#node.peers, node, losses);
     } catch {
       // The node is asked again, until it has been silent for too long.
     }
@@ -84,7 +84,7 @@ export class OwnerSearch {
     }
   }
 
-  // Returns null if the search should give up on a node that has not replied.
+  // For a node that has not replied: returns null to give up on it, or undefined to ask it again.
   #answerForSilence(node: string, search: Search): null | undefined {
     const state = this.#node.peers.stateOf(node);
     if (state === "restarting") search.heardAt = now();

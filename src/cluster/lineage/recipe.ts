@@ -1,7 +1,7 @@
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, isRefText, type ObjectRef } from "../../object/ref.ts";
 import * as is from "../../rpc/schema.ts";
-import { inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, inspectorOf, nodeAccessOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { isJobOptions, type JobOptions } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
@@ -19,7 +19,7 @@ export interface Recipe extends Derivation {
   readonly options: JobOptions;
   readonly inband: Uint8Array;
   readonly buffers: readonly Uint8Array[];
-  /** The ref string of each of the `inputs`, which says where it was. */
+  /** The ref string of each of the `inputs`, which includes the node that had it. */
   readonly refs: readonly string[];
   /** The indexes of the inputs that are arguments themselves, rather than inside one. */
   readonly needs: readonly number[];
@@ -112,15 +112,12 @@ export function directInputsOf({ needs, code }: Recipe): readonly number[] {
   return code ? [0, ...needs] : needs;
 }
 
+type CallRefs = Pick<TaskCall, "args" | "results" | "near" | "onNoCode"> & { readonly inputs: readonly ObjectRef[] };
+
 /** The inverse of `recipeOf`. `inputs` and `results` are refs for those of the recipe. */
-export function callOf(
-  store: Store,
-  { task, module, version, code, each, file, options: { hasSignal: _, ...options }, needs }: Recipe,
-  {
-    inputs,
-    ...refs
-  }: Pick<TaskCall, "args" | "results" | "near" | "onNoCode"> & { readonly inputs: readonly ObjectRef[] },
-): TaskCall {
+export function callOf(store: GatedStore, recipe: Recipe, { inputs, ...refs }: CallRefs): TaskCall {
+  const { task, module, version, code, each, file, needs } = recipe;
+  const { hasSignal: _, ...options } = recipe.options;
   return {
     task,
     module,

@@ -1,6 +1,6 @@
 import { inNextTurn, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError } from "../../base/errors.ts";
-import { idText, ObjectRef, type Origin, parsedOriginOf, refAt } from "../../object/ref.ts";
+import { idText, ObjectRef, type Origin, parsedOriginOf, refOfId } from "../../object/ref.ts";
 import { Encoded } from "../../object/snapshot.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -8,17 +8,19 @@ import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
-import type { NodeService } from "../node-service.ts";
 import { RECOMPUTED_HOLD_MS } from "../timeouts.ts";
 import type { Entry, Refusal } from "./graph.ts";
-import { holdResult, usesOf, wordsOfIds } from "./ids.ts";
+import { holdResult, usesOf } from "./ids.ts";
 import { type Answer, type Loss, Use, type Verdict } from "./messages.ts";
 import type { OwnerSearch } from "./owner-search.ts";
 import { callOf, type Recipe } from "./recipe.ts";
-import type { Records } from "./records.ts";
+import type { LineageParts, Records } from "./records.ts";
 
-/** Writes an event to the server's log. */
-export type EventLog = (event: string, details: Record<string, unknown>) => void;
+interface RecomputerParts extends LineageParts {
+  readonly host: TaskHost;
+  readonly records: Records;
+  readonly search: OwnerSearch;
+}
 
 /** A recomputation, from its request to its results. */
 interface Run {
@@ -31,12 +33,7 @@ interface Run {
 
 /** Runs this node's tasks again when their results are lost, after recovering their inputs in the same way. */
 export class Recomputer {
-  readonly #node: NodeService;
-  readonly #store: Store;
-  readonly #host: TaskHost;
-  readonly #records: Records;
-  readonly #search: OwnerSearch;
-  readonly #log: EventLog;
+  readonly #parts: RecomputerParts;
   /** The host's number for the client that submits recomputations. */
   readonly #client: number;
   readonly #runs = new Map<Entry<Recipe>, Run>();
@@ -46,15 +43,10 @@ export class Recomputer {
   /** The number of tasks submitted again. */
   count = 0;
 
-  constructor(node: NodeService, store: Store, host: TaskHost, records: Records, search: OwnerSearch, log: EventLog) {
-    this.#node = node;
-    this.#store = store;
-    this.#host = host;
-    this.#records = records;
-    this.#search = search;
-    this.#log = log;
-    // A stopping host then leaves unfinished results pending, and the next server recomputes them.
-    this.#client = host.connect({ send: () => undefined, resubmits: true });
+  constructor(parts: RecomputerParts) {
+    this.#parts = parts;
+    // With `resubmits`, a stopping host leaves unfinished results pending, and the next server recomputes them.
+    this.#client = parts.host.connect({ send: () => undefined, resubmits: true });
   }
 
   get isBusy(): boolean {
@@ -67,28 +59,28 @@ export class Recomputer {
   }
 
   /** Answers another node's request, and starts a recomputation if necessary. */
-  answer(loss: Loss): Answer {
-    const answer = this.#answer(loss);
-    if (answer instanceof Object && "at" in answer) this.#hold(loss.id);
+  answer(store: Store, loss: Loss): Answer {
+    const answer = this.#answer(store, loss);
+    if (answer instanceof Object && "at" in answer) this.#hold(store, loss.id);
     return answer;
   }
 
   /**
-   * Like `answer`, for this node: waits for the verdict. Unless something else refers to the result, it only lasts
-   * until the next turn of the event loop.
+   * Like `answer`, for this node: waits for the verdict. The caller must retain the result before the next turn of the
+   * event loop.
    */
-  async recover(loss: Loss): Promise<Verdict | null> {
+  async recover(store: Store, loss: Loss): Promise<Verdict | null> {
     for (let failed = loss.node; ; failed = "") {
-      const answer = this.#answer({ id: loss.id, node: failed });
+      const answer = this.#answer(store, { id: loss.id, node: failed });
       if (answer !== "recomputing") return answer;
-      const run = this.#runs.get(this.#records.graph.entryOf(loss.id)!);
+      const run = this.#runs.get(this.#parts.records.graph.entryOf(loss.id)!);
       run?.awaited.add(loss.id);
       await (run?.ended.promise ?? new Promise(() => undefined));
     }
   }
 
-  #answer({ id, node: failed }: Loss): Answer {
-    const { graph } = this.#records;
+  #answer(store: Store, { id, node: failed }: Loss): Answer {
+    const { graph } = this.#parts.records;
     if (!graph.knows(id)) return null;
     const entry = graph.entryOf(id);
     const refuse = (refusal: Refusal) => ({ refusal, task: entry?.derivation.task ?? refusal.task });
@@ -96,10 +88,10 @@ export class Recomputer {
     if (earlier !== undefined) return refuse(earlier);
     const run = entry && this.#runs.get(entry);
     run?.failed.add(failed);
-    const at = run === undefined ? this.#locate(id, failed) : undefined;
+    const at = run === undefined ? this.#locate(store, id, failed) : undefined;
     if (at !== undefined) return { at };
     if (this.#isStopped && entry !== undefined) return "recomputing";
-    if (usesOf(this.#store, [id])[0] === Use.FREED) graph.markFreed(id);
+    if (usesOf(store, [id])[0] === Use.FREED) graph.markFreed(id);
     const decision = graph.request(id, node => node === failed || this.#isGone(node));
     if (decision.type === "unknown") return null;
     if (decision.type === "refuse") return refuse(decision.refusal);
@@ -108,21 +100,21 @@ export class Recomputer {
   }
 
   // Returns where a result is, or will be, according to this store.
-  #locate(id: string, failed: string): Origin | undefined {
-    using ref = holdResult(this.#store, id);
+  #locate(store: Store, id: string, failed: string): Origin | undefined {
+    using ref = holdResult(store, id);
     if (ref === undefined) return undefined;
-    const { node, slot, isHere } = refsOf(this.#store).originOf(ref)!;
-    if (isHere || !isPending(this.#store, ref)) return { node: this.#node.number, slot: ref.slot >>> 0 };
+    const { node, slot, isHere } = refsOf(store).originOf(ref)!;
+    if (isHere || !isPending(store, ref)) return { node: this.#parts.node.number, slot: ref.slot >>> 0 };
     return node === failed || this.#isGone(node) ? undefined : { node, slot };
   }
 
   #isGone(node: string): boolean {
-    return node !== this.#node.number && this.#node.peers.stateOf(node) === "gone";
+    return node !== this.#parts.node.number && this.#parts.node.peers.stateOf(node) === "gone";
   }
 
-  #hold(id: string): void {
+  #hold(store: Store, id: string): void {
     const held = this.#held.get(id);
-    const ref = held?.ref ?? holdResult(this.#store, id);
+    const ref = held?.ref ?? holdResult(store, id);
     if (ref === undefined) return;
     held?.timer.cancel();
     const release = () => {
@@ -133,12 +125,12 @@ export class Recomputer {
   }
 
   #release(refs: readonly ObjectRef[]): void {
-    if (!this.#store.closed) refsOf(this.#store).release(refs);
+    if (!this.#parts.store.closed) refsOf(this.#parts.store).release(refs);
   }
 
   async #run(entry: Entry<Recipe>, failed: string): Promise<void> {
     const run: Run = { ended: Promise.withResolvers(), awaited: new Set(), failed: new Set([failed]) };
-    const { graph, journal } = this.#records;
+    const { graph, journal } = this.#parts.records;
     const { derivation: recipe } = entry;
     const inputs: ObjectRef[] = [];
     this.#runs.set(entry, run);
@@ -146,9 +138,9 @@ export class Recomputer {
     try {
       // Unwind the stack, because a chain of tasks may be long.
       await undefined;
-      const refusals = await Promise.all(
-        recipe.inputs.map((_, index) => gateOf(this.#store).retry(() => this.#recoverInput(recipe, index, inputs))),
-      );
+      const recover = (i: number) =>
+        gateOf(this.#parts.store).retry(store => this.#recoverInput(store, recipe, i, inputs));
+      const refusals = await Promise.all(recipe.inputs.keys().map(recover));
       const refusal = refusals.find(found => found !== undefined);
       if (refusal === undefined) await this.#submit(entry, run, inputs);
       else graph.refuse(entry, refusal);
@@ -157,6 +149,7 @@ export class Recomputer {
       const isFreed = error instanceof FreedError;
       graph.refuse(entry, isFreed ? { cause: "freedInput", task } : { cause: "failed", task, detail: String(error) });
     }
+    // The filter skips the holes of inputs that were not recovered.
     this.#release(inputs.filter(() => true));
     if (this.#isStopped) return;
     this.#runs.delete(entry);
@@ -164,81 +157,79 @@ export class Recomputer {
   }
 
   // Waits until an input exists on some node, and stores a ref to it in `inputs`.
-  async #recoverInput(recipe: Recipe, index: number, inputs: ObjectRef[]): Promise<Refusal | undefined> {
+  async #recoverInput(store: Store, recipe: Recipe, index: number, inputs: ObjectRef[]): Promise<Refusal | undefined> {
     const [id, text] = [recipe.inputs[index]!, recipe.refs[index]!];
-    const own = await this.recover({ id, node: "" });
+    const own = await this.recover(store, { id, node: "" });
     if (own !== null && "at" in own) {
-      inputs[index] = refsOf(this.#store).hold(refAt(wordsOfIds([id])));
+      inputs[index] = refsOf(store).hold(refOfId(id));
       return undefined;
     }
     const { task } = recipe;
     if (own !== null) return refusalFor(task, own.refusal);
-    const refs = refsOf(this.#store);
+    const refs = refsOf(store);
     const ref = ObjectRef.parse(text);
     const wasRetained = refs.localRef(ref) !== undefined;
     if (refs.tryBind(ref).handle === null) return { cause: "freedInput", task };
     inputs[index] = ref;
-    const { node, isHere } = refsOf(this.#store).originOf(ref)!;
-    const isAvailable = isHere || !isPending(this.#store, ref) || (wasRetained && !this.#isGone(node));
-    return isAvailable ? undefined : await this.#findInput(task, ref, node);
+    const { node, isHere } = refsOf(store).originOf(ref)!;
+    const isAvailable = isHere || !isPending(store, ref) || (wasRetained && !this.#isGone(node));
+    return isAvailable ? undefined : await this.#findInput(store, task, ref, node);
   }
 
-  // Searches for an input that this node has no lineage for: at its `home`, as a copy, or at the node that has.
-  async #findInput(task: string, ref: ObjectRef, home: string): Promise<Refusal | undefined> {
-    const holders = await this.#node.locations.locate(String(ref)).catch(() => [home]);
+  // Finds an input that has no lineage here: at its `home`, as a copy, or by asking the node that has its lineage.
+  async #findInput(store: Store, task: string, ref: ObjectRef, home: string): Promise<Refusal | undefined> {
+    const holders = await this.#parts.node.locations.locate(String(ref)).catch(() => [home]);
     const holder = holders.find(node => !this.#isGone(node));
     if (holder === home) return undefined;
     const outcome =
       holder === undefined
-        ? await this.#search.find({ id: idText(ref), node: home })
+        ? await this.#parts.search.find({ id: idText(ref), node: home })
         : { at: { node: holder, slot: 0 } };
     if (outcome === undefined || "silentOwner" in outcome)
       return this.#isGone(home)
-        ? { cause: "lostInput", task, detail: this.#node.peers.nameOf(home) }
+        ? { cause: "lostInput", task, detail: this.#parts.node.peers.nameOf(home) }
         : { cause: "freedInput", task };
     if ("refusal" in outcome) return refusalFor(task, outcome.refusal);
-    if (outcome.at.node !== this.#node.number) nodeAccessOf(this.#store).redirect(ref, outcome.at);
+    if (outcome.at.node !== this.#parts.node.number) nodeAccessOf(store).redirect(ref, outcome.at);
     return undefined;
   }
 
   async #submit(entry: Entry<Recipe>, run: Run, inputs: readonly ObjectRef[]): Promise<void> {
-    const store = this.#store;
+    const { store, host, records, log } = this.#parts;
     const { derivation: recipe } = entry;
     const { inband, buffers, task } = recipe;
     const list = new Encoded({ inband, buffers, references: inputs });
-    const lock = gateOf(store);
-    const args = await lock.retry(() =>
+    const gate = gateOf(store);
+    const args = await gate.retry(store =>
       valuesOf(store).writer.putWhenFits(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS }),
     );
-    const near = await lock.retry(() => this.#nearOf(recipe));
+    const near = await gate.retry(store => this.#nearOf(store, recipe));
     const homes = new Map<ObjectRef, Origin>();
     const results: ObjectRef[] = [];
     let noCode: string | undefined;
-    const onNoCode = (reason: string) => {
-      noCode = reason;
-    };
+    const onNoCode = (reason: string) => (noCode = reason);
     try {
       if (this.#isStopped) return;
-      await lock.retry(() => {
-        for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(id, run, homes));
+      await gate.retry(store => {
+        for (const id of recipe.results.slice(results.length)) results.push(this.#takeOver(store, id, run, homes));
         // The host releases the refs that it gets.
         const given = results.map(ref => refsOf(store).hold(ref));
-        this.#host.submit(callOf(store, recipe, { args, results: given, inputs, near, onNoCode }), this.#client);
+        host.submit(callOf(store, recipe, { args, results: given, inputs, near, onNoCode }), this.#client);
       });
       this.#release(inputs);
       this.count++;
-      this.#log("recomputing a lost result", { task: withoutFingerprints(task), losses: recipe.losses });
-      await this.#host.scheduler.ended(results[0]!);
+      log("recomputing a lost result", { task: withoutFingerprints(task), losses: recipe.losses });
+      await host.scheduler.ended(results[0]!);
       if (noCode !== undefined) {
-        this.#records.graph.refuse(entry, { cause: "failed", task, detail: `its code has changed. ${noCode}` });
+        records.graph.refuse(entry, { cause: "failed", task, detail: `its code has changed. ${noCode}` });
         return;
       }
-      this.#records.finish(entry, results);
-      for (const id of recipe.results) if (!run.awaited.has(id)) await lock.retry(() => this.#hold(id));
+      records.finish(entry, results);
+      for (const id of recipe.results) if (!run.awaited.has(id)) await gate.retry(store => this.#hold(store, id));
     } finally {
-      // A result that this process still has to create would be lost for good when it exits.
+      // Point unfulfilled results back to their old homes. Otherwise they would be lost when this process exits.
       for (const [ref, home] of homes)
-        lock.run(() => {
+        gate.run(store => {
           if (!store.closed && refsOf(store).originOf(ref)?.isHere) nodeAccessOf(store).redirect(ref, home);
         });
       freeArguments(store, args);
@@ -248,16 +239,16 @@ export class Recomputer {
 
   // Returns a pending result for the task to fulfil, and records in `homes` where it was expected from. If the result
   // still exists or was freed, it returns a substitute that nothing else refers to.
-  #takeOver(id: string, { failed }: Run, homes: Map<ObjectRef, Origin>): ObjectRef {
-    const pending = pendingOf(this.#store);
-    const ref = holdResult(this.#store, id);
+  #takeOver(store: Store, id: string, { failed }: Run, homes: Map<ObjectRef, Origin>): ObjectRef {
+    const pending = pendingOf(store);
+    const ref = holdResult(store, id);
     if (ref === undefined) {
       const isFreed =
-        usesOf(this.#store, [id])[0] === Use.FREED || this.#records.graph.entryOf(id)?.freed?.includes(id);
-      return isFreed ? pending.promise() : pending.promise(refAt(wordsOfIds([id])));
+        usesOf(store, [id])[0] === Use.FREED || this.#parts.records.graph.entryOf(id)?.freed?.includes(id);
+      return isFreed ? pending.promise() : pending.promise(refOfId(id));
     }
-    const home = refsOf(this.#store).originOf(ref)!;
-    if ((failed.has(home.node) || this.#isGone(home.node)) && !home.isHere && nodeAccessOf(this.#store).redirect(ref)) {
+    const home = refsOf(store).originOf(ref)!;
+    if ((failed.has(home.node) || this.#isGone(home.node)) && !home.isHere && nodeAccessOf(store).redirect(ref)) {
       homes.set(ref, home);
       return ref;
     }
@@ -265,10 +256,10 @@ export class Recomputer {
     return pending.promise();
   }
 
-  #nearOf({ near }: Recipe): ObjectRef | undefined {
+  #nearOf(store: Store, { near }: Recipe): ObjectRef | undefined {
     const ref = near === undefined ? undefined : ObjectRef.parse(near);
-    if (ref === undefined || this.#isGone(parsedOriginOf(ref)?.node ?? this.#node.number)) return undefined;
-    return refsOf(this.#store).tryBind(ref).handle === null ? undefined : ref;
+    if (ref === undefined || this.#isGone(parsedOriginOf(ref)?.node ?? this.#parts.node.number)) return undefined;
+    return refsOf(store).tryBind(ref).handle === null ? undefined : ref;
   }
 }
 

@@ -1,14 +1,15 @@
 import { startInterval, type Timeout } from "../../base/clock.ts";
+import { LockTimeoutError } from "../../base/errors.ts";
 import { idText, ObjectRef } from "../../object/ref.ts";
-import { gateOf, inspectorOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";
 import type { CallObserver } from "../../tasks/host/task-host.ts";
 import { isResubmittable } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
+import type { EventLog } from "../directory/membership-log.ts";
 import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../settings.ts";
 import { LINEAGE_SWEEP_MS } from "../timeouts.ts";
 import { type Entry, LineageGraph, type Refusal } from "./graph.ts";
 import { usesOf } from "./ids.ts";
@@ -23,7 +24,11 @@ const RETAINED_SHARE = 1 / 16;
 const MIN_SWEPT = 2048;
 const SWEEP_FACTOR = 2;
 
-export interface RecordSettings {
+/** What the classes in this directory share. */
+export interface LineageParts {
+  readonly node: NodeService;
+  readonly store: GatedStore;
+  readonly log: EventLog;
   /** The path of the journal. */
   readonly file: string;
   readonly maxBytes: number;
@@ -33,9 +38,7 @@ export interface RecordSettings {
 export class Records implements CallObserver {
   readonly graph: LineageGraph<Recipe>;
   readonly journal: Journal;
-  readonly #node: NodeService;
-  readonly #store: Store;
-  readonly #log: ErrorLog;
+  readonly #parts: LineageParts;
   /** Refs to the inputs that the graph retains. */
   readonly #retained = new Map<string, ObjectRef>();
   /** The entries for which other nodes are being asked whether they refer to the results. */
@@ -44,27 +47,28 @@ export class Records implements CallObserver {
   #addedSinceSweep = 0;
   #isStopped = false;
 
-  constructor(node: NodeService, store: Store, code: ServedCode, { file, maxBytes }: RecordSettings, log: ErrorLog) {
-    this.#node = node;
-    this.#store = store;
-    this.#log = log;
+  constructor(parts: LineageParts, code: ServedCode, capacity: number) {
+    const { node, log, file, maxBytes } = parts;
+    this.#parts = parts;
     this.graph = new LineageGraph({
       maxBytes,
-      maxRetainedBytes: store.stats().capacity * RETAINED_SHARE,
+      maxRetainedBytes: capacity * RETAINED_SHARE,
       onDrop: recipe => this.journal.drop(recipe),
       onRelease: id => {
         this.#retained.get(id)?.[Symbol.dispose]();
         this.#retained.delete(id);
       },
     });
-    this.journal = new Journal(file, node.number, this.graph, log);
+    this.journal = new Journal(file, node.number, this.graph, (event, reason) =>
+      log(event, { reason: String(reason) }),
+    );
     for (const recipe of this.journal.read()) {
       // Release 0.3 recorded no version. The present one is the best guess, and guards against later edits.
       if (!recipe.code && recipe.file === undefined) recipe.version ??= code.currentVersionOf(recipe.module);
       this.#add(recipe);
     }
     void this.journal.rewrite();
-    this.#timer = startInterval(() => this.#sweep(), LINEAGE_SWEEP_MS);
+    this.#timer = startInterval(() => this.#update(), LINEAGE_SWEEP_MS);
   }
 
   stop(): void {
@@ -78,7 +82,9 @@ export class Records implements CallObserver {
     if (!isResubmittable(call.options) || call.stream || this.#isStopped) return;
     const { task } = call;
     try {
-      const recipe = recipeOf(this.#node.messages, call, (bytes, refCount) => this.graph.accepts(bytes, refCount));
+      const recipe = recipeOf(this.#parts.node.messages, call, (bytes, refCount) =>
+        this.graph.accepts(bytes, refCount),
+      );
       if (recipe === undefined) {
         this.#exclude(call.results, { cause: "dropped", task });
       } else {
@@ -87,7 +93,7 @@ export class Records implements CallObserver {
       }
     } catch (error) {
       // The host submits the call again when the lock is free.
-      if (gateOf(this.#store).catches(error)) throw error;
+      if (error instanceof LockTimeoutError) throw error;
       this.#exclude(call.results, { cause: "failed", task, detail: String(error) });
     }
   }
@@ -112,9 +118,9 @@ export class Records implements CallObserver {
 
   /** Records where a task has stored its results. Small ones may have come to this node with the report. */
   finish(entry: Entry<Recipe>, results: readonly ObjectRef[]): void {
-    gateOf(this.#store).run(() => {
-      const origins = results.values().map(result => refsOf(this.#store).originOf(result));
-      this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#node.number);
+    gateOf(this.#parts.store).run(store => {
+      const origins = results.values().map(result => refsOf(store).originOf(result));
+      this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#parts.node.number);
     });
   }
 
@@ -130,44 +136,45 @@ export class Records implements CallObserver {
     this.graph.add(recipe);
     this.#addedSinceSweep++;
     for (const index of directInputsOf(recipe))
-      gateOf(this.#store).run(() => this.#retain(recipe.inputs[index]!, recipe.refs[index]!));
+      gateOf(this.#parts.store).run(store => this.#retain(store, recipe.inputs[index]!, recipe.refs[index]!));
   }
 
-  // Keeps a local input that cannot be recomputed from being evicted. A container would keep unknown amounts alive.
-  #retain(id: string, text: string): void {
+  // Retains a local input that cannot be recomputed. Containers are skipped, because their total size is unknown.
+  #retain(store: Store, id: string, text: string): void {
     if (!this.graph.wantsRetained(id)) return;
-    const ref = refsOf(this.#store).tryHold(ObjectRef.parse(text));
-    const info = ref && inspectorOf(this.#store).objectInfo(ref);
+    const ref = refsOf(store).tryHold(ObjectRef.parse(text));
+    const info = ref && inspectorOf(store).objectInfo(ref);
     const isPlain = (info?.state === "sealed" || info?.state === "spilled") && info.references === 0;
     if (isPlain && this.graph.retain(id, info.bytes)) this.#retained.set(id, ref!);
     else ref?.[Symbol.dispose]();
   }
 
-  #sweep(): void {
-    if (gateOf(this.#store).error !== undefined) return;
-    const entries = this.graph.nextToCheck(MIN_SWEPT + SWEEP_FACTOR * this.#addedSinceSweep);
-    this.#addedSinceSweep = 0;
+  #update(): void {
     try {
-      const due = entries.filter(entry => !this.#asking.has(entry));
-      const unused = this.#unreferenced(due, usesOf(this.#store, resultsOf(due)));
-      for (const [node, group] of Map.groupBy(unused, entry => entry.node)) void this.#askOthers(node, group);
+      gateOf(this.#parts.store).unlessStuck(store => this.#sweep(store));
     } catch (error) {
-      if (!gateOf(this.#store).catches(error)) this.#log("checking lineage failed", error);
+      this.#parts.log("checking lineage failed", { reason: String(error) });
     }
     this.journal.update();
   }
 
-  // Other nodes refer to a result directly at the node that stores it, so only that node knows about them.
+  #sweep(store: Store): void {
+    const entries = this.graph.nextToCheck(MIN_SWEPT + SWEEP_FACTOR * this.#addedSinceSweep);
+    this.#addedSinceSweep = 0;
+    const due = entries.filter(entry => !this.#asking.has(entry));
+    const unused = this.#unreferenced(due, usesOf(store, resultsOf(due)));
+    for (const [node, group] of Map.groupBy(unused, entry => entry.node)) void this.#askOthers(node, group);
+  }
+
+  // Nodes report their refs only to a result's home, so ask that node. If it is unknown or gone, ask all of them.
   async #askOthers(home: string | undefined, entries: readonly Entry<Recipe>[]): Promise<void> {
-    const { number, peers } = this.#node;
+    const { number, peers } = this.#parts.node;
     const peerIds = peers.ids();
     const nodes = home === number ? [] : home !== undefined && peerIds.includes(home) ? [home] : peerIds;
-
     let unused = entries;
     for (const entry of entries) this.#asking.add(entry);
     try {
-      for (const node of nodes)
-        unused = this.#unreferenced(unused, await askForUses(this.#node, node, resultsOf(unused)));
+      for (const node of nodes) unused = this.#unreferenced(unused, await askForUses(peers, node, resultsOf(unused)));
       // Skip the results that have been recomputed meanwhile.
       for (const entry of unused) if (entry.node === home && !this.#isStopped) this.graph.markUnreferenced(entry);
     } catch {

@@ -1,11 +1,11 @@
 import type { ObjectRef } from "../../object/ref.ts";
+import { gateOf } from "../../store/access.ts";
 import { refKey } from "../../store/remote/remote-refs.ts";
 import type { Store } from "../../store/store.ts";
-import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { Failure } from "../../tasks/protocol/failure.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
-import type { NodeService } from "../node-service.ts";
+import type { TaskParts } from "./parts.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
@@ -25,9 +25,7 @@ interface Call {
 
 /** Calls actors on other nodes. An actor has a fixed place, so its calls need no queue and go there directly. */
 export class ActorCalls {
-  readonly #node: NodeService;
-  readonly #store: Store;
-  readonly #host: TaskHost;
+  readonly #parts: TaskParts;
   /** A random id that changes when the server restarts. */
   readonly #epoch = crypto.randomUUID();
   readonly #calls = new Map<number, Call>();
@@ -36,15 +34,13 @@ export class ActorCalls {
   readonly #unsent = new Map<string, SentActorCall[]>();
   #lastNumber = 0;
 
-  constructor(node: NodeService, store: Store, host: TaskHost) {
-    this.#node = node;
-    this.#store = store;
-    this.#host = host;
+  constructor(parts: TaskParts) {
+    this.#parts = parts;
   }
 
   call(address: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
-    // Formatting a ref takes the store's lock and can fail, so it comes first.
+    // Formatting a ref can time out on the store's lock. The host then repeats this call, so nothing is changed before.
     const sent = { number, actor: address.number, method, args: String(args), result: String(result) };
     const call = { number, node, method, args, result, end, isSent: false, cancels: 0, isCancelDue: false };
     this.#calls.set(number, call);
@@ -68,8 +64,8 @@ export class ActorCalls {
   }
 
   /** Handles a peer's report of finished calls. */
-  finish(node: string, { epoch, parts }: CallsOf<DoneCall>): void {
-    if (epoch === this.#epoch) for (const done of parts) this.#finish(node, done);
+  finish(store: Store, node: string, { epoch, parts }: CallsOf<DoneCall>): void {
+    if (epoch === this.#epoch) for (const done of parts) this.#finish(store, node, done);
   }
 
   /** Detects calls whose node has left or restarted, or whose completion message was lost. */
@@ -78,19 +74,19 @@ export class ActorCalls {
     for (const call of this.#calls.values()) {
       const { number, node, isSent } = call;
       if (!isSent) continue;
-      const state = this.#node.peers.stateOf(node);
+      const state = this.#parts.peers.stateOf(node);
       if (state === "gone" || state === "restarting") this.#lose(number, "has left");
       else numbers.getOrInsert(node, []).push(number);
       this.#sendCancel(call);
     }
     const poll = async ([node, parts]: [string, number[]]) => {
-      const states = checkStates(await this.#node.peers.send(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
+      const states = checkStates(await this.#parts.peers.send(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
       for (const [i, state] of states.entries()) {
         if (state === "unknown") this.#lose(parts[i]!, "was restarted or cut off");
-        else if (state !== "running") this.#finish(node, state);
+        else if (state !== "running") gateOf(this.#parts.store).unlessStuck(store => this.#finish(store, node, state));
       }
     };
-    // A peer that does not reply is polled again next time.
+    // If a peer does not reply, or the lock is stuck, the next poll finds the same states.
     await Promise.allSettled([...numbers].map(poll));
   }
 
@@ -100,7 +96,7 @@ export class ActorCalls {
     while (unsent.length > 0) {
       const parts = unsent.splice(0);
       try {
-        await this.#node.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
+        await this.#parts.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
         for (const call of parts.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
           call.isSent = true;
           this.#sendCancel(call);
@@ -116,28 +112,28 @@ export class ActorCalls {
     if (!call.isSent || !call.isCancelDue) return;
     call.isCancelDue = false;
     const message = { epoch: this.#epoch, parts: Array(call.cancels).fill(call.number) };
-    this.#node.peers.send(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
+    this.#parts.peers.send(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
   }
 
-  #finish(node: string, { number, slots }: DoneCall): void {
+  #finish(store: Store, node: string, { number, slots }: DoneCall): void {
     const call = this.#calls.get(number);
     if (call?.node !== node) return;
-    collectResults(this.#store, [call.result], node, slots);
+    collectResults(store, [call.result], node, slots);
     this.#end(call);
   }
 
   #lose(number: number, what: string): void {
     const call = this.#calls.get(number);
     if (call === undefined) return;
-    const message = `the actor of call "${call.method}" is gone: node ${this.#node.peers.nameOf(call.node)} ${what}`;
-    rejectResults(this.#store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
+    const message = `the actor of call "${call.method}" is gone: node ${this.#parts.peers.nameOf(call.node)} ${what}`;
+    rejectResults(this.#parts.store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
     this.#end(call);
   }
 
   #end({ number, args, result, end }: Call): void {
     this.#calls.delete(number);
     this.#byResult.delete(refKey(result));
-    for (const ref of [args, result]) this.#host.release(ref);
+    for (const ref of [args, result]) this.#parts.host.release(ref);
     end.resolve();
   }
 }

@@ -1,15 +1,14 @@
 import { inNextTurn, now, startTimeout } from "../../base/clock.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { cancelledCall, failureOf } from "../../tasks/protocol/failure.ts";
 import { rejectResults } from "../../tasks/protocol/reject-results.ts";
-import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../settings.ts";
 import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
-import { type HeldResults, promiseResult } from "./results.ts";
+import type { TaskParts } from "./parts.ts";
+import { promiseResult } from "./results.ts";
 import { type CallState, type CallsOf, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
 interface IncomingCall {
@@ -37,32 +36,24 @@ interface Caller {
 
 /** Passes the calls of other nodes to this node's actors. */
 export class ActorService {
-  readonly #node: NodeService;
-  readonly #store: Store;
-  readonly #host: TaskHost;
-  readonly #held: HeldResults;
-  readonly #log: ErrorLog;
+  readonly #parts: TaskParts;
   readonly #callers = new Map<string, Caller>();
   /** The reports that are not acknowledged yet. */
   readonly reports = new WaitGroup();
 
-  constructor(node: NodeService, store: Store, host: TaskHost, held: HeldResults, log: ErrorLog) {
-    this.#node = node;
-    this.#store = store;
-    this.#host = host;
-    this.#held = held;
-    this.#log = log;
+  constructor(parts: TaskParts) {
+    this.#parts = parts;
   }
 
   /** A peer's calls run in order, even if their arguments arrive out of order. Duplicates are ignored. */
   call(node: string, { epoch, parts }: CallsOf<SentActorCall>): void {
     if (this.#callers.get(node)?.epoch !== epoch) {
       this.#remove(node);
-      const newUntil = now() + this.#node.directory.timeoutMs;
+      const newUntil = now() + this.#parts.node.directory.timeoutMs;
       this.#callers.set(node, { node, epoch, calls: new Map(), outbox: [], lastCall: Promise.resolve(), newUntil });
     }
     const caller = this.#callers.get(node)!;
-    for (const call of parts) if (!caller.calls.has(call.number)) this.#call(caller, call);
+    for (const call of parts) if (!caller.calls.has(call.number)) this.#add(caller, call);
   }
 
   states(node: string, { epoch, parts }: CallsOf<number>): CallState[] {
@@ -76,13 +67,13 @@ export class ActorService {
     });
   }
 
-  cancel(node: string, { epoch, parts }: CallsOf<number>): void {
+  cancel(store: Store, node: string, { epoch, parts }: CallsOf<number>): void {
     const caller = this.#callers.get(node);
     for (const [number, { length }] of Map.groupBy(caller?.epoch === epoch ? parts : [], number => number)) {
       const call = caller!.calls.get(number);
       for (; call !== undefined && call.end === undefined && call.cancels < length; call.cancels++) {
         if (call.arrival !== undefined) call.arrival.abort();
-        else gateOf(this.#store).run(store => call.result && this.#host.cancel(store, call.result));
+        else this.#parts.host.cancel(store, call.result!);
       }
     }
   }
@@ -90,7 +81,7 @@ export class ActorService {
   /** Forgets the calls of nodes that have left. */
   update(): void {
     for (const [node, caller] of this.#callers) {
-      if (this.#node.peers.stateOf(node) !== "gone") caller.newUntil = 0;
+      if (this.#parts.peers.stateOf(node) !== "gone") caller.newUntil = 0;
       else if (now() >= caller.newUntil) this.#remove(node);
     }
   }
@@ -100,48 +91,48 @@ export class ActorService {
     this.#callers.delete(node);
   }
 
-  #call(caller: Caller, sent: SentActorCall): void {
+  #add(caller: Caller, sent: SentActorCall): void {
     const arrival = new AbortController();
     const entry: IncomingCall = { result: undefined, end: undefined, arrival, cancels: 0 };
     caller.calls.set(sent.number, entry);
-    gateOf(this.#store).run(() => this.#start(caller, entry, arrival, sent));
+    gateOf(this.#parts.store).run(store => this.#start(store, caller, entry, arrival, sent));
   }
 
-  #start(caller: Caller, entry: IncomingCall, arrival: AbortController, sent: SentActorCall): void {
+  #start(store: Store, caller: Caller, entry: IncomingCall, arrival: AbortController, sent: SentActorCall): void {
     const { number, actor, method, args, result } = sent;
-    const promised = promiseResult(this.#store, ObjectRef.parse(result));
+    const promised = promiseResult(store, ObjectRef.parse(result));
     entry.result = promised;
-    const given = this.#store.parse(args);
-    const arrived = this.#store.wait([given], { signal: arrival.signal });
+    const given = store.parse(args);
+    const arrived = store.wait([given], { signal: arrival.signal });
     // Suppress the unhandled rejection. `call` awaits this promise later, after the preceding calls.
-    arrived.catch(() => undefined);
+    arrived.catch(ignore);
     const call = async () => {
       await arrived;
-      const own = await gateOf(this.#store).retry(store => pendingOf(store).promise(promised));
+      const own = await gateOf(store).retry(store => pendingOf(store).promise(promised));
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
-      this.#host.callActor({ number: actor }, method, given, own);
+      this.#parts.host.callActor({ number: actor }, method, given, own);
     };
     const fail = (error: unknown) => {
       const failure = arrival.signal.aborted ? cancelledCall(method) : failureOf(error, { task: method, pid: 0 });
-      rejectResults(this.#store, [promised], failure);
+      rejectResults(store, [promised], failure);
     };
     caller.lastCall = caller.lastCall.then(call).catch(fail);
-    this.#store.wait([promised]).then(
+    store.wait([promised]).then(
       () => {
         entry.end = { number, slots: [promised.slot >>> 0] };
         if (caller.outbox.push(entry.end) > 1) return;
         this.reports.add();
         inNextTurn(() => void this.#report(caller).finally(() => this.reports.done()));
       },
-      error => this.#log("waiting for an actor call failed", error),
+      error => this.#parts.log("waiting for an actor call failed", error),
     );
   }
 
   async #report(caller: Caller): Promise<void> {
     const parts = caller.outbox.splice(0);
     try {
-      await this.#node.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
+      await this.#parts.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
       this.#onReported(caller, parts);
     } catch {
       // The peer also polls the states of its calls, and learns of the results that way.
@@ -151,7 +142,7 @@ export class ActorService {
   #onReported({ node, calls }: Caller, parts: readonly DoneCall[]): void {
     for (const call of parts.map(({ number }) => calls.get(number))) {
       if (call?.result === undefined) continue;
-      this.#held.hold([call.result], node);
+      this.#parts.held.hold([call.result], node);
       call.result = undefined;
     }
     startTimeout(() => {

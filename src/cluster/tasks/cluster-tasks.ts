@@ -8,12 +8,10 @@ import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { openGate } from "../../tasks/client/stream.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
-import type { Placement, TaskHost } from "../../tasks/host/task-host.ts";
+import type { Placement } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
-import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../settings.ts";
 import {
   ACTOR_NODE_BACKOFF_MS,
   END_ACTOR_TIMEOUT_MS,
@@ -24,9 +22,9 @@ import {
 import { ActorCalls } from "./actor-calls.ts";
 import { ActorService } from "./actor-service.ts";
 import { GuestCode } from "./guest-code.ts";
-import type { TaskParts } from "./guests.ts";
 import { bestNodeFor } from "./locality.ts";
 import { ModuleBundles } from "./module-bundles.ts";
+import type { TaskParts } from "./parts.ts";
 import { HeldResults } from "./results.ts";
 import { ASK_DETAILS, type BundleReply, checkFoundActors, TaskPath, type TaskRequests } from "./task-messages.ts";
 import { type CommonPath, codeOfNode, type TaskNode } from "./task-node.ts";
@@ -35,31 +33,21 @@ import { TaskQueue } from "./task-queue.ts";
 /** Connects a node's task host to the cluster: its tasks to the queue, and its actor calls to other nodes. */
 export class ClusterTasks implements Placement {
   readonly #parts: TaskParts;
-  readonly #node: NodeService;
-  readonly #store: Store;
-  readonly #host: TaskHost;
-  readonly #log: ErrorLog;
   readonly #queue: TaskQueue;
-  readonly #held: HeldResults;
   readonly #bundles = new ModuleBundles();
   readonly #actorCalls: ActorCalls;
   readonly #actorService: ActorService;
   readonly #timer: Timeout;
   #isClosed = false;
 
-  constructor(parts: TaskParts, taskNode: TaskNode, log: ErrorLog) {
-    const { node, store, host } = parts;
+  constructor(given: Omit<TaskParts, "peers" | "held">, taskNode: TaskNode) {
+    const { node, host } = given;
+    const parts = { ...given, peers: node.peers, held: new HeldResults(node, host) };
+    const guestCode = new GuestCode(parts, this.#bundles);
     this.#parts = parts;
-    this.#node = node;
-    this.#store = store;
-    this.#host = host;
-    this.#log = log;
-    this.#held = new HeldResults(node, host);
-    const guestCode = new GuestCode(node, parts.code, this.#bundles, log);
-    const place = (job: Job) => this.#place(job);
-    this.#queue = new TaskQueue({ ...parts, taskNode, guestCode, held: this.#held, log, place });
-    this.#actorCalls = new ActorCalls(node, store, host);
-    this.#actorService = new ActorService(node, store, host, this.#held, log);
+    this.#queue = new TaskQueue({ ...parts, taskNode, guestCode, place: job => this.#place(job) });
+    this.#actorCalls = new ActorCalls(parts);
+    this.#actorService = new ActorService(parts);
     node.onActorLost = name => host.loseActorName(name);
     this.#timer = startInterval(() => {
       this.#queue.update();
@@ -86,13 +74,13 @@ export class ClusterTasks implements Placement {
       this.#queue.close(now() + LAST_REPORTS_TIMEOUT_MS),
       this.#actorService.reports.wait(end - now()),
     ]);
-    await this.#held.close(end);
+    await this.#parts.held.close(end);
     this.#isClosed = true;
     this.#bundles.clear();
   }
 
   get node(): string {
-    return this.#node.number;
+    return this.#parts.node.number;
   }
 
   get otherWorkers(): number {
@@ -100,49 +88,49 @@ export class ClusterTasks implements Placement {
   }
 
   nameOf(node: string): string {
-    return this.#node.peers.recordOf(node)?.name ?? node;
+    return this.#parts.peers.recordOf(node)?.name ?? node;
   }
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
-    this.#place(this.#host.scheduler.addAway(call, owner, parent));
+    this.#place(this.#parts.host.scheduler.addAway(call, owner, parent));
   }
 
   #place(job: Job): void {
-    gateOf(this.#store).run(() => this.#submitWhenReady(job));
+    gateOf(this.#parts.store).run(store => this.#submitWhenReady(store, job));
   }
 
-  #submitWhenReady(job: Job): void {
+  #submitWhenReady(store: Store, job: Job): void {
     const { call } = job;
-    const { scheduler } = this.#host;
-    // A job waits here for the calls that compute its arguments. Where those end up may decide its node.
+    const { scheduler } = this.#parts.host;
+    // First wait for the local calls that compute its arguments, because the job should run where their results are.
     const ends = [...(call.needs ?? []), ...(call.near === undefined ? [] : [call.near])]
-      .filter(ref => this.#isPending(ref))
+      .filter(ref => refsOf(store).originOf(ref)?.node === this.node && pendingOf(store).isPending(ref))
       .map(ref => this.#actorCalls.ended(ref) ?? scheduler.ended(ref));
-    if (ends.length === 0) this.#submit(job);
-    else void Promise.all(ends).then(() => gateOf(this.#store).run(() => this.#submit(job)));
+    if (ends.length === 0) this.#submit(store, job);
+    else void Promise.all(ends).then(() => gateOf(store).run(store => this.#submit(store, job)));
   }
 
-  #submit(job: Job): void {
+  #submit(store: Store, job: Job): void {
     if (job.state !== "away" || job.isHeld) return;
     job.queuedAt = now();
-    const best = bestNodeFor(job.call, this.#store, this.#node);
+    const best = bestNodeFor(job.call, store, this.#parts.node);
     this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });
     if (typeof best !== "string") void best.then(node => this.#queue.emit({ type: "located", job, node }));
   }
 
   onLacksCode(job: Job): void {
     if (job.call.isGuest) {
-      this.#queue.returnGuest(job);
+      this.#queue.guests.giveBack(job);
       return;
     }
     job.call.lacksCode = true;
-    this.#host.scheduler.emit({ type: "sendAway", job });
+    this.#parts.host.scheduler.emit({ type: "sendAway", job });
     this.#queue.emit({ type: "submit", job, node: this.node });
   }
 
   hasExecutable(version: string): boolean {
-    return this.#node.peers.ids().some(id => codeOfNode(this.#node.peers.recordOf(id)!).executable === version);
+    return this.#parts.peers.ids().some(id => codeOfNode(this.#parts.peers.recordOf(id)!).executable === version);
   }
 
   isPlacing(owner: number): boolean {
@@ -152,7 +140,7 @@ export class ClusterTasks implements Placement {
   onEnd(job: Job, isKept: boolean): void {
     if (this.#queue.has(job)) this.#queue.emit({ type: "closed", job, isKept });
     // A subtask may have been submitted, and granted to another node, after its client had gone.
-    if (job.parent !== undefined && this.#host.hasEnded(job.owner)) this.onDisconnect(job.owner);
+    if (job.parent !== undefined && this.#parts.host.hasEnded(job.owner)) this.onDisconnect(job.owner);
   }
 
   onDisconnect(owner: number): void {
@@ -164,31 +152,31 @@ export class ClusterTasks implements Placement {
     for (let attempt = 0; ; attempt++) {
       let node: string | undefined;
       try {
-        node = await this.#node.directory.nodeOfActor(name);
+        node = await this.#parts.node.directory.nodeOfActor(name);
         return node === undefined ? undefined : await this.#findActorOn(node, name);
       } catch (error) {
-        // The node has only just joined, or it is dead and its name about to be released. An outage may interrupt that wait.
+        // The node may have just joined, or have died and soon lose the name. An outage does not end that wait.
         const isAway =
           error instanceof NodeUnavailableError || (attempt > 0 && error instanceof DirectoryUnavailableError);
-        if (!isAway || this.#isClosed || this.#node.peers.isOverdue(node ?? this.node, since)) throw error;
+        if (!isAway || this.#isClosed || this.#parts.peers.isOverdue(node ?? this.node, since)) throw error;
       }
       await sleep(backoffDelay(ACTOR_NODE_BACKOFF_MS, attempt));
     }
   }
 
   async #findActorOn(node: string, name: string): Promise<FoundActor | undefined> {
-    if (node === this.#node.number) return this.#host.findOwnActor(name);
-    const [found] = checkFoundActors(await this.#node.peers.send(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
+    if (node === this.#parts.node.number) return this.#parts.host.findOwnActor(name);
+    const [found] = checkFoundActors(await this.#parts.peers.send(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
     if (found === undefined) return undefined;
-    return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#store.name };
+    return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#parts.store.name };
   }
 
   reserveName(name: string): Promise<boolean> {
-    return this.#node.directory.reserveActor(name);
+    return this.#parts.node.directory.reserveActor(name);
   }
 
   releaseName(name: string): Promise<void> {
-    return this.#node.directory.releaseActor(name);
+    return this.#parts.node.directory.releaseActor(name);
   }
 
   callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
@@ -200,68 +188,58 @@ export class ClusterTasks implements Placement {
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
-    await this.#node.peers.send(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
+    await this.#parts.peers.send(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
   }
 
   neededBy(ref: ObjectRef): string[] {
-    return this.#node.exported.neededBy(ref);
+    return this.#parts.node.exported.neededBy(ref);
   }
 
   async isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean> {
     const nodes = new Set(refs.flatMap(ref => this.neededBy(ref)));
     const texts = refs.map(localText);
-    const answers = await Promise.all([...nodes].map(node => this.#node.peers.send(node, TaskPath.KEEP, texts)));
+    const answers = await Promise.all([...nodes].map(node => this.#parts.peers.send(node, TaskPath.KEEP, texts)));
     return answers.some(isKept => isKept !== false);
   }
 
-  openGate(node: string, gate: string, goesOn: boolean): void {
-    void this.#openGate(node, gate, goesOn);
-  }
-
   // Resumes or stops a generator paused on another node. Retries, because a lost message would leave it paused.
-  async #openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
-    while (!this.#isClosed && this.#node.peers.ids().includes(node)) {
-      const isOpen = await this.#node.peers.send(node, TaskPath.GATE, { gate, goesOn }).then(
-        () => true,
-        () => false,
-      );
-      if (isOpen) return;
-      await sleep(PEER_RETRY_MS);
+  async openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
+    const { peers } = this.#parts;
+    while (!this.#isClosed && peers.ids().includes(node)) {
+      try {
+        await peers.send(node, TaskPath.GATE, { gate, goesOn });
+        return;
+      } catch {
+        await sleep(PEER_RETRY_MS);
+      }
     }
   }
 
-  readonly handlers: Handlers<Omit<TaskRequests, CommonPath>, [peer: string], unknown> = {
+  readonly handlers: Handlers<Omit<TaskRequests, CommonPath>, [peer: string, store: Store], unknown> = {
     [TaskPath.BATCH]: (batch, peer) => this.#queue.receive(peer, batch),
     [TaskPath.BUNDLE]: ({ module, version }) => this.#bundleOf(module, version),
-    [TaskPath.DONE]: (calls, peer) => this.#actorCalls.finish(peer, calls),
+    [TaskPath.DONE]: (calls, peer, store) => this.#actorCalls.finish(store, peer, calls),
     [TaskPath.STATES]: (calls, peer) => this.#actorService.states(peer, calls),
-    [TaskPath.CANCEL]: (calls, peer) => this.#actorService.cancel(peer, calls),
-    [TaskPath.GATE]: ({ gate, goesOn }) => openGate(this.#store, ObjectRef.parse(gate), goesOn),
+    [TaskPath.CANCEL]: (calls, peer, store) => this.#actorService.cancel(store, peer, calls),
+    [TaskPath.GATE]: ({ gate, goesOn }, _, store) => openGate(store, ObjectRef.parse(gate), goesOn),
     [TaskPath.FIND_ACTOR]: names => {
-      const found = names.flatMap(name => this.#host.findOwnActor(name) ?? []);
+      const found = names.flatMap(name => this.#parts.host.findOwnActor(name) ?? []);
       return names[1] === ASK_DETAILS ? found : found.map(({ number }) => number);
     },
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#actorService.call(peer, calls),
-    [TaskPath.END_ACTOR]: actors => Promise.all(actors.map(number => this.#host.endActor({ number }))).then(() => null),
-    [TaskPath.KEEP]: refs => refs.some(ref => this.#host.isInUse(this.#store, ObjectRef.parse(ref))),
+    [TaskPath.END_ACTOR]: ids => Promise.all(ids.map(number => this.#parts.host.endActor({ number }))).then(() => null),
+    [TaskPath.KEEP]: (refs, _, store) => refs.some(ref => this.#parts.host.isInUse(store, ObjectRef.parse(ref))),
   };
 
   async #bundleOf(module: string, version: string): Promise<BundleReply> {
     try {
       const own = this.#parts.code.admit(module).version;
       // Release 0.3 asks for the relative part.
-      return {
-        isBuilt: true,
-        text: await this.#bundles.bundleOf(module, relativePartOf(own) === version ? own : version),
-      };
+      const wanted = relativePartOf(own) === version ? own : version;
+      return { isBuilt: true, text: await this.#bundles.bundleOf(module, wanted) };
     } catch (error) {
-      this.#log("sending a module to another node failed", error);
+      this.#parts.log("sending a module to another node failed", error);
       return { isBuilt: false, text: (error as Error).message };
     }
-  }
-
-  // Whether `ref` is a pending result, whose location is unknown until its task finishes.
-  #isPending(ref: ObjectRef): boolean {
-    return refsOf(this.#store).originOf(ref)?.node === this.#node.number && pendingOf(this.#store).isPending(ref);
   }
 }

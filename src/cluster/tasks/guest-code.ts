@@ -1,14 +1,13 @@
-import type { LocalCode, ServedCode } from "../../tasks/code/served-code.ts";
+import type { LocalCode } from "../../tasks/code/served-code.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
-import type { NodeService } from "../node-service.ts";
-import type { ErrorLog } from "../settings.ts";
 import { type BundleFile, type ModuleBundles, packageDirectoryOf } from "./module-bundles.ts";
+import type { TaskParts } from "./parts.ts";
 import { checkBundleReply, type SentCall, TaskPath } from "./task-messages.ts";
 
 /** A node announces and watches at most this many modules that it lacks. */
 const MAX_ANNOUNCED = 8;
 
-/** A refusal is logged again only after this many others. */
+/** How many refusals are remembered, so that each is logged only once. */
 const MAX_LOGGED = 1000;
 
 /** This node cannot load a task's module. */
@@ -24,21 +23,17 @@ type Wanted = Pick<SentCall, "module" | "version" | "fullVersion">;
 
 /** Finds the code for the tasks of other nodes, and reports what is missing. */
 export class GuestCode {
-  readonly #node: NodeService;
-  readonly #code: ServedCode;
+  readonly #parts: TaskParts;
   readonly #bundles: ModuleBundles;
-  readonly #log: ErrorLog;
   /** The last refusal of each module, oldest first. */
   readonly #missing = new Map<string, Wanted & { readonly owner: string; readonly reason: string }>();
   readonly #logged = new Set<string>();
   /** The module that was checked last in this turn. The calls of a grant usually share it. */
   #checked: { readonly sent: SentCall; readonly outcome: CodeSource | Refusal } | undefined;
 
-  constructor(node: NodeService, code: ServedCode, bundles: ModuleBundles, log: ErrorLog) {
-    this.#node = node;
-    this.#code = code;
+  constructor(parts: TaskParts, bundles: ModuleBundles) {
+    this.#parts = parts;
     this.#bundles = bundles;
-    this.#log = log;
   }
 
   /** @throws Refusal */
@@ -56,14 +51,14 @@ export class GuestCode {
   /** The modules that this node has refused and still lacks, or undefined if there are none. */
   missing(): { module: string; reason: string }[] | undefined {
     for (const [module, wanted] of this.#missing)
-      if (this.#node.peers.stateOf(wanted.owner) === "gone" || this.#find(wanted) !== undefined)
+      if (this.#parts.peers.stateOf(wanted.owner) === "gone" || this.#find(wanted) !== undefined)
         this.#missing.delete(module);
     if (this.#missing.size === 0) return undefined;
     return [...this.#missing.values()].map(({ module, reason }) => ({ module, reason }));
   }
 
   #search(owner: string, sent: SentCall): CodeSource | Refusal {
-    const { allowsCode } = this.#code.rules;
+    const { allowsCode } = this.#parts.code.rules;
     const local = sent.code ? undefined : this.#find(sent);
     if (local !== undefined) {
       if (!sent.isExact) this.#missing.delete(sent.module);
@@ -74,13 +69,17 @@ export class GuestCode {
   }
 
   #find({ module, version, fullVersion }: Wanted): LocalCode | undefined {
-    return this.#code.find(module, fullVersion ?? version, fullVersion === undefined ? relativePartOf : undefined);
+    return this.#parts.code.find(
+      module,
+      fullVersion ?? version,
+      fullVersion === undefined ? relativePartOf : undefined,
+    );
   }
 
   #fetchBundle(owner: string, sent: SentCall): BundleFile {
     const [module, version] = [sent.module, versionOf(sent)];
     const fetch = async () => {
-      const reply = await this.#node.peers.send(owner, TaskPath.BUNDLE, { module, version });
+      const reply = await this.#parts.peers.send(owner, TaskPath.BUNDLE, { module, version });
       const { isBuilt, text } = checkBundleReply(reply);
       if (!isBuilt) throw this.#refuse(owner, sent, text);
       this.#missing.delete(module);
@@ -88,16 +87,16 @@ export class GuestCode {
     };
     return (
       this.#bundles.fileOf(module, version) ??
-      this.#bundles.saveBundle(module, version, fetch, packageDirectoryOf(this.#code.program.file))
+      this.#bundles.saveBundle(module, version, fetch, packageDirectoryOf(this.#parts.code.program.file))
     );
   }
 
   #refuse(owner: string, sent: SentCall, why: string): Refusal {
     const { module, version, fullVersion, code, isExact } = sent;
-    const peer = `node ${this.#node.peers.nameOf(owner)}`;
-    const hasOther = !code && !this.#code.rules.candidatesFor(module).next().done;
+    const peer = `node ${this.#parts.peers.nameOf(owner)}`;
+    const hasOther = !code && !this.#parts.code.rules.candidatesFor(module).next().done;
     const reason = code ? "needs --allow-code" : hasOther ? `differs from ${peer}` : "missing";
-    // No node is expected to have the old version that a recomputation may need.
+    // An exact version may be an old one that a recomputation needs. Lacking that is normal, so it is not announced.
     if (!isExact) {
       this.#missing.delete(module);
       this.#missing.set(module, { module, version, fullVersion, owner, reason });
@@ -106,7 +105,10 @@ export class GuestCode {
     const key = `${module} ${versionOf(sent)}`;
     if (!this.#logged.has(key)) {
       if (this.#logged.add(key).size > MAX_LOGGED) this.#logged.delete(this.#logged.values().next().value!);
-      this.#log("tasks are refused for their code", `${peer} offers tasks of ${module} (here: ${reason}), but ${why}`);
+      this.#parts.log(
+        "tasks are refused for their code",
+        `${peer} offers tasks of ${module} (here: ${reason}), but ${why}`,
+      );
     }
     return new Refusal(why);
   }

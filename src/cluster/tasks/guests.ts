@@ -1,39 +1,28 @@
 import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
-import type { ServedCode } from "../../tasks/code/served-code.ts";
-import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { receivedOptions } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
-import type { NodeService } from "../node-service.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
 import { type CodeSource, type GuestCode, Refusal } from "./guest-code.ts";
-import { type HeldResults, promiseResult, readInline, writeInline } from "./results.ts";
+import type { TaskParts } from "./parts.ts";
+import { promiseResult, readInline, writeInline } from "./results.ts";
 import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./state-machine/events.ts";
 import { isAnnouncedOnYield } from "./state-machine/runner.ts";
 import type { SentCall, SentResults } from "./task-messages.ts";
-
-/** The parts of a node's server that run tasks. */
-export interface TaskParts {
-  readonly node: NodeService;
-  readonly store: Store;
-  readonly host: TaskHost;
-  readonly code: ServedCode;
-  /** How long a task that no node can run waits for one to join, in milliseconds. */
-  readonly scaleUpMs: number;
-}
 
 /** What a guest holds in the store. */
 interface Holdings {
   readonly guest: Guest;
   readonly call: TaskCall;
-  /** Unlike those of the call, these include an owning ref to a generator's first cell until it is announced. */
+  /** Like `call.results`, but for a generator this also retains its first value, until the owner has been notified. */
   readonly results: ObjectRef[];
   /** Aborts the wait for the argument list, or later for a generator's first value. */
   wait: AbortController | undefined;
@@ -43,7 +32,6 @@ interface Holdings {
 export class Guests {
   readonly #parts: TaskParts;
   readonly #code: GuestCode;
-  readonly #held: HeldResults;
   readonly #emit: (event: Event) => void;
   readonly #holdings = new Map<Guest, Holdings>();
   readonly #byCall = new Map<TaskCall, Holdings>();
@@ -52,22 +40,22 @@ export class Guests {
   /** The results behind each report that is not acknowledged yet. */
   readonly #reported = new WeakMap<SentResults, readonly ObjectRef[]>();
 
-  constructor(parts: TaskParts, code: GuestCode, held: HeldResults, emit: (event: Event) => void) {
+  constructor(parts: TaskParts, code: GuestCode, emit: (event: Event) => void) {
     this.#parts = parts;
     this.#code = code;
-    this.#held = held;
     this.#emit = emit;
   }
 
   perform(effect: Extract<Effect, { guest: Guest }>): void {
     const { guest } = effect;
-    const lock = gateOf(this.#parts.store);
-    if (effect.type === "prepare") lock.run(() => this.#prepare(guest));
-    else if (effect.type === "discard") lock.run(() => this.#discard(guest, effect.hasStarted));
+    const gate = gateOf(this.#parts.store);
+    const reject = (error: unknown) => this.#reject(guest, error);
+    if (effect.type === "prepare") gate.run(store => this.#prepare(store, guest), reject);
+    else if (effect.type === "discard") gate.run(store => this.#discard(store, guest, effect.hasStarted));
     const holdings = this.#holdings.get(guest);
     if (holdings === undefined) return;
     if (effect.type === "start") this.#start(holdings);
-    else if (effect.type === "announced") this.#held.hold(holdings.results.splice(1), guest.client.owner);
+    else if (effect.type === "announced") this.#parts.held.hold(holdings.results.splice(1), guest.client.owner);
   }
 
   disconnect(client: GuestClient): void {
@@ -76,50 +64,45 @@ export class Guests {
     if (owner !== undefined) this.#parts.host.disconnect(owner);
   }
 
+  /** Returns a queued guest whose code version is gone to its owner, which may have the same new code by now. */
   giveBack({ call }: Job): void {
     const guest = this.#byCall.get(call)?.guest;
     if (guest !== undefined) this.#emit({ type: "rejected", guest, reason: "unstarted", detail: "" });
   }
 
-  /** Lets go of reported results. If their owner has stored all values, the copies here are no longer needed. */
+  /** Releases reported results: at once if their owner has stored all values, and otherwise once it refers to them. */
   onAcknowledged(owner: string, sent: SentResults, isStored: boolean): void {
     const results = this.#reported.get(sent) ?? [];
-    if (!isStored || sent.some(value => typeof value === "number")) this.#held.hold(results, owner);
+    if (!isStored || sent.some(value => typeof value === "number")) this.#parts.held.hold(results, owner);
     else for (const result of results) this.#parts.host.release(result);
   }
 
-  #prepare(guest: Guest): void {
-    try {
-      const sent = guest.grant.call as SentCall;
-      const source = this.#code.sourceOf(guest.client.owner, sent);
-      const { bundle } = source;
-      const { store } = this.#parts;
-      // These keep the arguments alive until the list that refers to them has arrived.
-      const needs = sent.needs?.map(text => store.parse(text));
-      const holdings = this.#hold(guest, sent, needs, source);
-      const { args, results } = holdings.call;
-      if (!results.some(result => isPending(store, result))) {
-        // An earlier attempt has finished here, but its owner never got the report.
-        this.#finish(holdings, false);
-      } else if (typeof sent.args !== "string" && writeInline(store, args, sent.args) && bundle === undefined) {
-        this.#emit({ type: "prepared", guest });
-      } else {
-        holdings.wait = new AbortController();
-        Promise.all([this.#awaitList(args, sent, holdings.wait.signal), bundle?.arrived])
-          .then(
-            () => this.#emit({ type: "prepared", guest }),
-            error => guest.state === "arriving" && this.#reject(guest, error),
-          )
-          .finally(() => needs?.forEach(ref => void this.#parts.host.release(ref)));
-      }
-    } catch (error) {
-      if (gateOf(this.#parts.store).catches(error)) throw error;
-      this.#reject(guest, error);
+  #prepare(store: Store, guest: Guest): void {
+    const sent = guest.grant.call as SentCall;
+    const source = this.#code.sourceOf(guest.client.owner, sent);
+    const { bundle } = source;
+    // These keep the arguments alive until the list that refers to them has arrived.
+    const needs = sent.needs?.map(text => store.parse(text));
+    const holdings = this.#hold(store, guest, sent, needs, source);
+    const { args, results } = holdings.call;
+    if (!results.some(result => isPending(store, result))) {
+      // An earlier attempt has finished here, but its owner never got the report.
+      this.#finish(holdings, false);
+    } else if (typeof sent.args !== "string" && writeInline(store, args, sent.args) && bundle === undefined) {
+      this.#emit({ type: "prepared", guest });
+    } else {
+      holdings.wait = new AbortController();
+      Promise.all([this.#awaitList(args, sent, holdings.wait.signal), bundle?.arrived])
+        .then(
+          () => this.#emit({ type: "prepared", guest }),
+          error => guest.state === "arriving" && this.#reject(guest, error),
+        )
+        .finally(() => needs?.forEach(ref => void this.#parts.host.release(ref)));
     }
   }
 
-  #hold(guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, { local, bundle }: CodeSource): Holdings {
-    const { store } = this.#parts;
+  #hold(store: Store, guest: Guest, sent: SentCall, needs: ObjectRef[] | undefined, source: CodeSource): Holdings {
+    const { local, bundle } = source;
     const { module, task, code, each, stream, sizes } = sent;
     const options = receivedOptions(sent.options);
     const { priority, usedRetries } = guest.grant;
@@ -148,19 +131,19 @@ export class Guests {
 
   async #awaitList(args: ObjectRef, sent: SentCall, signal: AbortSignal): Promise<void> {
     const { store } = this.#parts;
+    const gate = gateOf(store);
     if (typeof sent.args !== "string") {
       if (!isPending(store, args)) return;
       const layout = { inband: sent.args.length, buffers: [], references: [] };
       const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS };
-      const lock = gateOf(store);
-      const object = await lock.retry(() => nodeAccessOf(store).receive(args, layout, options), { signal });
+      const object = await gate.retry(store => nodeAccessOf(store).receive(args, layout, options), { signal });
       object.fill(sent.args);
-      await lock.retry(() => object.seal());
+      await gate.retry(() => object.seal());
       return;
     }
     await store.wait([args], { signal });
-    if (store.contains(args)) return;
-    const reason = await store.get(args, { signal }).catch((error: unknown) => error);
+    if (await gate.retry(store => store.contains(args), { signal })) return;
+    const reason = await gate.retry(store => store.get(args, { signal }), { signal }).catch((error: unknown) => error);
     // Throw only if the argument list is lost or its node is unreachable. The worker reports any other error.
     if (isCutOff(reason)) throw reason;
   }
@@ -181,10 +164,9 @@ export class Guests {
   #awaitValue(holdings: Holdings): void {
     const { guest, results } = holdings;
     holdings.wait = new AbortController();
-    this.#parts.store.wait([results[1]!], { signal: holdings.wait.signal }).then(
-      () => this.#emit({ type: "yielded", guest }),
-      () => undefined, // The guest has ended.
-    );
+    const { signal } = holdings.wait;
+    // The wait is aborted when the guest ends.
+    this.#parts.store.wait([results[1]!], { signal }).then(() => this.#emit({ type: "yielded", guest }), ignore);
   }
 
   #ownerFor(client: GuestClient): number {
@@ -216,24 +198,23 @@ export class Guests {
       usedBytes += bytes?.length ?? 0;
       return bytes ?? result.slot >>> 0;
     });
-    if (guest.state === "detached") this.#held.hold(results, guest.client.owner, DETACHED_RESULT_HOLD_MS);
+    if (guest.state === "detached") this.#parts.held.hold(results, guest.client.owner, DETACHED_RESULT_HOLD_MS);
     else this.#reported.set(sent, results);
     this.#emit({ type: "finished", guest, hasFailed, results: sent });
   }
 
   // No failure is stored, because readers here would see it instead of the next attempt's result.
-  #discard(guest: Guest, hasStarted: boolean): void {
+  #discard(store: Store, guest: Guest, hasStarted: boolean): void {
     const holdings = this.#holdings.get(guest);
     if (holdings === undefined) return;
     const { call, results } = holdings;
-    const { store } = this.#parts;
     for (const [i, ref] of call.results.entries()) {
-      const [slot] = (guest.grant.call as SentCall).results[i]!;
+      const { slot } = refAt((guest.grant.call as SentCall).results[i]!);
       if (!hasStarted) nodeAccessOf(store).redirect(ref, { node: guest.client.owner, slot });
       else if (pendingOf(store).isPending(ref)) pendingOf(store).fail(ref, Code.LOST);
     }
     this.#forget(holdings);
-    // A running job keeps the lost entries. Without them, what it stores would reach the next attempt's results by ID.
+    // While the job runs, its results stay marked as lost. Otherwise it could fulfil those of the next attempt.
     const isRunning = hasStarted && !isFinal(guest.job!.state);
     if (!isRunning) for (const result of results) this.#parts.host.release(result);
   }

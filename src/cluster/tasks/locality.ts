@@ -20,7 +20,7 @@ const sum = (a: number, b: number) => a + b;
 export function bestNodeFor(call: TaskCall, store: Store, node: NodeService): string | Promise<string> {
   const own = node.number;
   const { needs = [], near } = call;
-  // The node that has an object, if this one does not.
+  // An object counts as local if this node has a copy.
   const homeOf = (ref: ObjectRef) => (bytesHere(store, ref) > 0 ? own : (refsOf(store).originOf(ref)?.node ?? own));
   const nearHome = near && homeOf(near);
   if (needs.length === 0 && nearHome !== undefined) return nearHome;

@@ -4,7 +4,7 @@ import { now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { NodeService } from "../node-service.ts";
@@ -21,19 +21,19 @@ const LENGTH = new Int32Array(1);
  * Returns an object's encoded value if it has at most `INLINE_BYTES - usedBytes`, and neither buffers nor refs. A value
  * in format 3 must be fetched, which converts it for a node of 0.3.
  */
-export function readInline(store: Store, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
+export function readInline(store: GatedStore, ref: ObjectRef, usedBytes = 0): Uint8Array | undefined {
   const length = nodeAccessOf(store).copy(ref, scratch, usedBytes);
   if (length < 0 || formatOf(scratch, usedBytes, usedBytes + length) === ENVELOPE_FORMAT) return undefined;
   return scratch.slice(usedBytes, usedBytes + length);
 }
 
 /** Fulfils a pending object with what `readInline` returned. Returns false if it cannot, as in a full store. */
-export function writeInline(store: Store, ref: ObjectRef, bytes: Uint8Array): boolean {
+export function writeInline(store: GatedStore, ref: ObjectRef, bytes: Uint8Array): boolean {
   LENGTH[0] = bytes.length;
   return nodeAccessOf(store).fill([ref], LENGTH, bytes)[0] === 0;
 }
 
-/** Creates a pending result under the ID that the calling node chose. It may already have waiters here. */
+/** Creates a pending result with the ID that the calling node chose, and makes this node its home. */
 export function promiseResult(store: Store, ref: ObjectRef): ObjectRef {
   const result = pendingOf(store).promise(weakCopyOf(ref, null, 0));
   if (refsOf(store).originOf(result)?.node !== nodeAccessOf(store).number) nodeAccessOf(store).redirect(result);
@@ -42,7 +42,7 @@ export function promiseResult(store: Store, ref: ObjectRef): ObjectRef {
 
 /**
  * The caller's side: stores results, or records that they are on `node`. Returns false if a value that was sent cannot
- * be stored. Like the others, it is then fetched on demand.
+ * be stored. It is then fetched on demand, like those that were too large to send.
  */
 export function collectResults(store: Store, results: readonly ObjectRef[], node: string, sent: SentResults): boolean {
   let isStored = true;
@@ -56,7 +56,7 @@ export function collectResults(store: Store, results: readonly ObjectRef[], node
   return isStored;
 }
 
-/** The other side: keeps results alive until the calling node has registered its own references. */
+/** The side that ran the call: keeps results alive until the calling node has registered its own references. */
 export class HeldResults {
   readonly #node: NodeService;
   readonly #host: TaskHost;
@@ -69,7 +69,7 @@ export class HeldResults {
     this.#host = host;
   }
 
-  /** Takes over the refs, and releases them after `ms` at the latest. The time stops while `caller` is away or locked. */
+  /** Takes over the refs for at most `ms`, not counting the time in which `caller` restarts or has a stuck lock. */
   hold(results: readonly ObjectRef[], caller: string, ms = RESULT_HOLD_MS): void {
     this.#heldAt = now();
     for (const result of results) this.#held.set(result, { caller, leftMs: ms });
@@ -77,7 +77,7 @@ export class HeldResults {
   }
 
   /**
-   * Gives the calling nodes until the time `end` at most to reference and request the latest results. Those that remain
+   * Waits, until `end` at the latest, for the calling nodes to reference and request recent results. Those still held
    * are pinned for the next server, because the refs to them end with this process.
    */
   async close(end: number): Promise<void> {

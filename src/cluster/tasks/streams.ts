@@ -1,5 +1,6 @@
 import { sleep } from "../../base/clock.ts";
 import { DirectoryUnavailableError } from "../../base/errors.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import type { Connection } from "../directory/connection.ts";
 import { ReplyError } from "../directory/failure.ts";
 import { signaturesMatch, signOffer } from "../link/protocol.ts";
@@ -32,7 +33,6 @@ const COMMANDS = "";
 type Entry = readonly [id: string, fields: readonly string[]];
 
 export interface StreamsOptions {
-  readonly secret: string;
   /** See `TaskRecord.queue`. */
   readonly queue: string;
   /** Called when `isUp` or `missingCommands` may have changed. */
@@ -63,7 +63,7 @@ export class Streams {
 
   post(stream: string, offer: Offer): void {
     const text = JSON.stringify(offer);
-    const fields = ["offer", text, "signature", signOffer(this.#options.secret, stream, text)];
+    const fields = ["offer", text, "signature", signOffer(this.#node.secret, stream, text)];
     const key = this.#keyOf(stream);
     this.#entries.set(offer, this.#attempt(["XADD", key, "MAXLEN", "~", String(MAX_ENTRIES), "*", ...fields]));
     void this.#attempt(["PEXPIRE", key, String(STREAM_TTL_MS)]);
@@ -113,7 +113,7 @@ export class Streams {
 
   /** Retracts all offers, and deletes the streams that this node has read. Their other readers create them again. */
   async close(): Promise<void> {
-    const connection = await this.#connections.get(COMMANDS)?.catch(ignore);
+    const connection = await this.#connections.get(COMMANDS)?.catch(() => undefined);
     this.#connections.delete(COMMANDS);
     this.#isClosed = true;
     this.#disconnect();
@@ -128,7 +128,7 @@ export class Streams {
 
   #offerOf(stream: string, [, fields]: Entry): Offer | undefined {
     const [, text = "", , signature] = fields ?? [];
-    if (!signaturesMatch(signOffer(this.#options.secret, stream, text), signature)) return undefined;
+    if (!signaturesMatch(signOffer(this.#node.secret, stream, text), signature)) return undefined;
     const offer: unknown = JSON.parse(text);
     return isOffer(offer) ? offer : undefined;
   }
@@ -194,5 +194,3 @@ export class Streams {
     this.#connections.clear();
   }
 }
-
-function ignore(): undefined {}

@@ -55,7 +55,6 @@ export type CommonPath = (typeof TaskPath)["PROBE" | "BYTES" | "IDLE" | "RUN" | 
 /** What every node does for the task queue, even without workers: it announces itself and checks its configuration. */
 export class TaskNode {
   readonly #node: NodeService;
-  readonly #store: Store;
   readonly #log: ErrorLog;
   readonly #stopListening: () => void;
   #record: TaskRecord;
@@ -67,13 +66,12 @@ export class TaskNode {
   problem: string | undefined;
   onProblem: () => void = () => undefined;
 
-  constructor(node: NodeService, store: Store, log: ErrorLog) {
+  constructor(node: NodeService, log: ErrorLog) {
     this.#node = node;
-    this.#store = store;
     this.#log = log;
     this.#record = node.peers.recordOf(node.number)!.tasks as TaskRecord;
-    this.#stopListening = node.peers.onMembership(({ type }) => type !== "changed" && this.#checkIn(0));
-    this.#checkIn(0);
+    this.#stopListening = node.peers.onMembership(({ type }) => type !== "changed" && this.#scheduleCheck(0));
+    this.#scheduleCheck(0);
   }
 
   get queue(): string {
@@ -105,16 +103,16 @@ export class TaskNode {
     return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem };
   }
 
-  readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string], unknown> = {
+  readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string, store: Store], unknown> = {
     [TaskPath.PROBE]: (callsBack, peer) => (callsBack ? this.#callBack(peer) : null),
-    [TaskPath.BYTES]: refs => refs.map(ref => bytesHere(this.#store, refsOf(this.#store).parse(ref))),
+    [TaskPath.BYTES]: (refs, _, store) => refs.map(ref => bytesHere(store, refsOf(store).parse(ref))),
     // With these replies, a node of an earlier release keeps its tasks.
     [TaskPath.IDLE]: message => (message === "load" ? { workers: 0, free: 0, idle: 0 } : 0),
     [TaskPath.RUN]: ({ parts }) => parts.map(() => "lacking"),
     [TaskPath.ENDED]: () => null,
   };
 
-  #checkIn(ms: number): void {
+  #scheduleCheck(ms: number): void {
     if (!this.#isStopped) this.#timer ??= startTimeout(() => void this.#check(), ms).unref();
   }
 
@@ -123,7 +121,7 @@ export class TaskNode {
     this.#timer = undefined;
     if (this.#isStopped) return;
     if (problem !== undefined || (!this.#isReachable && this.#node.peers.ids().length > 0))
-      this.#checkIn(SELF_CHECK_RETRY_MS);
+      this.#scheduleCheck(SELF_CHECK_RETRY_MS);
     if (problem === this.problem) return;
     if (problem === undefined) this.#log("node is usable again", "other nodes can now work with it");
     else this.#log("node is misconfigured", problem);
@@ -145,7 +143,7 @@ export class TaskNode {
     return `its secret differs from that of ${majority!.length} other node(s): give all nodes the same "node SECRET" line in --token-file`;
   }
 
-  // Asks a few peers to call back. Calling itself proves less, since a NAT may forward only connections from outside.
+  // Asks a few peers to call back. It dials itself only if none answers, since a NAT may forward only outside connections.
   async #addressProblem(): Promise<string | undefined> {
     const { number } = this.#node;
     const peers = this.#peers().filter(({ state, tasks }) => state === "active" && tasks.queue === this.queue);
@@ -164,7 +162,7 @@ export class TaskNode {
     return failure && `other nodes cannot reach its address (${failure}): check --advertise, --listen and the firewall`;
   }
 
-  // Like `#dial`, but returns null unless the failure concerns the peer's current server. It may just have restarted.
+  // Like `#dial`, but returns null if the peer may have restarted meanwhile, so that the failure proves nothing.
   async #callBack(peer: string): Promise<true | string | null> {
     const dialed = this.#node.peers.recordOf(peer);
     if (dialed === undefined) return null;

@@ -9,11 +9,11 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { MembershipEvent } from "../directory/members.ts";
-import type { ErrorLog } from "../settings.ts";
 import { MIN_DIALOG_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
 import type { GuestCode } from "./guest-code.ts";
-import { Guests, type TaskParts } from "./guests.ts";
-import { collectResults, type HeldResults, readInline } from "./results.ts";
+import { Guests } from "./guests.ts";
+import type { TaskParts } from "./parts.ts";
+import { collectResults, readInline } from "./results.ts";
 import { dialogIdFor } from "./state-machine/dialogs.ts";
 import type { Batch, Effect, Event, Message } from "./state-machine/events.ts";
 import { handle, isQuiet } from "./state-machine/machine.ts";
@@ -33,19 +33,17 @@ const DISPATCH: Event = { type: "dispatch" };
 
 export interface QueueParts extends TaskParts {
   readonly taskNode: TaskNode;
-  readonly held: HeldResults;
   readonly guestCode: GuestCode;
-  readonly log: ErrorLog;
   /** Chooses a node for a job that is away, and submits it. */
   readonly place: (job: Job) => void;
 }
 
 /** Drives the state machine: feeds it events, and performs its effects. */
 export class TaskQueue implements ClusterQueue {
+  readonly guests: Guests;
   readonly #parts: QueueParts;
   readonly #state: State;
   readonly #streams: Streams;
-  readonly #guests: Guests;
   readonly #stopListening: () => void;
   /** The effects being performed. Events that they cause append theirs, so that all stay in order. */
   #effects: Effect[] | undefined;
@@ -54,7 +52,7 @@ export class TaskQueue implements ClusterQueue {
   #isClosed = false;
   /** Whether all values in the batch being received have been stored. */
   #isStored = true;
-  /** The results that the batch has left on the other node. */
+  /** The results in the batch being received that were too large to send, and are still on the other node. */
   readonly #remoteResults: ObjectRef[] = [];
   /** The messages with grants that have been sent at least once. */
   readonly #encoded = new WeakSet<Message>();
@@ -62,7 +60,7 @@ export class TaskQueue implements ClusterQueue {
   otherWorkers = 0;
 
   constructor(parts: QueueParts) {
-    const { node, host, taskNode, held, log } = parts;
+    const { node, host, taskNode, log } = parts;
     this.#parts = parts;
     const config = {
       node: node.number,
@@ -74,18 +72,13 @@ export class TaskQueue implements ClusterQueue {
       scaleUpMs: parts.scaleUpMs,
     };
     this.#state = new State(config, host.scheduler.state);
-    this.#guests = new Guests(parts, parts.guestCode, held, this.emit);
-    this.#streams = new Streams(node, {
-      secret: node.secret,
-      queue: taskNode.queue,
-      log,
-      onChange: () => this.update(),
-    });
+    this.guests = new Guests(parts, parts.guestCode, this.emit);
+    this.#streams = new Streams(node, { queue: taskNode.queue, log, onChange: () => this.update() });
     taskNode.onProblem = () => this.update();
     host.scheduler.queue = this;
     this.#stopListening = node.peers.onMembership(event => this.#onMembership(event));
     for (const id of node.peers.ids()) this.#onMembership({ type: "joined", node: node.peers.recordOf(id)! });
-    this.#dispatchSoon();
+    this.onDispatch();
   }
 
   /** See `isQuiet` in the state machine. */
@@ -95,11 +88,6 @@ export class TaskQueue implements ClusterQueue {
 
   has(job: Job): boolean {
     return this.#state.tasks.has(job);
-  }
-
-  /** Gives a queued guest back to its owner, which may have the same new code by now. */
-  returnGuest(job: Job): void {
-    this.#guests.giveBack(job);
   }
 
   isLocating(client: number): boolean {
@@ -122,18 +110,14 @@ export class TaskQueue implements ClusterQueue {
     this.#parts.place(job);
   }
 
-  onDispatch(): void {
-    this.#dispatchSoon();
-  }
-
   readonly emit = (event: Event): void => {
-    this.#dispatchSoon();
+    this.onDispatch();
     this.#handle(event);
   };
 
   async receive(node: string, batch: Batch): Promise<BatchReply> {
     const next = (this.#state.dialogs.get(node)?.receivedCount ?? 0) + 1;
-    // What became of the values in a duplicate is no longer known.
+    // For a duplicate, it is no longer known whether its values were stored.
     this.#isStored = batch.sequence === next;
     for (const message of batch.messages) {
       if (message.type !== "cancel") continue;
@@ -181,7 +165,7 @@ export class TaskQueue implements ClusterQueue {
     const { id } = event.node;
     const { members } = this.#state;
     if (event.type === "left") {
-      // The new server joins at once. Without the node in between, the tasks that wait for it would fail.
+      // "joined" follows at once. Removing the node until then would fail the tasks that wait for it.
       if (event.reason === "restarted") return;
       if (members.get(id)?.workers) this.#streams.remove(id);
       this.emit({ type: "left", node: id });
@@ -193,15 +177,15 @@ export class TaskQueue implements ClusterQueue {
     this.otherWorkers = members.values().reduce((sum, { workers, problem }) => sum + (problem ? 0 : workers), 0);
   }
 
-  // Waits for the end of the turn, so that what happens in it shares messages.
-  readonly #dispatchSoon = (): void => {
+  /** Dispatches in the next turn of the event loop, so that the events of this turn share messages. */
+  onDispatch(): void {
     if (this.#isDispatchDue) return;
     this.#isDispatchDue = true;
     inNextTurn(() => {
       this.#isDispatchDue = false;
       this.#handle(DISPATCH);
     });
-  };
+  }
 
   #handle(event: Event): void {
     if (this.#isClosed) return;
@@ -250,7 +234,7 @@ export class TaskQueue implements ClusterQueue {
         void this.#send(effect.node, effect.batch);
         break;
       case "streaming":
-        gateOf(store).run(() =>
+        gateOf(store).run(store =>
           nodeAccessOf(store).redirect(effect.job.call.results[1]!, { node: effect.node, slot: 0 }),
         );
         break;
@@ -265,19 +249,18 @@ export class TaskQueue implements ClusterQueue {
         host.print(effect.client, effect.lines);
         break;
       case "disconnect":
-        this.#guests.disconnect(effect.client);
+        this.guests.disconnect(effect.client);
         break;
       default:
-        this.#guests.perform(effect);
+        this.guests.perform(effect);
     }
   }
 
   #collect(job: Job, node: string, sent: SentResults = []): void {
     const { results } = job.call;
     let isStored = false;
-    gateOf(this.#parts.store).run(() => {
-      isStored = collectResults(this.#parts.store, results, node, sent);
-    });
+    // Stays false if the work is postponed, so that the other node keeps the results.
+    gateOf(this.#parts.store).run(store => (isStored = collectResults(store, results, node, sent)));
     this.#isStored &&= isStored;
     for (const [i, value] of sent.entries())
       if (typeof value === "number" && i < results.length) this.#remoteResults.push(results[i]!);
@@ -286,17 +269,19 @@ export class TaskQueue implements ClusterQueue {
   }
 
   async #bytesOn(node: string, refs: readonly ObjectRef[]): Promise<number> {
-    // The text of a ref needs the store's lock. An error must not reach `#perform`, whose later effects would be lost.
+    // Formatting a ref can time out on the lock. This method is async so that the error does not abort `#perform`.
     const texts = refs.map(String);
-    return checkNumbers(await this.#parts.node.peers.send(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
+    return checkNumbers(await this.#parts.peers.send(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
   }
 
   async #send(node: string, batch: Batch): Promise<void> {
     let reply: BatchReply | undefined;
     try {
-      const lock = gateOf(this.#parts.store);
-      const messages = await lock.retry(() => batch.messages.map(message => this.#encode(message)));
-      reply = checkBatchReply(await this.#parts.node.peers.send(node, TaskPath.BATCH, { ...batch, messages }));
+      // Formatting a ref needs the store's lock.
+      const messages = await gateOf(this.#parts.store).retry(() =>
+        batch.messages.map(message => this.#encode(message)),
+      );
+      reply = checkBatchReply(await this.#parts.peers.send(node, TaskPath.BATCH, { ...batch, messages }));
     } catch {
       // The state machine sends the batch again, and acts on a lasting silence.
     }
@@ -306,14 +291,14 @@ export class TaskQueue implements ClusterQueue {
 
   #holdResults(node: string, messages: readonly Message[], isStored: boolean): void {
     for (const message of messages)
-      if (message.type === "done") this.#guests.onAcknowledged(node, message.results as SentResults, isStored);
+      if (message.type === "done") this.guests.onAcknowledged(node, message.results as SentResults, isStored);
   }
 
   #encode(message: Message): Message {
     if (message.type === "cancel")
       return { ...message, by: this.#parts.host.scheduler.jobs.get(message.number)?.cancelledBy };
     if (message.type !== "grant") return message;
-    // A grant that is sent again may have arrived already, so its version is settled.
+    // Update the code version only on the first send, because a grant that is sent again may have arrived already.
     const isNew = !this.#encoded.has(message);
     const grants = message.grants.map(grant => {
       const own = this.#parts.host.scheduler.jobs.get(grant.number)?.call;
@@ -327,6 +312,7 @@ export class TaskQueue implements ClusterQueue {
 
   #sentCall(call: TaskCall, usedRetries = 0, version = call.version ?? ""): SentCall {
     const { module, task, code = false, each = false, stream = false, args, results, needs, sizes, options } = call;
+    const remaining = usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries };
     return {
       module,
       version: call.isExact ? version : relativePartOf(version),
@@ -340,10 +326,7 @@ export class TaskQueue implements ClusterQueue {
       results: results.map(wordsOf),
       needs: needs?.map(String),
       sizes: sizes && [...sizes],
-      options: sentOptions(
-        usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries },
-        stream,
-      ),
+      options: sentOptions(remaining, stream),
     };
   }
 }

@@ -89,11 +89,11 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
   },
   [RECOVER_PATH]: {
     about: "Recomputes lost results of this node's tasks, and returns where they are.",
-    answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerLosses(message),
+    answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerLosses(tasks.nodeStore!, message),
   },
   [REFERENCED_PATH]: {
     about: "Returns whether anything here refers to the results of another node's tasks.",
-    answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerUses(message),
+    answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerUses(tasks.nodeStore!, message),
   },
   ...Object.fromEntries([
     taskMessage(TaskPath.BATCH, "Accepts claims, grants and reports of tasks from another node."),

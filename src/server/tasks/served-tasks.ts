@@ -13,6 +13,7 @@ import { TaskNode } from "../../cluster/tasks/task-node.ts";
 import { accept } from "../../rpc/accept.ts";
 import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
+import type { Store } from "../../store/store.ts";
 import { ModuleRules } from "../../tasks/code/module-rules.ts";
 import { ServedCode } from "../../tasks/code/served-code.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
@@ -43,6 +44,8 @@ export class ServedTasks {
   /** Undefined without workers. */
   readonly #code: ServedCode | undefined;
   readonly #scaleUpMs: number;
+  /** The cluster's store, for handlers of peers' requests. They pass a LockTimeoutError on to the peer. */
+  nodeStore: Store | undefined;
   #cluster: ClusterTasks | undefined;
   #taskNode: TaskNode | undefined;
   #lineage: Lineage | undefined;
@@ -100,20 +103,22 @@ export class ServedTasks {
 
   /** Enables exchanging the store's tasks with other cluster nodes. */
   join(store: string, node: NodeService, log: ErrorLog): void {
-    this.#taskNode = new TaskNode(node, this.#stores.get(store), log);
+    this.nodeStore = this.#stores.get(store);
+    this.#taskNode = new TaskNode(node, log);
     const host = this.#hosts.get(store);
     if (host === undefined) return;
     node.fetcher.receiver.expectsSpace = () => host.scheduler.isComputing;
-    const parts = { node, store: this.#stores.get(store), host, code: this.#code! };
-    this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode, log);
+    const parts = { node, store: this.nodeStore, host, code: this.#code!, log };
+    this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode);
     host.placement = this.#cluster;
   }
 
   /** Enables recomputing the store's lost results. Call it after `join`. */
   keepLineage(store: string, node: NodeService, { directory, lineageMemory }: ServeSettings, log: Log): void {
-    const settings = { file: lineageFileOf(store, directory), maxBytes: lineageMemory };
-    const write = (event: string, details: Record<string, unknown>) => log.write(event, details);
-    this.#lineage = new Lineage(node, this.#stores.get(store), this.#hosts.get(store), this.#code, settings, write);
+    const write = (event: string, details?: Record<string, unknown>) => log.write(event, details);
+    const file = lineageFileOf(store, directory);
+    const parts = { node, store: this.#stores.get(store), log: write, file, maxBytes: lineageMemory };
+    this.#lineage = new Lineage(parts, this.#hosts.get(store), this.#code);
   }
 
   /** Undefined outside a cluster. */
@@ -130,7 +135,7 @@ export class ServedTasks {
   answer(path: TaskPath, peer: string, message: unknown): unknown {
     const handler = { ...this.#taskNode?.handlers, ...this.#cluster?.handlers }[path];
     if (handler === undefined) throw new HttpError(404, "ERR_PLASMID_TASKS", "this node runs no tasks");
-    return handler(checkRequest(path, message) as never, peer) ?? null;
+    return handler(checkRequest(path, message) as never, peer, this.nodeStore!) ?? null;
   }
 
   /**

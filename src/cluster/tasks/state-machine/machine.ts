@@ -1,6 +1,6 @@
 import { OFFER_DELAY_MS, PING_INTERVAL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { accept, acknowledge, dialogWith, flush, isSilent, ping, send, supersedes } from "./dialogs.ts";
-import { type Effect, type Event, type Message, type MessageOf } from "./events.ts";
+import type { Effect, Event, Message, MessageOf } from "./events.ts";
 import { updateOffers } from "./offers.ts";
 import { updateOverflow } from "./overflow.ts";
 import * as owner from "./owner.ts";

@@ -3,7 +3,7 @@
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { MODULE_REFUSAL_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { send } from "./dialogs.ts";
-import { type Grant, type MessageOf } from "./events.ts";
+import type { Grant, MessageOf } from "./events.ts";
 import { Failures } from "./failures.ts";
 import { MAX_OFFERS, retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";

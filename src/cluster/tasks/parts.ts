@@ -1,0 +1,20 @@
+import type { GatedStore } from "../../store/access.ts";
+import type { ServedCode } from "../../tasks/code/served-code.ts";
+import type { TaskHost } from "../../tasks/host/task-host.ts";
+import type { NodeService } from "../node-service.ts";
+import type { Peers } from "../objects/peers/peers.ts";
+import type { ErrorLog } from "../settings.ts";
+import type { HeldResults } from "./results.ts";
+
+/** The parts of a node's server that the classes in this directory share. */
+export interface TaskParts {
+  readonly node: NodeService;
+  readonly peers: Peers;
+  readonly store: GatedStore;
+  readonly host: TaskHost;
+  readonly code: ServedCode;
+  readonly held: HeldResults;
+  readonly log: ErrorLog;
+  /** How long a task that no node can run waits for one to join, in milliseconds. */
+  readonly scaleUpMs: number;
+}
