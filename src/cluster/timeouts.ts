@@ -38,12 +38,12 @@ export const renewalIntervalMs = (nodeTimeoutMs: number): number => Math.min(tim
 export const NODE_TIMEOUT_MS = { min: 1000, max: 3_600_000 };
 
 /**
- * How long a node whose heartbeat has expired can still renew it. A pause may begin just before a renewal is due, and the
+ * How long an expired heartbeat can still be renewed. A pause may begin just before a renewal is due, and the
  * node may have to reconnect afterwards.
  */
 export const SUSPECT_MS = timeouts.renewalMs + 2 * DIRECTORY_RETRY_MS;
 
-/** How long keys outlive the heartbeats that they belong to. After that, nothing is left of a cluster whose nodes have died. */
+/** How long keys outlive their heartbeats. After that, nothing is left of a cluster whose nodes have died. */
 export const KEY_SPARE_MS = 30_000;
 
 /** How often the TTLs of all keys are extended. Well below KEY_SPARE_MS. */
@@ -64,7 +64,7 @@ export const MAX_CLOCK_LAG_MS = 1000;
 /** Delay before a command is retried while the nodes are still rewriting entries that the directory lost. */
 export const SETTLING_RETRY_MS = 50;
 
-/** How long such a command is retried. It keeps failing while a node whose entries were lost is paused or restarting. */
+/** How long such a command is retried. It fails as long as a node with lost entries is paused or restarting. */
 export const SETTLING_TIMEOUT_MS = 8000;
 
 /** How often a wait for a name polls the directory, because a notification can be lost. */

@@ -51,7 +51,7 @@ export class Entries {
   readonly #names = new Map<string, Published>();
   readonly #copies = new Set<string>();
   /**
-   * The last version of each name that this node no longer has, oldest first. After a rollback of Redis, they are written
+   * The last version of each name that this node no longer has, oldest first. After a rollback, they are written
    * again, so that older bindings of other nodes, which this node had replaced, don't come back.
    */
   readonly #withdrawn: Map<string, number>;

@@ -304,7 +304,7 @@ export class Registration {
     this.#isPurging = false;
   }
 
-  /** Renews the heartbeat with three plain commands, which is all that an idle node sends. Returns whether that suffices. */
+  /** Renews the heartbeat with three plain commands, all that an idle node sends. Returns whether that suffices. */
   async #renewIfIdle(): Promise<boolean> {
     if (this.#isUrgent || this.#lostNames > 0 || this.#recordToPublish() !== this.#published.record) return false;
     const connection = this.#connection!;

@@ -113,7 +113,7 @@ export class LineageGraph<D extends Derivation> {
     return this.#byResult.has(id) || this.#refusalOf(id) !== undefined;
   }
 
-  /** Why `request` has refused a result. Check it first: an error is stored under the result's id, and looks like a copy. */
+  /** Why `request` has refused a result. Check it first: the error stored in its place looks like a copy. */
   earlierRefusalOf(id: string): Refusal | undefined {
     const refusal = this.#refusalOf(id);
     return refusal !== undefined && this.#given.has(refusal) ? refusal : undefined;

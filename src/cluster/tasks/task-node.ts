@@ -14,7 +14,7 @@ import { SELF_CHECK_RETRY_MS } from "../timeouts.ts";
 import type { Member } from "./state-machine/events.ts";
 import { TaskPath, type TaskRequests } from "./task-messages.ts";
 
-/** The version of offers and of the messages in `state-machine/events.ts`. Tasks stay among the nodes of one version. */
+/** The version of the state machine's offers and messages. Tasks stay among the nodes of one version. */
 const QUEUE_VERSION = 1;
 
 /** How many peers are asked in one round whether they can reach this node. */
@@ -143,7 +143,7 @@ export class TaskNode {
     return `its secret differs from that of ${majority!.length} other node(s): give all nodes the same "node SECRET" line in --token-file`;
   }
 
-  // Asks a few peers to call back. It dials itself only if none answers, since a NAT may forward only outside connections.
+  // Asks a few peers to call back. Dialing itself is the last resort, since a NAT may forward only outside connections.
   async #addressProblem(): Promise<string | undefined> {
     const { number } = this.#node;
     const peers = this.#peers().filter(({ state, tasks }) => state === "active" && tasks.queue === this.queue);

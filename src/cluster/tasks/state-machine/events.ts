@@ -67,7 +67,7 @@ export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched"
 export type Message =
   | { type: "ping" | "pong" }
   // From the runner.
-  /** A bid for `room` tasks of the group `lane`. With 0, it only reports that the runner is busy, and gets no answer. */
+  /** A bid for `room` tasks of the group `lane`. With 0, it only says that the runner is busy, and gets no answer. */
   | { type: "claim"; lane: string; offer: number; room: number }
   /** A generator has started, so the owner can fetch its values. */
   | { type: "streaming"; number: number }
@@ -127,7 +127,7 @@ export const GUEST_TRANSITIONS = {
 export type GuestState = keyof typeof GUEST_TRANSITIONS;
 
 export type Event =
-  /** Posts offers, bids on those of others, and sends messages. Send it after each batch of events, here or in the scheduler. */
+  /** Posts offers, bids, and sends messages. Send it after each batch of events, here or in the scheduler. */
   | { type: "dispatch" }
   | { type: "tick" }
   /** While it drains, the node takes no tasks, and returns those that it has not started. */

@@ -68,7 +68,7 @@ export interface Task {
   preferred: string;
   /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
   readonly wasReady: boolean;
-  /** See `Grant`. It doubles without limit each time it runs out, so the task eventually gets a slot behind long ones. */
+  /** See `Grant`. It doubles each time it runs out, without limit, so the task eventually outwaits long local ones. */
   holdMs: number;
   group: Group | undefined;
   dialog: Dialog | undefined;
@@ -161,7 +161,7 @@ export class State {
   readonly locating = new Sequencer<number, Task>();
   readonly parked = new Set<Task>();
   readonly groups = new Map<string, Group>();
-  /** By `overflowName`. These groups hold no tasks. They represent the jobs that wait for a busy node and could move. */
+  /** By `overflowName`. These groups hold no tasks, but represent jobs that wait for a busy node and could move. */
   readonly overflows = new Map<string, Group>();
   /** When the overflow is next examined. */
   overflowAt = 0;
