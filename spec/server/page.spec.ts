@@ -594,8 +594,9 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     const found = await page.evaluate(`(async () => {
       const { WindowTable } = await import("./page/window-table.ts");
       const rows = Array.from({ length: 1_000_000 }, (_, i) => i);
+      const status = document.createElement("p");
       const table = new WindowTable({ name: "Long", columns: ["Number"], cells: row => [String(row)],
-        load: async () => ({ rows, isLast: true }), onChange() {}, onError(error) { throw error; } });
+        load: async () => ({ rows, cursor: null }), describe: String, status, signal: new AbortController().signal });
       document.getElementById("view").replaceChildren(table.element);
       const frame = () => new Promise(resolve => requestAnimationFrame(() => setTimeout(resolve)));
       const found = [];
@@ -607,6 +608,7 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
         const at = y => Number(document.elementFromPoint(left + 20, y).textContent);
         found.push({ first: at(top + 60), last: at(bottom - 20), elements: table.element.querySelectorAll("tr").length });
       }
+      if (status.textContent !== "1000000") throw new Error(status.textContent);
       return found;
     })()`);
     const visible = found as { first: number; last: number; elements: number }[];

@@ -111,7 +111,15 @@ async function metricsOf(checkout: string): Promise<string[]> {
     startedMs: 0,
     stores: { stats: () => [["main", zeros()]], inspect: () => new Map() },
     tasks: { hosts: new Map([["main", host]]) },
-    node: zeros({ fetches: zeros(), traffic: zeros(), nodes: () => [] }),
+    node: zeros({
+      // Up to 0.3, the metrics read `fetches` and `traffic` directly.
+      fetches: zeros(),
+      traffic: zeros({ total: zeros() }),
+      fetcher: { stats: zeros() },
+      directory: zeros(),
+      exported: zeros(),
+      nodes: () => [],
+    }),
   };
   const text = await metricsText(context as unknown as ServerContext);
   // The values of these labels change with every release.
