@@ -22,7 +22,7 @@ describe.skipIf(withoutDirectory)("on three nodes", () => {
     await cluster[Symbol.asyncDispose]();
   }, 60_000);
 
-  // Thousands of leaves take long here, and are meant for the packed backlog, which nodes lack.
+  // Thousands of leaves take long here, and are meant for packed queues, which nodes lack.
   test.each(reductions(scaled(true, false)).filter(([name]) => !name.includes("thousands")))(
     "%s may be larger than all stores together",
     async (_, run) => expect(await run(pool, COUNT)).toBe(sumBelow(COUNT)),

@@ -44,6 +44,21 @@ test(`${SCHEDULES} random schedules pass all checks without a stall warning, and
   expect([...seen].sort()).toEqual(Object.keys(TRANSITIONS).sort());
 }, 600_000);
 
+test("random schedules pass the same checks if short queues are packed", () => {
+  let packedCount = 0;
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SCHEDULES / 2; seed++) {
+    const world = new World(seed, {}, undefined, 1 + (seed % 2));
+    try {
+      expect(world.run().stalls).toHaveLength(0);
+    } catch (error) {
+      console.error(`To reproduce this failure, set PLASMID_FUZZ_SEED=${seed}`);
+      throw error;
+    }
+    if (world.seen.has("packed")) packedCount++;
+  }
+  expect(packedCount).toBeGreaterThan(SCHEDULES / 10);
+}, 600_000);
+
 /** Returns the first schedule in which a planted fault has the expected symptom. Other checks may notice it too. */
 function firstFailure(plant: Plant, symptom: RegExp): World | undefined {
   for (let seed = 0; seed < 2500; seed++) {

@@ -21,7 +21,12 @@ export function validate(state: State): void {
   validateQueue(state.ready, jobs, job => job.state === "ready" && job.cpus > 0);
   validateQueue(state.light, jobs, job => job.state === "ready" && job.cpus === 0);
   validateQueue(state.throttled, jobs, job => job.state === "throttled");
-  check(state.topLevelCount === count(jobs, job => job.parent === undefined), "the count of top-level jobs");
+  const packed = withPacked(jobs) - jobs.length;
+  check(
+    state.packedCount === packed && state.leaders.size === count(jobs, job => job.pack !== undefined),
+    "the count of packed jobs",
+  );
+  check(state.topLevelCount === packed + count(jobs, job => job.parent === undefined), "the count of top-level jobs");
   check(
     state.delayedCount === count(jobs, job => job.state === "delayed" && job.cpus > 0),
     "the count of delayed jobs",
@@ -31,13 +36,14 @@ export function validate(state: State): void {
   validateBytes(state, jobs);
 }
 
-function validateJob({ jobs, workers }: State, job: Job): void {
+function validateJob({ jobs, workers, leaders }: State, job: Job): void {
   const { state } = job;
   check(state !== "new" && !isFinal(state), "the state of a listed job");
   check(isOnWorker(state) ? workers.has(job.worker) : job.worker === 0 && !job.isIsolated, "the worker of a job");
   check(job.retries - job.excused <= job.call.options.retries, "the retries of a job");
   check(job.inputs.length === 0 || state === "throttled" || holdsBytes(state), "the inputs of a job");
   check(!job.isHeld || state === "waiting" || isAway(state), "the state of a held job");
+  check(job.pack === undefined || (state === "ready" && job.pack.size > 0 && leaders.has(job)), "the pack of a job");
   const isTimed = job.call.options.timeoutMs !== undefined && (state === "running" || state === "importing");
   const mayHaveTimer = state === "cancelling" || state === "withdrawing";
   check(mayHaveTimer || (job.timerAt !== undefined) === (isTimed || state === "delayed"), "the timer of a job");
@@ -60,7 +66,7 @@ function validateWorker(worker: Worker, all: readonly Job[]): void {
 
 function validateQueue(queue: JobQueue, all: readonly Job[], belongs: (job: Job) => boolean): void {
   const listed = [...queue.jobs()];
-  check(listed.length === queue.size && queue.size === count(all, belongs), "the size of a queue");
+  check(withPacked(listed) === queue.size && listed.length === count(all, belongs), "the size of a queue");
   check(listed.every(belongs), "the jobs of a queue");
   check(
     listed.every((job, i) => i === 0 || listed[i - 1]!.priority >= job.priority),
@@ -70,7 +76,8 @@ function validateQueue(queue: JobQueue, all: readonly Job[], belongs: (job: Job)
   for (const level of queue.levels) {
     for (const lane of level.plain.values()) plainCount += lane.size;
     for (const lanes of [level.plain, level.special])
-      for (const lane of lanes.values()) check(lane.size > 0 && lane.size === [...lane].length, "the size of a lane");
+      for (const lane of lanes.values())
+        check(lane.size > 0 && lane.size === withPacked([...lane]), "the size of a lane");
   }
   const ofLevels = queue.levels.reduce((sum, level) => sum + level.plainCount, 0);
   check(queue.plainCount === plainCount && ofLevels === plainCount, "the count of plain jobs");
@@ -90,6 +97,10 @@ function validateBytes({ bytes }: State, all: readonly Job[]): void {
   if (holders.length === 0 && bytes.used === 0) return;
   const sizes = new Map(holders.flatMap(({ inputs }) => inputs.map(({ key, bytes }) => [key, bytes])));
   check(bytes.used === sizes.values().reduce((sum, size) => sum + size, 0), "the admitted bytes");
+}
+
+function withPacked(jobs: readonly Job[]): number {
+  return jobs.reduce((sum, { pack }) => sum + 1 + (pack?.size ?? 0), 0);
 }
 
 function count(jobs: readonly Job[], matches: (job: Job) => boolean): number {

@@ -9,6 +9,7 @@ import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import { randomFrom } from "../../support/random.ts";
 import { Clock } from "./clock.ts";
 import { outdatedEvents } from "./outdated.ts";
+import { SimulatedPack } from "./pack.ts";
 import { placeRetry, reclaim, runAway, steal } from "./peer.ts";
 import { type Call, check, type Future, type Plant, Pool, type Settlement } from "./pool.ts";
 import { Admission } from "./properties/admission.ts";
@@ -58,7 +59,7 @@ export class World extends Pool<TrackedCall> {
   event: Event = { type: "tick" };
   eventCount = 0;
   lastEventAt = 0;
-  /** The states that jobs have been in. */
+  /** The states that jobs have been in, and "packed". */
   readonly seen = new Set<string>();
   /** All effects so far, with their times. */
   readonly log: { readonly at: number; readonly effect: Effect }[] = [];
@@ -66,6 +67,8 @@ export class World extends Pool<TrackedCall> {
   readonly #space: Space;
   readonly #imports = new Map<string, number>();
   readonly #resolving: Job[] = [];
+  /** The properties take these jobs for ready, because packing must make no difference to them. */
+  readonly #packed = new Set<Job>();
   /** Counts the transitions, and the events and effects other than those of polling. */
   #changes = 0;
   /** When the passing of time changes what the scheduler must do. */
@@ -74,24 +77,34 @@ export class World extends Pool<TrackedCall> {
   #outageUntil = 0;
   #refusalUntil = 0;
 
-  /** Without a `scenario`, the seed stands for one. */
-  constructor(seed: number, plant: Plant = {}, scenario?: Scenario) {
+  /** Without a `scenario`, the seed stands for one. With a `threshold`, jobs are packed behind that many others. */
+  constructor(seed: number, plant: Plant = {}, scenario?: Scenario, threshold?: number) {
     const random = randomFrom(Bun.hash.murmur32v3(`${seed}`));
-    super(new Clock(), random, scenario ?? scenarioOf(random), plant);
+    const given = scenario ?? scenarioOf(random);
+    const packing = threshold === undefined ? undefined : { threshold, create: () => new SimulatedPack() };
+    super(new Clock(), random, { ...given, config: { ...given.config, packing } }, plant);
     this.#space = new Space(this.scenario.storeBytes ?? Infinity);
     const transition = this.state.transition.bind(this.state);
     this.state.transition = (job, to, ...rest) => {
-      this.#changes++;
-      this.seen.add(to);
-      if (job.state === "ready" && to === "assigned") this.callOf(job).sentAt = this.now;
-      for (const property of this.#properties) property.onTransition(job, to);
-      this.roster.onTransition(job, to);
+      if (!this.#packed.delete(job)) this.#onTransition(job, to);
       transition(job, to, ...rest);
     };
   }
 
+  #onTransition(job: Job, to: JobState): void {
+    this.#changes++;
+    this.seen.add(to);
+    if (job.state === "ready" && to === "assigned") this.callOf(job).sentAt = this.now;
+    for (const property of this.#properties) property.onTransition(job, to);
+    this.roster.onTransition(job, to);
+  }
+
   get nextTickAt(): number {
     return this.timers.get("tick")?.at ?? Infinity;
+  }
+
+  get unfinished(): Job[] {
+    return [...this.state.jobs.values(), ...this.#packed];
   }
 
   hasTimer(job: Job): boolean {
@@ -105,7 +118,7 @@ export class World extends Pool<TrackedCall> {
   jobsIn(state: JobState): Job[] {
     const jobs: Job[] = [];
     for (const job of this.state.jobs.values()) if (job.state === state) jobs.push(job);
-    return jobs;
+    return state === "ready" ? [...jobs, ...this.#packed] : jobs;
   }
 
   /** @throws Error if a property does not hold, a task hangs, or something is left behind */
@@ -187,7 +200,12 @@ export class World extends Pool<TrackedCall> {
       call.job = job;
       call.parent = parentJob;
       this.calls.set(job, call);
-      this.emit({ type: "submit", job, isAway });
+      this.emit({ type: "submit", job, isAway, mayPack: true });
+      if (job.state === "new") {
+        this.seen.add("packed");
+        this.#packed.add(job);
+        this.#onTransition(job, "ready");
+      }
       check(isFinal(job.state) || isAway === (job.state === "away"), () => `${name} is submitted, and ${job.state}`);
       if (job.state === "away") runAway(this, job);
     }
@@ -319,6 +337,8 @@ export class World extends Pool<TrackedCall> {
 
   #cause({ type, target, ms = 3 * target }: Incident): void {
     const pick = <T>(items: T[]): T | undefined => items[target % items.length];
+    const [leader] = this.state.leaders;
+    if (leader !== undefined && target % 2 === 0) this.emit({ type: "unpack", job: leader });
     const jobs = [...this.state.jobs.values()];
     const cancel = (job: Job | undefined, isEnforced = false) => job && this.emit({ type: "cancel", job, isEnforced });
     const simulated = pick(this.liveWorkers);
@@ -327,7 +347,8 @@ export class World extends Pool<TrackedCall> {
     if (type === "pause") simulated?.pause(ms);
     if (type === "cancel" || type === "kill") cancel(pick(jobs));
     if (type === "kill") cancel(pick(jobs));
-    if (type === "disconnect") for (const job of jobs) if (job.owner === target % 2) cancel(job, true);
+    if (type === "disconnect")
+      for (const job of this.state.jobs.values()) if (job.owner === target % 2) cancel(job, true);
     if (type === "replace" || type === "rest") this.emit({ type: "replace", rests: type === "rest" });
     if (type === "close" || type === "clear") this.emit({ type });
     if (type === "outage") this.#outageUntil = this.now + ms;

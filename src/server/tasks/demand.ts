@@ -28,13 +28,11 @@ export interface Demand {
 }
 
 /** Each task counts on one node: the one that has been granted it, or else its own. */
-export function demandOf({ state, backlog }: Scheduler): Demand {
+export function demandOf({ state }: Scheduler): Demand {
   const time = now();
   let oldest = time;
-  // Packed calls need one worker each, and nothing else.
-  const cpus = { queued: backlog.size, running: state.usedSlots, capacity: state.config.slots };
-  for (const owner of backlog.owners())
-    oldest = Math.min(oldest, backlog.summariesOf(owner).next().value?.queuedAt ?? time);
+  // Packed jobs need one worker each, and are younger than the job that they follow.
+  const cpus = { queued: state.packedCount, running: state.usedSlots, capacity: state.config.slots };
   // Short tasks are sent to a worker in advance.
   for (const { active } of state.workers.values()) cpus.queued += Math.max(0, active - 1);
 

@@ -265,23 +265,18 @@ export class TaskHost {
 
   *#taskReports(): Generator<TaskReport> {
     const { scheduler } = this;
-    const { jobs, backlog } = scheduler;
     const time = now();
-    const ageOf = (queuedAt: number | undefined) => (queuedAt === undefined ? null : Math.round(time - queuedAt));
     const reportOf = (job: Job): TaskReport => ({
       id: idText(job.call.results[0]!),
       task: job.call.task,
       state: reportedStateOf(job),
       pid: scheduler.pidOf(job.worker),
-      ageMs: ageOf(job.queuedAt),
+      ageMs: job.queuedAt === undefined ? null : Math.round(time - job.queuedAt),
       ...(job.node !== undefined && { node: this.#placement!.nameOf(job.node) }),
     });
     const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
-    for (const job of jobs.values()) if (isAssigned(job)) yield reportOf(job);
-    for (const job of jobs.values()) if (!isAssigned(job)) yield reportOf(job);
-    for (const owner of backlog.owners())
-      for (const { task, result, queuedAt } of backlog.summariesOf(owner))
-        yield { id: idText(result), task, state: "queued", pid: 0, ageMs: ageOf(queuedAt) };
+    for (const job of scheduler.jobs.values()) if (isAssigned(job)) yield reportOf(job);
+    for (const job of scheduler.allJobs()) if (!isAssigned(job)) yield reportOf(job);
   }
 
   /** Whether all tasks and actor calls have finished. */

@@ -1,198 +1,139 @@
 import { now } from "../../base/clock.ts";
 import { isRefAt, REF_WORDS, writeRef } from "../../native/ref-id.ts";
 import { BareRef } from "../../object/bare-ref.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { deepEquals } from "../../runtime/values.ts";
-import { type GatedStore, refsOf } from "../../store/access.ts";
-import type { JobOptions, NamedTask } from "../protocol/messages.ts";
+import { type GatedStore, type LockFreeRefs, refsOf } from "../../store/access.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import { Job, type Pack } from "../state-machine/job.ts";
 
-/** The task and options of a call. They are stored once and shared by all packed calls that use them. */
-interface Target
-  extends Pick<NamedTask, "module" | "task" | "code" | "each">,
-    Pick<TaskCall, "consumes" | "directRefs"> {
-  readonly options: JobOptions;
-}
+/** Offsets in a row, in 32-bit words. ARGS and RESULT each hold a ref, and then the token that retains its object. */
+const TEMPLATE = 0;
+const NUMBER = 1;
+const QUEUED_AT = 2;
+const ARGS = 3;
+const RESULT = ARGS + REF_WORDS + 1;
+const ROW_WORDS = RESULT + REF_WORDS + 1;
 
-/** Offsets in a row, in 32-bit words. Word 0 indexes `#targets`. ARGS and RESULT each hold a ref and its handle. */
-const OWNER = 1;
-const ARGS = 2;
-const RESULT = 8;
-const QUEUED_AT = 14;
-const ROW_WORDS = 15;
+/** A pack starts small, because the next call may be one that cannot be packed. */
+const INITIAL_ROWS = 4;
+const GROWTH = 4;
 
-/** The unit of QUEUED_AT. With it, a word lasts for six years of uptime. */
-const TIME_UNIT_MS = 100;
+/** Each leader keeps several blocks of the heap from being freed, so smaller packs take more memory per call. */
+const MAX_ROWS = 1024;
 
-const INITIAL_ROWS = 1024;
+/** Templates are searched one by one, and a client may give each call another `timeoutMs`. */
+const MAX_TEMPLATES = 16;
 
-/** Targets are searched one by one, and a client may give each call another `timeoutMs`. */
-const MAX_TARGETS = 256;
+/** NUMBER counts from the leader's number, and QUEUED_AT from the pack's creation. Both must fit in a word. */
+const MAX_OFFSET = 2 ** 31 - 1;
 
-/** Stored in place of the target index to mark a row whose call has been removed. */
-const EMPTY = -1;
-
-/** A call and the client that submitted it. */
-export interface OwnedCall {
-  readonly call: TaskCall;
-  readonly owner: number;
-  /** See `Job`. */
-  readonly queuedAt: number;
-}
-
-/** Describes a call that stays packed. `result` is a non-owning ref. */
-export interface PackedSummary {
-  readonly task: string;
-  readonly result: ObjectRef;
-  readonly queuedAt: number;
-}
-
-/**
- * Compact storage for a long backlog of calls. A row takes 60 bytes, versus about 700 for a call object with its refs.
- * Raw handles keep the arguments and the result alive.
- */
-export class PackedCalls {
-  readonly #store: GatedStore;
-  readonly #targets: Target[] = [];
-  #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
+/** Stores a queued call in 60 bytes, versus about 700 for a job with its call and its refs. */
+export class PackedCalls implements Pack {
+  readonly #refs: LockFreeRefs;
+  readonly #leader: Job;
+  readonly #onUnpack: (job: Job) => void;
+  readonly #createdAt = now();
+  /** What calls have in common: all but their refs and `onEnd`. */
+  readonly #templates: TaskCall[] = [];
   /** The `onEnd` of the rows that have one. */
-  readonly #callbacks = new Map<number, () => void>();
-  readonly #free: number[] = [];
-  /** The first row that has never been used. */
-  #end = 0;
-  #count = 0;
-  /** Number of rows in use, including rows whose call was cancelled but which are still in the queue. */
-  #used = 0;
-  /** The row of the last match, where the next search starts. Calls are usually cancelled in submission order. */
-  #found = 0;
+  readonly #callbacks: (() => void)[] = [];
+  #rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
+  size = 0;
 
-  constructor(store: GatedStore) {
-    this.#store = store;
+  /** `onUnpack` gets each job that is restored. */
+  constructor(store: GatedStore, leader: Job, onUnpack: (job: Job) => void) {
+    this.#refs = refsOf(store);
+    this.#leader = leader;
+    this.#onUnpack = onUnpack;
   }
 
-  /** The number of calls still packed. */
-  get count(): number {
-    return this.#count;
+  get consumes(): boolean {
+    return this.#templates.some(({ consumes }) => consumes);
   }
 
-  /** Packs a plain call and returns its row, or undefined if the call has fields that a row cannot hold. */
-  add(call: TaskCall, owner: number): number | undefined {
-    const { args, results, needs, near, onEnd } = call;
-    if (results.length > 1 || needs !== undefined || near !== undefined) return undefined;
-    const target = this.#targetOf(call);
-    if (target < 0) return undefined;
-    const [result] = results as [ObjectRef];
-    const argsToken = args instanceof BareRef ? args.token : refsOf(this.#store).retain(args);
-    const resultToken = argsToken < 0 ? argsToken : refsOf(this.#store).retain(result);
+  add({ number, call }: Job, time: number): boolean {
+    const { args, results, near, onEnd } = call;
+    const numberOffset = number - this.#leader.number;
+    const timeOffset = time - this.#createdAt;
+    if (this.size === MAX_ROWS || results.length > 1 || near !== undefined) return false;
+    const template = Math.max(numberOffset, timeOffset) > MAX_OFFSET ? -1 : this.#templateOf(call);
+    if (template < 0) return false;
+    const argsToken = args instanceof BareRef ? args.token : this.#refs.retain(args);
+    const resultToken = argsToken < 0 ? argsToken : this.#refs.retain(results[0]!);
     if (resultToken < 0) {
-      if (argsToken >= 0 && !(args instanceof BareRef)) refsOf(this.#store).forget(argsToken);
-      return undefined;
+      if (argsToken >= 0 && !(args instanceof BareRef)) this.#refs.forget(argsToken);
+      return false;
     }
-    const row = this.#free.pop() ?? this.#end++;
-    if (this.#end * ROW_WORDS > this.#rows.length) this.#grow();
+    if (onEnd !== undefined) this.#callbacks[this.size] = onEnd;
+    const at = this.size++ * ROW_WORDS;
+    if (at === this.#rows.length) this.#grow();
     const rows = this.#rows;
-    const at = row * ROW_WORDS;
-    rows[at] = target;
-    rows[at + OWNER] = owner;
-    rows[at + QUEUED_AT] = now() / TIME_UNIT_MS;
+    rows[at + TEMPLATE] = template;
+    rows[at + NUMBER] = numberOffset;
+    rows[at + QUEUED_AT] = timeOffset;
     writeRef(rows, at + ARGS, args);
     rows[at + ARGS + REF_WORDS] = argsToken;
-    writeRef(rows, at + RESULT, result);
+    writeRef(rows, at + RESULT, results[0]!);
     rows[at + RESULT + REF_WORDS] = resultToken;
-    if (onEnd !== undefined) this.#callbacks.set(row, onEnd);
-    this.#count++;
-    this.#used++;
-    return row;
-  }
-
-  /** Frees a row and returns its call, or undefined if it was already removed. */
-  take(row: number): OwnedCall | undefined {
-    const call = this.remove(row);
-    if (--this.#used > 0) this.#free.push(row);
-    else this.#clear();
-    return call;
-  }
-
-  /** Removes and returns the call with this result. Its row stays allocated until `take`. */
-  takeBy(result: ObjectRef): OwnedCall | undefined {
-    return this.has(result) ? this.remove(this.#found) : undefined;
-  }
-
-  /** See `TaskCall.consumes`. */
-  consumes(row: number): boolean {
-    return this.#targets[this.#rows[row * ROW_WORDS]!]?.consumes === true;
-  }
-
-  /** Undefined if the row's call was removed. */
-  summaryOf(row: number): PackedSummary | undefined {
-    const rows = this.#rows;
-    const at = row * ROW_WORDS;
-    const target = this.#targets[rows[at]!];
-    const queuedAt = rows[at + QUEUED_AT]! * TIME_UNIT_MS;
-    return target && { task: target.task, result: refAt(rows, at + RESULT), queuedAt };
+    return true;
   }
 
   has(result: ObjectRef): boolean {
-    for (let i = 0; i < this.#end; i++) {
-      const row = (this.#found + i) % this.#end;
-      if (!this.#hasResult(row * ROW_WORDS, result)) continue;
-      this.#found = row;
-      return true;
-    }
+    for (let row = 0; row < this.size; row++) if (isRefAt(this.#rows, row * ROW_WORDS + RESULT, result)) return true;
     return false;
   }
 
-  #hasResult(at: number, result: ObjectRef): boolean {
-    return isRefAt(this.#rows, at + RESULT, result) && this.#rows[at] !== EMPTY;
+  peek(): Job[] {
+    return this.#jobsWith(at => this.#refs.borrowAt(this.#rows, at));
   }
 
-  /** Removes and returns the call in a row. The row stays allocated until `take`. */
-  remove(row: number): OwnedCall | undefined {
+  unpack(): Job[] {
+    const jobs = this.#jobsWith(at => this.#refs.adopt(this.#rows[at + REF_WORDS]!, this.#rows, at));
+    for (const job of jobs) this.#onUnpack(job);
+    return jobs;
+  }
+
+  #jobsWith(resultAt: (at: number) => ObjectRef): Job[] {
     const rows = this.#rows;
-    const at = row * ROW_WORDS;
-    const target = this.#targets[rows[at]!];
-    if (target === undefined) return undefined;
-    rows[at] = EMPTY;
-    this.#count--;
-    const refs = refsOf(this.#store);
-    const args = refs.bare(rows[at + ARGS + REF_WORDS]!, rows, at + ARGS);
-    const results = [refs.adopt(rows[at + RESULT + REF_WORDS]!, rows, at + RESULT)];
-    const onEnd = this.#callbacks.get(row);
-    if (onEnd !== undefined) this.#callbacks.delete(row);
-    const { module, task, code, each, consumes, directRefs, options } = target;
-    const call = { module, task, code, each, consumes, directRefs, args, results, options, onEnd };
-    return { call, owner: rows[at + OWNER]!, queuedAt: rows[at + QUEUED_AT]! * TIME_UNIT_MS };
+    const jobs: Job[] = [];
+    for (let row = 0, at = 0; row < this.size; row++, at += ROW_WORDS) {
+      const args = this.#refs.bare(rows[at + ARGS + REF_WORDS]!, rows, at + ARGS);
+      const template = this.#templates[rows[at + TEMPLATE]!]!;
+      const call = { ...template, args, results: [resultAt(at + RESULT)], onEnd: this.#callbacks[row] };
+      const job = new Job(this.#leader.number + rows[at + NUMBER]!, call, this.#leader.owner);
+      job.queuedAt = this.#createdAt + rows[at + QUEUED_AT]!;
+      jobs.push(job);
+    }
+    return jobs;
   }
 
-  // Returns the index of a call's target, or -1 if there are too many.
-  #targetOf({ module, task, code, each, consumes, directRefs, options }: TaskCall): number {
-    const isSame = (target: Target | undefined) =>
-      target !== undefined &&
-      target.task === task &&
-      target.module === module &&
-      target.code === code &&
-      target.each === each &&
-      target.consumes === consumes &&
-      target.directRefs === directRefs &&
-      (target.options === options || deepEquals(target.options, options));
-    // Try the newest entry first: consecutive calls usually have the same task and options.
-    const last = this.#targets.length - 1;
-    const found = isSame(this.#targets[last]) ? last : this.#targets.findIndex(isSame);
-    if (found >= 0 || this.#targets.length === MAX_TARGETS) return found;
-    return this.#targets.push({ module, task, code, each, consumes, directRefs, options }) - 1;
+  // Returns the index of a call's template, or -1 if there are too many.
+  #templateOf(call: TaskCall): number {
+    const templates = this.#templates;
+    // Try the newest first: consecutive calls usually have the same task and options.
+    for (let i = templates.length - 1; i >= 0; i--) if (isAlike(templates[i]!, call)) return i;
+    if (templates.length === MAX_TEMPLATES) return -1;
+    return templates.push({ ...call, args: NO_REF, results: [], onEnd: undefined }) - 1;
   }
 
   #grow(): void {
-    const rows = new Int32Array(this.#rows.length * 2);
+    const rows = new Int32Array(this.#rows.length * GROWTH);
     rows.set(this.#rows);
     this.#rows = rows;
   }
+}
 
-  #clear(): void {
-    this.#end = 0;
-    this.#found = 0;
-    this.#free.length = 0;
-    this.#targets.length = 0;
-    if (this.#rows.length > INITIAL_ROWS * ROW_WORDS) this.#rows = new Int32Array(INITIAL_ROWS * ROW_WORDS);
-  }
+function isAlike(a: TaskCall, b: TaskCall): boolean {
+  return (
+    a.task === b.task &&
+    a.module === b.module &&
+    a.version === b.version &&
+    a.relocation === b.relocation &&
+    a.code === b.code &&
+    a.each === b.each &&
+    a.consumes === b.consumes &&
+    a.directRefs === b.directRefs &&
+    (a.options === b.options || deepEquals(a.options, b.options))
+  );
 }

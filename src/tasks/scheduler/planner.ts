@@ -49,8 +49,6 @@ export interface PlannerHost {
   readonly queue: ClusterQueue | undefined;
   /** The unfinished job that produces a result, if any. */
   producerOf(result: ObjectRef): Job | undefined;
-  /** Turns a client's packed calls into jobs. */
-  unpack(owner: number): void;
   /** Lets a client exceed its `queue` option by `count` calls. */
   allow(owner: number, count: number): void;
 }
@@ -110,7 +108,7 @@ export class Planner {
     this.#stored = new StoredResults(store);
   }
 
-  /** Whether a client's own calls are planned, and so must become jobs at once. */
+  /** Whether a client's own calls are planned, and so must not be packed. */
   plans(owner: number): boolean {
     return this.#groups.has(keyOf({ owner, parent: undefined }));
   }
@@ -188,14 +186,16 @@ export class Planner {
       known.latest = latest;
       return;
     }
-    const { jobs } = this.#host.state;
+    const { jobs, leaders } = this.#host.state;
     if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, PLAN_SHARE)) return;
     const group = new Group(key, new Plan(this.#sizeOf), latest);
+    for (const job of leaders) if (keyOf(job) === key) this.#host.emit({ type: "unpack", job });
     const candidates = jobs.get(parent ?? 0)?.children ?? jobs.values();
     group.incoming = [...candidates].filter(job => keyOf(job) === key && !job.call.isGuest);
+    // Unpacked jobs are listed behind later ones.
+    group.incoming.sort((a, b) => a.number - b.number);
     this.#groups.set(key, group);
     this.#timer ??= startInterval(() => this.#poll(), PLAN_POLL_MS).unref();
-    if (parent === undefined) this.#host.unpack(owner);
   }
 
   #drop(group: Group): void {

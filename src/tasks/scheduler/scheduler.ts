@@ -14,27 +14,23 @@ import { Failure } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
-import { isAway, isOnWorker, isPlain, Job } from "../state-machine/job.ts";
+import { isAway, isFinal, isOnWorker, Job } from "../state-machine/job.ts";
 import { handle } from "../state-machine/machine.ts";
 import { State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
-import { Backlog } from "./backlog.ts";
 import type { ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, stallWarning } from "./explain.ts";
 import { InlineWorker } from "./inline-worker.ts";
 import { Inputs, type InputsHost, UNLIMITED } from "./inputs.ts";
-import type { OwnedCall } from "./packed-calls.ts";
+import { PackedCalls } from "./packed-calls.ts";
 import type { Planner } from "./planner.ts";
 import { inlineCallOf, shortageOf } from "./requirements.ts";
 import { TaskHistory } from "./task-history.ts";
 import { type ProcessHost, WorkerProcess } from "./worker-process.ts";
 
-/** Once a client has this many jobs queued, its further calls wait in the `Backlog`. */
+/** Once a client has this many jobs queued, its further ones are packed. */
 const PACK_THRESHOLD = 1024;
-
-/** Calls leave the backlog while their client has fewer jobs queued than this. */
-const REFILL_THRESHOLD = 256;
 
 const DISPATCH: Event = { type: "dispatch" };
 
@@ -70,7 +66,6 @@ export class Scheduler {
   readonly #settings: WorkerSettings;
   readonly #events: SchedulerEvents;
   readonly #state: State;
-  readonly #backlog: Backlog;
   readonly #inputs: Inputs;
   readonly #spawned: SpawnedWorker[];
   readonly #executors = new WeakMap<Worker, Executor>();
@@ -109,9 +104,12 @@ export class Scheduler {
       importMs: timeouts.importMs,
       isInline,
       isNode: settings.open.isNode,
+      // Cluster nodes identify a peer's job by its call object, which packing would replace.
+      packing: settings.open.isNode
+        ? undefined
+        : { threshold: PACK_THRESHOLD, create: leader => new PackedCalls(store, leader, this.#index) },
       random: Math.random,
     });
-    this.#backlog = new Backlog(store);
     const { onFetchError } = events;
     this.#inputs = new Inputs(store, settings.open.isNode, {
       emit: this.emit,
@@ -121,24 +119,27 @@ export class Scheduler {
     this.dispatch();
   }
 
-  /** The number of unfinished calls, including those in the backlog. */
+  /** The number of unfinished jobs, including packed ones. */
   get count(): number {
-    return this.#state.jobs.size + this.#backlog.size;
+    return this.#state.jobs.size + this.#state.packedCount;
   }
 
   /** The number of unfinished calls that were not submitted by another task. */
   get ownCount(): number {
-    return this.#state.topLevelCount + this.#backlog.size;
+    return this.#state.topLevelCount;
   }
 
-  /** The unfinished jobs. Calls in the backlog have none yet. */
+  /** See `State.jobs`. */
   get jobs(): ReadonlyMap<number, Job> {
     return this.#state.jobs;
   }
 
-  /** The calls that have no job yet. */
-  get backlog(): Pick<Backlog, "size" | "owners" | "summariesOf"> {
-    return this.#backlog;
+  /** All unfinished jobs in the order of submission, for reading only. */
+  *allJobs(): Generator<Job> {
+    for (const job of [...this.jobs.values()].sort((a, b) => a.number - b.number)) {
+      yield job;
+      if (job.pack !== undefined) yield* job.pack.peek();
+    }
   }
 
   get workers(): Iterable<Worker> {
@@ -155,7 +156,7 @@ export class Scheduler {
   add(call: TaskCall, owner: number, parent?: number): void {
     const shortage = shortageOf(this.#state, call);
     if (this.#inline !== undefined) this.#addInline(call, owner, shortage, false);
-    else if (shortage === undefined) this.#add(call, owner, parent);
+    else if (shortage === undefined) this.#submit(call, owner, parent);
     else {
       this.#dropArguments(call, false);
       throw shortage;
@@ -187,7 +188,7 @@ export class Scheduler {
       queueMicrotask(() => this.#setHostBlocked(false));
     }
     const job = this.#jobOf(store, result);
-    return job === undefined ? this.#backlog.has(result) : this.#inline !== undefined || !isOnWorker(job.state);
+    return job !== undefined && (this.#inline !== undefined || !isOnWorker(job.state));
   }
 
   #setHostBlocked(isBlocked: boolean): void {
@@ -204,8 +205,7 @@ export class Scheduler {
 
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
   cancel(store: Store, result: ObjectRef): boolean {
-    const packed = this.producerOf(result) === undefined ? this.#backlog.take(result) : undefined;
-    const job = packed === undefined ? this.#jobOf(store, result) : this.#submitPacked(packed);
+    const job = this.#jobOf(store, result);
     if (job !== undefined) this.emit({ type: "cancel", job, isEnforced: false });
     return job !== undefined;
   }
@@ -215,9 +215,8 @@ export class Scheduler {
    * because its slot differs between nodes. Returns undefined if there is no such job.
    */
   cancelFor(by: string, result: ObjectRef): Job | undefined {
-    const packed = this.#backlog.take(result);
-    const hasResult = ({ call }: Job) => call.results.some(ref => ref.equals(result));
-    const job = packed === undefined ? this.jobs.values().find(hasResult) : this.#submitPacked(packed);
+    this.#unpack(result);
+    const job = this.jobs.values().find(({ call }) => call.results.some(ref => ref.equals(result)));
     if (job === undefined) return undefined;
     job.cancelledBy = by;
     this.emit({ type: "cancel", job, isEnforced: true });
@@ -226,15 +225,12 @@ export class Scheduler {
 
   /** Cancels the jobs of a disconnected client. */
   cancelAll(owner: number): void {
-    this.unpack(owner);
-    for (const job of [...this.jobs.values()])
-      if (job.owner === owner) this.emit({ type: "cancel", job, isEnforced: true });
+    for (const job of this.jobs.values()) if (job.owner === owner) this.emit({ type: "cancel", job, isEnforced: true });
   }
 
   /** Cancels the jobs that are not assigned to a worker, except those that a running task or its client relies on. */
   cancelWaiting(): void {
-    this.#unpackAll();
-    for (const job of [...this.jobs.values()]) {
+    for (const job of this.jobs.values()) {
       const isRunning = isOnWorker(job.state) || job.node !== undefined;
       if (!isRunning && !this.jobs.has(job.parent ?? 0)) this.emit({ type: "cancel", job, isEnforced: false });
     }
@@ -252,13 +248,11 @@ export class Scheduler {
 
   /** Cancels all tasks like `close`, but still runs later ones. */
   clear(): void {
-    this.#unpackAll();
     this.emit({ type: "clear" });
   }
 
   /** Cancels all jobs and stops the workers. */
   async close(): Promise<void> {
-    this.#unpackAll();
     this.emit({ type: "close" });
     this.#tick?.cancel();
     await Promise.all([...this.workers].map(worker => this.#executors.get(worker)?.stop()));
@@ -317,55 +311,26 @@ export class Scheduler {
     }
     const parent = isFromActor ? undefined : this.#inline!.caller;
     const isNested = isFromActor || taskContext() !== undefined;
-    this.#add(inlineCallOf(this.#state, call, isNested, parent), owner, parent?.number);
-  }
-
-  #add(call: TaskCall, owner: number, parent: number | undefined): void {
-    // Cluster nodes have no backlog, because they identify a peer's job by its call object.
-    const isInLine = parent === undefined && !call.options.priority && isPlain(call) && !this.#settings.open.isNode;
-    const isLong = isInLine && (this.#backlog.hasOwner(owner) || this.#state.ready.countOf(owner) >= PACK_THRESHOLD);
-    if (isLong && !this.#planner?.plans(owner)) {
-      if (this.#backlog.add(call, owner)) return;
-      // The call must not overtake those in the backlog.
-      this.unpack(owner);
-    }
-    this.#submit(call, owner, parent);
+    this.#submit(inlineCallOf(this.#state, call, isNested, parent), owner, parent?.number);
   }
 
   #submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
-    for (const { slot } of call.results) this.#bySlot.set(slot, job);
-    this.emit({ type: "submit", job, isAway });
+    this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
+    if (job.state !== "new" && !isFinal(job.state)) this.#index(job);
     if (job.state === "ready") job.queuedAt = this.#state.now;
     this.#planner?.onSubmit(job);
     return job;
   }
 
-  #submitPacked({ call, owner, queuedAt }: OwnedCall): Job {
-    const job = this.#submit(call, owner);
-    job.queuedAt = queuedAt;
-    return job;
-  }
+  readonly #index = (job: Job): void => {
+    for (const { slot } of job.call.results) this.#bySlot.set(slot, job);
+  };
 
-  /** Turns up to `count` of a client's packed calls into jobs. */
-  unpack(owner: number, count = Number.POSITIVE_INFINITY): void {
-    for (let i = 0; i < count; i++) {
-      const packed = this.#backlog.shift(owner);
-      if (packed === undefined) return;
-      this.#submitPacked(packed);
-    }
-  }
-
-  #unpackAll(): void {
-    for (const owner of this.#backlog.owners()) this.unpack(owner);
-  }
-
-  #refill(): void {
-    const { ready, workers } = this.#state;
-    for (const owner of this.#backlog.owners()) this.unpack(owner, REFILL_THRESHOLD - ready.countOf(owner));
-    if (this.#backlog.size === 0 || !workers.values().some(({ isFull }) => isFull)) return;
-    const consumer = ready.plainJobs().some(({ call }) => call.consumes) ? undefined : this.#backlog.takeConsumer();
-    if (consumer !== undefined) this.#submitPacked(consumer);
+  // Restores the packed job with this result, if there is one.
+  #unpack(result: ObjectRef): void {
+    const leader = this.#state.leaders.values().find(({ pack }) => pack!.has(result));
+    if (leader !== undefined) this.emit({ type: "unpack", job: leader });
   }
 
   /** The unfinished job with this result, whose ref must have its slot in this store. */
@@ -375,15 +340,13 @@ export class Scheduler {
   }
 
   #jobOf(store: Store, result: ObjectRef): Job | undefined {
+    if (this.producerOf(result) === undefined) this.#unpack(result);
     // A ref that was parsed but never used may have the slot of another store or node.
     const local = this.producerOf(result) || store.closed ? result : refsOf(store).localRef(result);
     return local && this.producerOf(local);
   }
 
   readonly emit = (event: Event): void => {
-    // These events may fail queued jobs, and the calls in the backlog must share their fate.
-    const isFatal = event.type === "exited" && (event.importing !== undefined || event.worker.phase === "starting");
-    if (isFatal || event.type === "refused") this.#unpackAll();
     if (!this.#isDispatchDue) {
       // Dispatch in a microtask, so that calls from the same turn are batched into one message.
       this.#isDispatchDue = true;
@@ -397,7 +360,6 @@ export class Scheduler {
     this.#planner?.update();
     this.#isDispatchDue = false;
     this.#handle(DISPATCH);
-    this.#refill();
     this.queue?.onDispatch();
   };
 
@@ -503,7 +465,7 @@ export class Scheduler {
     const [first] = this.jobs.values();
     if (first !== undefined && isUnusable(this.#store, first.call.args)) {
       // Like callers that wait in the store, these must not wait for results that can never be read.
-      this.#unpackAll();
+      for (const job of this.#state.leaders) this.emit({ type: "unpack", job });
       for (const { call } of this.jobs.values()) call.onEnd?.();
     }
     this.emit({ type: "tick" });

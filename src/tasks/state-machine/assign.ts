@@ -138,7 +138,12 @@ class Round {
     const free = MAX_CONSUMERS - [...worker.jobs.values()].filter(consumes).length;
     const room = isAtProcessLimit(this.#state) ? free : Math.min(free, worker.tasksLeft);
     if (room <= 0) return;
-    const jobs = [...this.#state.ready.plainJobs().filter(consumes).take(room)];
+    const jobs: Job[] = [];
+    for (const job of this.#state.ready.plainJobs()) {
+      if (consumes(job) && jobs.push(job) >= room) break;
+      // The iteration goes on with these jobs.
+      if (job.pack?.consumes) this.#state.unpack(job);
+    }
     if (jobs.length === 0) return;
     this.#freeSlots += worker.slots;
     for (const job of jobs) this.#assign(job, worker, false).isShared = true;

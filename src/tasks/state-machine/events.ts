@@ -32,7 +32,10 @@ export interface Inspection {
 
 export type Event =
   // From clients.
-  | { type: "submit"; job: Job; isAway: boolean }
+  /** With `mayPack`, the job may go into a `Pack`. It then stays "new", and the host drops it. */
+  | { type: "submit"; job: Job; isAway: boolean; mayPack?: boolean }
+  /** Restores the jobs that are packed behind this one, so that other events can refer to them. */
+  | { type: "unpack"; job: Job }
   /** A second cancellation stops the job by force. With `isEnforced`, that follows after a grace period. */
   | { type: "cancel"; job: Job; isEnforced: boolean }
   /** Replaces all workers once they have finished their jobs. With `rests`, new ones start only on demand. */

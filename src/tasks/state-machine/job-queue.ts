@@ -3,17 +3,21 @@ import type { Job } from "./job.ts";
 /** A doubly linked list of jobs, with the preferred ones first. A job is in at most one list. */
 class JobList {
   first: Job | undefined;
-  #last: Job | undefined;
+  last: Job | undefined;
   #lastPreferred: Job | undefined;
 
   /** `isFirst` puts the job ahead of the others, whether they are preferred or not. */
   add(job: Job, isFirst: boolean): void {
-    job.previous = isFirst ? undefined : job.isPreferred ? this.#lastPreferred : this.#last;
-    job.next = job.previous === undefined ? this.first : job.previous.next;
+    this.insert(job, isFirst ? undefined : job.isPreferred ? this.#lastPreferred : this.last);
+  }
+
+  insert(job: Job, previous: Job | undefined): void {
+    job.previous = previous;
+    job.next = previous === undefined ? this.first : previous.next;
     if (job.isPreferred && job.previous === this.#lastPreferred) this.#lastPreferred = job;
     if (job.previous === undefined) this.first = job;
     else job.previous.next = job;
-    if (job.next === undefined) this.#last = job;
+    if (job.next === undefined) this.last = job;
     else job.next.previous = job;
   }
 
@@ -22,7 +26,7 @@ class JobList {
     if (job === this.#lastPreferred) this.#lastPreferred = previous;
     if (previous === undefined) this.first = next;
     else previous.next = next;
-    if (next === undefined) this.#last = previous;
+    if (next === undefined) this.last = previous;
     else next.previous = previous;
     job.previous = undefined;
     job.next = undefined;
@@ -78,6 +82,7 @@ export class JobQueue {
   /** In descending order of priority. Only the level of the default priority can be empty. */
   readonly levels = [new Level(0)];
   readonly #isPlain: (job: Job) => boolean;
+  /** All counts include packed jobs, which the iterators skip. */
   size = 0;
   plainCount = 0;
 
@@ -85,13 +90,15 @@ export class JobQueue {
     this.#isPlain = isPlain;
   }
 
-  add(job: Job, isFirst: boolean): void {
+  /** `place` is the job that this one follows, or whether it goes first. */
+  add(job: Job, place: Job | boolean): void {
     const at = this.#indexOf(job.priority);
     if (this.levels[at]?.priority !== job.priority) this.levels.splice(at, 0, new Level(job.priority));
     const level = this.levels[at]!;
     const isPlain = this.#isPlain(job);
     const lane = isPlain ? laneIn(level.plain, job.owner) : laneIn(level.special, keyOf(job));
-    lane.listFor(job).add(job, isFirst);
+    if (typeof place === "boolean") lane.listFor(job).add(job, place);
+    else lane.listFor(job).insert(job, place);
     this.#count(level, lane, isPlain, 1);
   }
 
@@ -108,9 +115,17 @@ export class JobQueue {
     if (level.priority !== 0 && level.plain.size + level.special.size === 0) this.levels.splice(at, 1);
   }
 
-  /** The number of a client's plain jobs with the default priority. */
-  countOf(owner: number): number {
-    return this.levels[this.#indexOf(0)]!.plain.get(owner)?.size ?? 0;
+  /** The job that a new plain one would follow, if its client has at least `count` such jobs with its priority. */
+  lastOf(job: Job, count: number): Job | undefined {
+    const level = this.levels[this.#indexOf(job.priority)];
+    const lane = level?.priority === job.priority ? level.plain.get(job.owner) : undefined;
+    return lane !== undefined && lane.size >= count ? lane.listFor(job).last : undefined;
+  }
+
+  /** Counts jobs that have entered or left the pack of a plain job. */
+  countPacked({ priority, owner }: Job, change: number): void {
+    const level = this.levels[this.#indexOf(priority)]!;
+    this.#count(level, level.plain.get(owner)!, true, change);
   }
 
   /** The plain jobs by priority. The queue must not change during the iteration. */

@@ -1,9 +1,10 @@
+import { type ObjectRef } from "../../object/ref.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /**
  * The states of a job, each with the states that may follow it.
  *
- * - `new`: not submitted yet.
+ * - `new`: not submitted yet, or in a `Pack`.
  * - `waiting`: some arguments are pending results or have been lost, or the job is held.
  * - `throttled`: its arguments don't fit the byte budget yet.
  * - `fetching`: its arguments are arriving from other nodes.
@@ -52,6 +53,23 @@ export const NO_INPUTS: readonly Input[] = [];
 /** Why a job was cancelled: on request, for exceeding its `timeoutMs`, or because its module did not load in time. */
 export type CancelReason = "request" | "timeout" | "import";
 
+/**
+ * Compact storage for ready jobs that are queued directly behind another one, their leader. They are unpacked in place
+ * before the leader leaves the queue, so a loop that ends the jobs of `State.jobs` reaches them too.
+ */
+export interface Pack {
+  readonly size: number;
+  /** Whether any of the jobs may free store space: see `TaskCall.consumes`. */
+  readonly consumes: boolean;
+  /** Appends a job that was submitted at `time`, which the caller then drops. Returns false if it does not fit. */
+  add(job: TaskJob, time: number): boolean;
+  has(result: ObjectRef): boolean;
+  /** Returns copies of the jobs, for reading only. */
+  peek(): TaskJob[];
+  /** Returns the jobs in order. The pack must not be used again. */
+  unpack(): TaskJob[];
+}
+
 /** One call of a task, from its submission to its result. */
 class TaskJob {
   readonly number: number;
@@ -98,6 +116,8 @@ class TaskJob {
   /** Links of the `JobQueue` list that the job is in. */
   previous: TaskJob | undefined;
   next: TaskJob | undefined;
+  /** The jobs between this one and `next`. Never empty. */
+  pack: Pack | undefined;
   /** The node that has been granted the job. The cluster sets it, and the state machine never reads it. */
   node: string | undefined;
   /** The job has ended with its results pending, because another server or node will run it. The host sets it. */

@@ -27,6 +27,7 @@ export function handle(state: State, event: Event, now: number): Effect[] {
 
 const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventOf<Type>) => void } = {
   submit: onSubmit,
+  unpack: (state, { job }) => state.unpack(job),
   cancel: (state, { job, isEnforced }) => cancel(state, job, isEnforced),
   replace: onReplace,
   clear: onClear,
@@ -73,9 +74,9 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   lost: onLost,
 };
 
-function onSubmit(state: State, { job, isAway }: EventOf<"submit">): void {
+function onSubmit(state: State, { job, isAway, mayPack }: EventOf<"submit">): void {
   if (isAway) state.transition(job, "away");
-  else enqueue(state, job, false);
+  else if (!(mayPack && state.pack(job))) enqueue(state, job, false);
   if (state.isClosed) state.settle(job, "cancelled", "closed");
 }
 
@@ -268,6 +269,7 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
 
 // A module that crashes on import would kill one worker after another, so each death counts against all its jobs.
 function onDiedImporting(state: State, worker: Worker, module: string): void {
+  for (const leader of state.leaders) state.unpack(leader);
   for (const job of state.jobs.values()) {
     if (job.call.module !== module || (job.worker !== worker.id && !isQueuedHere(job))) continue;
     // The death may have had another cause, and the job has not started, so any job gets a second chance.

@@ -10,6 +10,7 @@ import {
   type Job,
   type JobState,
   NO_INPUTS,
+  type Pack,
   TRANSITIONS,
 } from "./job.ts";
 import { JobQueue } from "./job-queue.ts";
@@ -32,6 +33,8 @@ export interface Config {
   readonly isInline: boolean;
   /** The pool belongs to a cluster node, so the effect "retry" lets the cluster choose where a job is tried again. */
   readonly isNode?: boolean;
+  /** Once a client has `threshold` ready jobs, further ones are packed. Default: never. */
+  readonly packing?: { readonly threshold: number; create(leader: Job): Pack } | undefined;
   /** Returns a number from 0 to 1, for jitter. */
   readonly random: () => number;
 }
@@ -39,8 +42,11 @@ export interface Config {
 /** Everything that the scheduler knows. The queues, budgets and counters all follow from the states of the jobs. */
 export class State {
   readonly config: Config;
-  /** The unfinished jobs by number. */
+  /** The unfinished jobs by number, except those that are packed. */
   readonly jobs = new Map<number, Job>();
+  /** The jobs that have a pack, and the number of jobs in those. */
+  readonly leaders = new Set<Job>();
+  packedCount = 0;
   /** The workers by ID, oldest first. */
   readonly workers = new Map<number, Worker>();
   /** Ready jobs that need a slot. */
@@ -50,7 +56,7 @@ export class State {
   readonly throttled = new JobQueue(() => true);
   readonly resources: Resources;
   readonly bytes = new ByteBudget();
-  /** The number of unfinished top-level jobs. */
+  /** The number of unfinished top-level jobs, including packed ones. */
   topLevelCount = 0;
   /** The number of delayed jobs that will need a slot. */
   delayedCount = 0;
@@ -91,23 +97,58 @@ export class State {
   }
 
   /**
-   * The only way to change a job's state. For "assigned", set `job.worker` first. `isFirst` queues the job at the front.
+   * The only way to change a job's state. For "assigned", set `job.worker` first. For `place`, see `JobQueue.add`.
    *
    * @throws Error if the table of transitions forbids the change, which is a bug in the scheduler
    */
-  transition(job: Job, to: JobState, isFirst = false): void {
+  transition(job: Job, to: JobState, place: Job | boolean = false): void {
     const from = job.state;
     if (!(TRANSITIONS[from] as readonly JobState[]).includes(to))
       throw new Error(`The scheduler cannot move task "${job.call.task}" from ${from} to ${to}. Please report this.`);
+    if (job.pack !== undefined) this.unpack(job);
     job.state = to;
     if (job.timerAt !== undefined) this.setTimer(job, undefined);
     this.#queueOf(job, from)?.remove(job);
-    this.#queueOf(job, to)?.add(job, isFirst);
+    this.#queueOf(job, to)?.add(job, place);
     if (job.cpus > 0) this.delayedCount += Number(to === "delayed") - Number(from === "delayed");
     if (job.worker !== 0) this.#updateWorker(job, from, to);
     if (job.inputs.length > 0) this.#updateBytes(job, from, to);
     if (from === "new") this.#register(job);
     else if (isFinal(to)) this.#unregister(job);
+  }
+
+  /** Queues a new job in compact form, if it joins a long queue of plain jobs. Returns false otherwise. */
+  pack(job: Job): boolean {
+    const { packing } = this.config;
+    const leader = packing && this.ready.lastOf(job, packing.threshold);
+    if (leader === undefined || leader.isPreferred) return false;
+    if (job.parent !== undefined || job.call.needs !== undefined || !isPlain(job.call)) return false;
+    const pack = leader.pack ?? packing!.create(leader);
+    if (!pack.add(job, this.now)) return false;
+    if (leader.pack === undefined) this.leaders.add(leader);
+    leader.pack = pack;
+    this.#countPacked(leader, 1);
+    return true;
+  }
+
+  /** Restores the jobs that are packed behind this one, if any. They keep their place in the queue. */
+  unpack(leader: Job): void {
+    const { pack } = leader;
+    if (pack === undefined) return;
+    leader.pack = undefined;
+    this.leaders.delete(leader);
+    this.#countPacked(leader, -pack.size);
+    let previous = leader;
+    for (const job of pack.unpack()) {
+      this.transition(job, "ready", previous);
+      previous = job;
+    }
+  }
+
+  #countPacked(leader: Job, change: number): void {
+    this.ready.countPacked(leader, change);
+    this.packedCount += change;
+    this.topLevelCount += change;
   }
 
   /** Ends a job. Without a `cause`, its results are already stored. */

@@ -97,7 +97,8 @@ export class Economy extends Property {
       const isPlain = scenario.config.isInline ? cpus > 0 : (options.cpus ?? options.resources ?? file) === undefined;
       return isPlain && priority === 0;
     });
-    check(state.ready.countOf(0) === sum(inLine, ({ owner }) => owner === 0), wrong("a client's queued jobs"));
+    const size = state.ready.levels.find(({ priority }) => priority === 0)!.plain.get(0)?.size ?? 0;
+    check(size === sum(inLine, ({ owner }) => owner === 0), wrong("a client's queued jobs"));
   }
 }
 

@@ -28,19 +28,19 @@ export class Failures extends Property {
   readonly #unplaced = new Set<Job>();
 
   override onEvent(event: Event): void {
-    const { state, roster } = this.world;
+    const { roster } = this.world;
     if (event.type === "finished" && event.job.worker === event.worker.id)
       if (event.outcome === "done" || event.outcome === "failed") this.#due.set(event.job, event.outcome);
     if (event.type === "finishedAway" && isAway(event.job.state))
       this.#due.set(event.job, event.hasFailed ? "failed" : "done");
     if (event.type === "returned" && event.job.state === "away" && event.failure) this.#due.set(event.job, "failed");
     if (event.type === "close" || event.type === "clear")
-      for (const job of state.jobs.values()) this.#due.set(job, "cancelled");
+      for (const job of this.world.unfinished) this.#due.set(job, "cancelled");
     if (event.type === "submit" && roster.isClosed) this.#due.set(event.job, "cancelled");
     if (event.type !== "exited" && event.type !== "refused") return;
     const member = roster.members.get(event.worker);
     if (member === undefined) return;
-    const queued = [...state.jobs.values()].filter(job => job.worker === 0 && !isAway(job.state));
+    const queued = this.world.unfinished.filter(job => job.worker === 0 && !isAway(job.state));
     if (roster.givesUp) for (const job of queued) this.#cannotStart(job);
     if (event.type === "refused") return;
     for (const job of member.jobs) {
