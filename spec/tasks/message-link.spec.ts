@@ -7,7 +7,7 @@ function connect(foreign: unknown[] = []) {
   const memory = new ArrayBuffer(LINK_BYTES);
   const state = { memory, channel: [] as object[], received: [] as object[], damages: 0 };
   const ends = {
-    sendByChannel: (message: object) => void state.channel.push(JSON.parse(JSON.stringify(message))),
+    sendByIpc: (message: object) => void state.channel.push(JSON.parse(JSON.stringify(message))),
     onMessage: (message: object) => void state.received.push(message),
     onDamage: () => void state.damages++,
   };

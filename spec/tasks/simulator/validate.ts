@@ -74,10 +74,10 @@ function validateQueue(queue: JobQueue, all: readonly Job[], belongs: (job: Job)
   );
   let plainCount = 0;
   for (const level of queue.levels) {
-    for (const lane of level.plain.values()) plainCount += lane.size;
-    for (const lanes of [level.plain, level.special])
-      for (const lane of lanes.values())
-        check(lane.size > 0 && lane.size === withPacked([...lane]), "the size of a lane");
+    for (const part of level.plain.values()) plainCount += part.size;
+    for (const parts of [level.plain, level.special])
+      for (const part of parts.values())
+        check(part.size > 0 && part.size === withPacked([...part]), "the size of a client's queue");
   }
   const ofLevels = queue.levels.reduce((sum, level) => sum + level.plainCount, 0);
   check(queue.plainCount === plainCount && ofLevels === plainCount, "the count of plain jobs");

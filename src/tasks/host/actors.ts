@@ -77,7 +77,7 @@ export interface OtherNodes {
   neededBy(ref: ObjectRef): readonly string[];
   /** Whether another node uses, not just caches, any of these objects. @throws (rejects) if a node doesn't reply */
   isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean>;
-  /** Claims an actor name for this node. False if another node holds it. @throws (rejects) DirectoryUnavailableError */
+  /** Reserves an actor name for this node. False if another node holds it. @throws (rejects) DirectoryUnavailableError */
   reserveName(name: string): Promise<boolean>;
   releaseName(name: string): Promise<void>;
 }
@@ -95,8 +95,8 @@ export class Actors {
   readonly #workers: ActorProcesses;
   readonly #onMessage: ActorListener;
   readonly #entries = new Map<number, Entry>();
-  /** Names that new actors are waiting for or claiming cluster-wide, with the client that creates each actor. */
-  readonly #claims = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
+  /** Names that new actors are waiting for or reserving cluster-wide, with the client that creates each actor. */
+  readonly #reservations = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
   /** The most recently stopped actors. */
   readonly #ended = new Map<number, EndedActor>();
   /** By actor number. The store must stay open until these actors have stopped. */
@@ -144,11 +144,11 @@ export class Actors {
     const creator = detached ? undefined : owner;
     let started: Started;
     try {
-      // Claim the name first, so the loser of a race never runs its constructor.
-      if (name !== undefined) await this.#claim(name, creator);
+      // Reserve the name first, so the loser of a race never runs its constructor.
+      if (name !== undefined) await this.#reserve(name, creator);
       started = this.#start(store, { ...source, args, restarts, concurrency, detached }, name, creator);
     } finally {
-      if (name !== undefined) this.#claims.delete(name);
+      if (name !== undefined) this.#reservations.delete(name);
       void this.#release(name);
     }
     const { number, host, token } = started;
@@ -179,17 +179,17 @@ export class Actors {
     return { number, host, token };
   }
 
-  async #claim(name: string, owner: number | undefined): Promise<void> {
-    const claim = { owner, isAbandoned: false };
-    this.#claims.set(name, claim);
+  async #reserve(name: string, owner: number | undefined): Promise<void> {
+    const reservation = { owner, isAbandoned: false };
+    this.#reservations.set(name, reservation);
     await this.#endingOf(name);
     if ((await this.others?.reserveName(name)) === false) throw nameTakenError(name, this.#store.name);
-    if (claim.isAbandoned)
+    if (reservation.isAbandoned)
       throw this.#invalid("the actor's creator has exited or its pool has closed", "create it again");
   }
 
   #isUsed(name: string): boolean {
-    return this.#claims.has(name) || this.#named(name) !== undefined;
+    return this.#reservations.has(name) || this.#named(name) !== undefined;
   }
 
   #named(name: string): [number, Entry] | undefined {
@@ -200,7 +200,7 @@ export class Actors {
     return this.#ending.values().find(ending => ending.name === name)?.ended;
   }
 
-  // Releases the cluster-wide claim on an actor name, unless a new local actor has taken the name meanwhile.
+  // Releases the cluster-wide reservation on an actor name, unless a new local actor has taken the name meanwhile.
   async #release(name: string | undefined): Promise<void> {
     if (name === undefined || this.#isUsed(name) || this.#endingOf(name) !== undefined) return;
     await this.others?.releaseName(name);
@@ -260,7 +260,8 @@ export class Actors {
   /** Stops a disconnected client's named actors. Unnamed ones stay, because other clients may hold proxies to them. */
   async endAllOf(owner: number): Promise<void> {
     for (const entry of this.#entries.values()) if (entry.owner === owner) entry.isOrphan = true;
-    for (const claim of this.#claims.values()) if (claim.owner === owner) claim.isAbandoned = true;
+    for (const reservation of this.#reservations.values())
+      if (reservation.owner === owner) reservation.isAbandoned = true;
     await this.#endWhere(entry => entry.owner === owner && entry.name !== undefined);
   }
 
@@ -268,7 +269,7 @@ export class Actors {
   async endAll(onDisposed: () => Promise<void>): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    for (const claim of this.#claims.values()) claim.isAbandoned = true;
+    for (const reservation of this.#reservations.values()) reservation.isAbandoned = true;
     const released = this.#endWhere(() => true);
     const endings = [...this.#ending.values()];
     const following = Promise.all(endings.map(({ disposed }) => disposed)).finally(onDisposed);

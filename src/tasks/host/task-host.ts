@@ -218,11 +218,11 @@ export class TaskHost {
   set placement(placement: Placement) {
     this.#placement = placement;
     this.#actors.others = placement;
-    // Claim the names of existing actors, because a server accepts clients shortly before it joins its cluster.
-    for (const { name } of this.#actors.reports) if (name !== undefined) void this.#claimLate(placement, name);
+    // Reserve the names of existing actors, because a server accepts clients shortly before it joins its cluster.
+    for (const { name } of this.#actors.reports) if (name !== undefined) void this.#reserveLate(placement, name);
   }
 
-  async #claimLate(placement: Placement, name: string): Promise<void> {
+  async #reserveLate(placement: Placement, name: string): Promise<void> {
     if (!(await placement.reserveName(name).catch(() => false))) this.loseActorName(name);
   }
 

@@ -178,7 +178,7 @@ interface ChildOptions {
 export class Child {
   readonly #child: Subprocess;
   readonly #link = new MessageLink({
-    sendByChannel: message => this.#sendByChannel(message),
+    sendByIpc: message => this.#sendByIpc(message),
     onMessage: message => this.#receive(message),
     onDamage: () => this.kill(),
   });
@@ -293,11 +293,11 @@ export class Child {
     this.#link.expectMessage();
   }
 
-  #sendByChannel(message: object): void {
+  #sendByIpc(message: object): void {
     try {
       this.#child.send(message);
     } catch (error) {
-      // The channel closes shortly before the exit is reported.
+      // The IPC connection closes shortly before the exit is reported.
       if ((error as NodeJS.ErrnoException).code !== "ERR_IPC_CHANNEL_CLOSED") throw error;
     }
   }

@@ -1,8 +1,8 @@
 /**
  * Carries the messages between a host and one of its processes. While the receiver polls, they go through a ring in
- * shared memory, without a system call. Otherwise they go through the IPC channel. spec/model/link.pml checks that:
+ * shared memory, without a system call. Otherwise they go over IPC. spec/model/link.pml checks that:
  *
- * - Order is kept. The ring is used only when the receiver has read all messages of the channel, and it is emptied
+ * - Order is kept. The ring is used only when the receiver has read all IPC messages, and it is emptied
  *   before each such message.
  * - No wake-up is lost. A sender checks again after writing whether the receiver polls, and a receiver polls once more
  *   after it has stopped.
@@ -26,11 +26,11 @@ const MAX_TEXT_BYTES = SLOT_BYTES - TEXT_AT;
 const MAX_CHARACTER_BYTES = 4;
 
 /** The words of a ring's header. The sender writes the first, and the receiver the others, in another cache line. */
-const Word = { WRITTEN: 0, READ: 16, IS_POLLED: 17, CHANNEL_READ: 18 } as const;
+const Word = { WRITTEN: 0, READ: 16, IS_POLLED: 17, IPC_READ: 18 } as const;
 
 /** Makes the receiver read its ring. It goes only to a peer that uses the shared memory, so not to earlier releases. */
 interface Doorbell {
-  /** The number of other messages that the link has sent through the channel. */
+  /** The number of other messages that the link has sent over IPC. */
   readonly doorbell: number;
 }
 
@@ -47,7 +47,7 @@ function ringAt(memory: ArrayBufferLike, index: number): Ring {
 const offsetOf = (count: number): number => HEADER_BYTES + (count & (SLOTS - 1)) * SLOT_BYTES;
 
 export interface LinkEnds {
-  sendByChannel(message: object): void;
+  sendByIpc(message: object): void;
   onMessage(message: object): void;
   /** Called if the ring holds something that no sender writes. Messages are then lost, so the peer must end. */
   onDamage(): void;
@@ -60,18 +60,18 @@ export class MessageLink implements Pollable {
   // Private copies of the counters, which wrap around. The shared ones are only for the peer.
   #written = 0;
   #read = 0;
-  #channelSent = 0;
-  #channelRead = 0;
+  #ipcSent = 0;
+  #ipcRead = 0;
 
   constructor(ends: LinkEnds) {
     this.#ends = ends;
   }
 
-  /** Adds the shared memory, without which the link uses only the channel. */
+  /** Adds the shared memory, without which the link uses only IPC. */
   attach(memory: ArrayBufferLike, side: "host" | "worker"): void {
     this.#outgoing = ringAt(memory, side === "host" ? 0 : 1);
     this.#incoming = ringAt(memory, side === "host" ? 1 : 0);
-    this.#setChannelRead(this.#channelRead);
+    this.#setIpcRead(this.#ipcRead);
     // Corrects the host's count, which includes any message that a preload has sent with `process.send`.
     if (side === "worker") this.#ringDoorbell();
   }
@@ -82,8 +82,8 @@ export class MessageLink implements Pollable {
       if (Atomics.load(ring.words, Word.IS_POLLED) === 0) this.#ringDoorbell();
       return;
     }
-    this.#ends.sendByChannel(message);
-    this.#channelSent = (this.#channelSent + 1) | 0;
+    this.#ends.sendByIpc(message);
+    this.#ipcSent = (this.#ipcSent + 1) | 0;
   }
 
   /** Call after a lone request or reply. */
@@ -91,12 +91,12 @@ export class MessageLink implements Pollable {
     if (this.#incoming !== undefined) poller.expect(this);
   }
 
-  /** Call with each message of the channel. */
+  /** Call with each IPC message. */
   readonly receive = (message: unknown): void => {
     if (typeof message !== "object" || message === null) return;
     this.poll();
     const { doorbell } = message as Partial<Doorbell>;
-    this.#setChannelRead(doorbell ?? this.#channelRead + 1);
+    this.#setIpcRead(doorbell ?? this.#ipcRead + 1);
     if (doorbell !== undefined) return;
     poller.arrived();
     this.#ends.onMessage(message);
@@ -132,17 +132,16 @@ export class MessageLink implements Pollable {
   }
 
   #ringDoorbell(): void {
-    this.#ends.sendByChannel({ doorbell: this.#channelSent } satisfies Doorbell);
+    this.#ends.sendByIpc({ doorbell: this.#ipcSent } satisfies Doorbell);
   }
 
-  #setChannelRead(count: number): void {
-    this.#channelRead = count | 0;
-    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.CHANNEL_READ, this.#channelRead);
+  #setIpcRead(count: number): void {
+    this.#ipcRead = count | 0;
+    if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.IPC_READ, this.#ipcRead);
   }
 
   #write({ words, bytes }: Ring, message: object): boolean {
-    if (Atomics.load(words, Word.IS_POLLED) === 0 || Atomics.load(words, Word.CHANNEL_READ) !== this.#channelSent)
-      return false;
+    if (Atomics.load(words, Word.IS_POLLED) === 0 || Atomics.load(words, Word.IPC_READ) !== this.#ipcSent) return false;
     if ((this.#written - Atomics.load(words, Word.READ)) >>> 0 >= SLOTS) return false;
     const at = offsetOf(this.#written);
     const length = bytes.write(JSON.stringify(message), at + TEXT_AT, MAX_TEXT_BYTES);

@@ -1,5 +1,5 @@
 /**
- * Messages between a task host, its workers and its clients. They are sent as JSON, over Bun's IPC channel to a child
+ * Messages between a task host, its workers and its clients. They are sent as JSON, over IPC to a child
  * process or over a connection to a server. Arguments and results travel through the store.
  */
 
@@ -51,8 +51,8 @@ export type RefWords = readonly [slot: number, a: number, b: number, c: number, 
  */
 export type PackedRuns = readonly number[];
 
-/** The indexes of a call's fields in `PackedRuns`, and its length. `claim` is the job's place in the `WorkerState`. */
-export const Run = { job: 0, task: 1, args: 2, result: 7, flags: 12, claim: 13, size: 14 } as const;
+/** The indexes of a call's fields in `PackedRuns`, and its length. `ticket` is the job's place in the `WorkerState`. */
+export const Run = { job: 0, task: 1, args: 2, result: 7, flags: 12, ticket: 13, size: 14 } as const;
 
 export const RunFlag = {
   /** The task may be retried after an error that matches its `retryOn`. */

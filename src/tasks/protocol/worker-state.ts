@@ -27,16 +27,16 @@ type Stage = (typeof Stage)[keyof typeof Stage];
 /** Number of job slots. Jobs are identified by `sequence * SLOTS + slot`, so a stale id never matches a reused slot. */
 const SLOTS = BYTES / 4;
 
-const slotOf = (claim: number) => claim % SLOTS;
-const wordOf = (claim: number, stage: Stage) => (Math.floor(claim / SLOTS) << 2) | stage;
+const slotOf = (ticket: number) => ticket % SLOTS;
+const wordOf = (ticket: number, stage: Stage) => (Math.floor(ticket / SLOTS) << 2) | stage;
 
 /** The word of a job that must not start, until the host frees its slot. */
-const revokedWordOf = (claim: number) => ~wordOf(claim, Stage.HELD);
+const revokedWordOf = (ticket: number) => ~wordOf(ticket, Stage.HELD);
 
 /**
  * Tracks whether each of a worker's jobs has started, in memory shared with the host. A started task must not run again
  * and a cancelled one must not start, and messages are too slow to ensure that. Instead, both sides update the job's
- * slot by compare-and-swap. Once all slots (about 4000) are in use, jobs get claim 0 and count as started.
+ * slot by compare-and-swap. Once all slots (about 4000) are in use, jobs get ticket 0 and count as started.
  */
 export class WorkerState {
   /** The descriptor of the unnamed backing file, which the worker inherits. */
@@ -44,7 +44,7 @@ export class WorkerState {
   readonly #words: Int32Array;
   readonly #free: number[] = [];
   #end = HOST_BLOCKED + 1;
-  #claims = 0;
+  #tickets = 0;
 
   constructor(directory: string) {
     const { file, memory } = createSharedFile(directory, BYTES);
@@ -62,34 +62,34 @@ export class WorkerState {
     Atomics.store(this.#words, HOST_BLOCKED, Number(isBlocked));
   }
 
-  /** Allocates a slot for a job about to be sent to the worker. Returns the claim that identifies it, or 0 if full. */
+  /** Allocates a slot for a job about to be sent to the worker. Returns the ticket that identifies it, or 0 if full. */
   add(): number {
     const slot = this.#free.pop() ?? (this.#end < SLOTS ? this.#end++ : 0);
     if (slot === 0) return 0;
-    const claim = ++this.#claims * SLOTS + slot;
-    Atomics.store(this.#words, slot, wordOf(claim, Stage.QUEUED));
-    return claim;
+    const ticket = ++this.#tickets * SLOTS + slot;
+    Atomics.store(this.#words, slot, wordOf(ticket, Stage.QUEUED));
+    return ticket;
   }
 
   /** Frees the slot of a job that has left the worker. */
-  remove(claim: number): void {
-    if (claim === 0) return;
-    Atomics.store(this.#words, slotOf(claim), 0);
-    this.#free.push(slotOf(claim));
+  remove(ticket: number): void {
+    if (ticket === 0) return;
+    Atomics.store(this.#words, slotOf(ticket), 0);
+    this.#free.push(slotOf(ticket));
   }
 
   /** Takes back a job that is queued or held. Returns false if the worker is preparing it, or has started it. */
-  takeBack(claim: number): boolean {
-    return claim > 0 && (this.#revoke(claim, Stage.QUEUED) || this.#revoke(claim, Stage.HELD));
+  takeBack(ticket: number): boolean {
+    return ticket > 0 && (this.#revoke(ticket, Stage.QUEUED) || this.#revoke(ticket, Stage.HELD));
   }
 
   /** Prevents a dequeued job's function from starting, and returns false if it already has. */
-  forbid(claim: number): boolean {
-    return claim > 0 && (this.#revoke(claim, Stage.TAKEN) || this.#revoke(claim, Stage.HELD));
+  forbid(ticket: number): boolean {
+    return ticket > 0 && (this.#revoke(ticket, Stage.TAKEN) || this.#revoke(ticket, Stage.HELD));
   }
 
-  hasStarted(claim: number): boolean {
-    return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, Stage.STARTED);
+  hasStarted(ticket: number): boolean {
+    return ticket === 0 || Atomics.load(this.#words, slotOf(ticket)) === wordOf(ticket, Stage.STARTED);
   }
 
   /** Closes the host's descriptor of the backing file. Call it once the worker has inherited the file. */
@@ -97,9 +97,9 @@ export class WorkerState {
     closeSync(this.file);
   }
 
-  #revoke(claim: number, stage: Stage): boolean {
-    const from = wordOf(claim, stage);
-    return Atomics.compareExchange(this.#words, slotOf(claim), from, revokedWordOf(claim)) === from;
+  #revoke(ticket: number, stage: Stage): boolean {
+    const from = wordOf(ticket, stage);
+    return Atomics.compareExchange(this.#words, slotOf(ticket), from, revokedWordOf(ticket)) === from;
   }
 }
 
@@ -116,43 +116,43 @@ export class WorkerStateView {
   }
 
   /** Whether the host is able to take a job back. */
-  canReturn(claim: number): boolean {
-    return claim > 0 && Atomics.load(this.#words, HOST_BLOCKED) === 0;
+  canReturn(ticket: number): boolean {
+    return ticket > 0 && Atomics.load(this.#words, HOST_BLOCKED) === 0;
   }
 
   /** False if the host has taken the job back. */
-  isQueued(claim: number): boolean {
-    return this.#isAt(claim, Stage.QUEUED);
+  isQueued(ticket: number): boolean {
+    return this.#isAt(ticket, Stage.QUEUED);
   }
 
   /** Whether the host has freed the job's slot. It then expects no report, and may send the job again. */
-  isRemoved(claim: number): boolean {
-    const word = Atomics.load(this.#words, slotOf(claim));
-    return claim > 0 && word !== revokedWordOf(claim) && (word & ~3) !== wordOf(claim, Stage.HELD);
+  isRemoved(ticket: number): boolean {
+    const word = Atomics.load(this.#words, slotOf(ticket));
+    return ticket > 0 && word !== revokedWordOf(ticket) && (word & ~3) !== wordOf(ticket, Stage.HELD);
   }
 
   /** Marks a job as dequeued. Returns false if the host has taken it back. */
-  take(claim: number): boolean {
-    return this.#advance(claim, Stage.QUEUED, Stage.TAKEN);
+  take(ticket: number): boolean {
+    return this.#advance(ticket, Stage.QUEUED, Stage.TAKEN);
   }
 
   /** Offers a dequeued job to the host again. Returns false once the host has taken it back. */
-  hold(claim: number): boolean {
-    return this.#advance(claim, Stage.TAKEN, Stage.HELD) || this.#isAt(claim, Stage.HELD);
+  hold(ticket: number): boolean {
+    return this.#advance(ticket, Stage.TAKEN, Stage.HELD) || this.#isAt(ticket, Stage.HELD);
   }
 
   /** Marks a job's function as started, unless it already is. Returns false if the host has forbidden that. */
-  begin(claim: number): boolean {
-    if (this.#advance(claim, Stage.TAKEN, Stage.STARTED)) return true;
-    return this.#advance(claim, Stage.HELD, Stage.STARTED) || this.#isAt(claim, Stage.STARTED);
+  begin(ticket: number): boolean {
+    if (this.#advance(ticket, Stage.TAKEN, Stage.STARTED)) return true;
+    return this.#advance(ticket, Stage.HELD, Stage.STARTED) || this.#isAt(ticket, Stage.STARTED);
   }
 
-  #isAt(claim: number, stage: Stage): boolean {
-    return claim === 0 || Atomics.load(this.#words, slotOf(claim)) === wordOf(claim, stage);
+  #isAt(ticket: number, stage: Stage): boolean {
+    return ticket === 0 || Atomics.load(this.#words, slotOf(ticket)) === wordOf(ticket, stage);
   }
 
-  #advance(claim: number, from: Stage, to: Stage): boolean {
-    const word = wordOf(claim, from);
-    return claim === 0 || Atomics.compareExchange(this.#words, slotOf(claim), word, wordOf(claim, to)) === word;
+  #advance(ticket: number, from: Stage, to: Stage): boolean {
+    const word = wordOf(ticket, from);
+    return ticket === 0 || Atomics.compareExchange(this.#words, slotOf(ticket), word, wordOf(ticket, to)) === word;
   }
 }

@@ -50,8 +50,8 @@ export class WorkerProcess implements Executor {
   readonly #host: ProcessHost;
   readonly #child: Child;
   readonly #state: WorkerState;
-  /** The jobs that the process has not reported, by number. `claim` identifies a job's slot in the `WorkerState`. */
-  readonly #sent = new Map<number, { readonly job: Job; readonly claim: number }>();
+  /** The jobs that the process has not reported, by number. `ticket` identifies a job's slot in the `WorkerState`. */
+  readonly #sent = new Map<number, { readonly job: Job; readonly ticket: number }>();
   /** Maps each task definition already sent to the process to the number by which later messages refer to it. */
   readonly #known = new Map<string, number>();
   /** The task definitions by number. */
@@ -91,13 +91,13 @@ export class WorkerProcess implements Executor {
     const knownCount = this.#tasks.length;
     for (const job of jobs) {
       const { number, call } = job;
-      const claim = this.#state.add();
-      this.#sent.set(number, { job, claim });
+      const ticket = this.#state.add();
+      this.#sent.set(number, { job, ticket });
       const { args, results } = call;
       run.push(number, this.#numberOf(call));
       writeRef(run, run.length, args);
       writeRef(run, run.length, results[0]!);
-      run.push(flagsOf(job), claim);
+      run.push(flagsOf(job), ticket);
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
     }
     const tasks = this.#tasks.slice(knownCount);
@@ -145,8 +145,8 @@ export class WorkerProcess implements Executor {
   recall(jobs: readonly Job[], isForced: boolean): Job[] {
     // Start at the end of the queue, because the process may be dequeuing from the front.
     const recalled = jobs.toReversed().filter(({ number }) => {
-      const claim = this.#sent.get(number)?.claim ?? 0;
-      return (this.#state.takeBack(claim) || (isForced && this.#state.forbid(claim))) && this.#remove(number);
+      const ticket = this.#sent.get(number)?.ticket ?? 0;
+      return (this.#state.takeBack(ticket) || (isForced && this.#state.forbid(ticket))) && this.#remove(number);
     });
     return recalled.reverse();
   }
@@ -159,7 +159,7 @@ export class WorkerProcess implements Executor {
   abort({ number }: Job): void {
     const sent = this.#sent.get(number);
     if (sent === undefined) return;
-    this.#state.forbid(sent.claim);
+    this.#state.forbid(sent.ticket);
     this.#child.send({ cancel: number });
   }
 
@@ -240,7 +240,7 @@ export class WorkerProcess implements Executor {
       if (sent === undefined) continue;
       // A job can also finish without starting, if its arguments or its module cannot be read.
       if (isFinished(job)) finished.push(job);
-      else if (this.#state.hasStarted(sent.claim)) running.push(job);
+      else if (this.#state.hasStarted(sent.ticket)) running.push(job);
     }
     return { running, finished, importing: this.#tasks[this.#state.importing ?? -1]?.module };
   }
@@ -249,7 +249,7 @@ export class WorkerProcess implements Executor {
     const sent = this.#sent.get(number);
     if (sent === undefined) return undefined;
     this.#sent.delete(number);
-    this.#state.remove(sent.claim);
+    this.#state.remove(sent.ticket);
     return sent.job;
   }
 

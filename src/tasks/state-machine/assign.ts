@@ -1,7 +1,7 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
-import type { Lane, Level } from "./job-queue.ts";
+import type { ClientQueue, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
 import type { State } from "./state.ts";
 import type { Worker } from "./worker.ts";
@@ -103,7 +103,7 @@ class Round {
   run(): number {
     const { light, ready, config, delayedCount } = this.#state;
     if (light.size > 0)
-      for (const level of [...light.levels]) for (const lane of level.special.values()) this.#assignLight(lane);
+      for (const level of [...light.levels]) for (const queue of level.special.values()) this.#assignLight(queue);
     if (ready.size === 0 || (config.isInline && delayedCount > 0)) return this.#wanted;
     for (const worker of this.#workers) if (worker.isFull) this.#assignConsumers(worker);
     for (let at = 0; at < ready.levels.length; ) {
@@ -115,15 +115,15 @@ class Round {
     return this.#wanted;
   }
 
-  #assignLight(lane: Lane): void {
+  #assignLight(queue: ClientQueue): void {
     const batches = new Map<Worker, Job[]>();
-    for (let job = lane.first; job !== undefined && this.#state.resources.fits(job); job = lane.first) {
+    for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
       const open = this.#workers.sort(byLoad).filter(worker => this.#accepts(worker, job));
       // Each worker that these jobs take must be replaced for the others, so they spread only as far as the slots.
       const used = open.filter(({ light }) => light > 0);
       const [worker] = this.#mayGrow && used.length >= this.#state.config.slots ? used : open;
       if (worker === undefined) {
-        this.#wanted += this.#isolates(job) && !this.#isCrowded ? lane.size : 1;
+        this.#wanted += this.#isolates(job) && !this.#isCrowded ? queue.size : 1;
         break;
       }
       batches.getOrInsert(worker, []).push(this.#assign(job, worker));
@@ -153,7 +153,7 @@ class Round {
 
   // Returns false if jobs are left that lower priorities must not overtake.
   #assignLevel(level: Level): boolean {
-    for (const lane of level.special.values()) if (!this.#assignSpecial(lane)) return false;
+    for (const queue of level.special.values()) if (!this.#assignSpecial(queue)) return false;
     for (let before = 0; level.plainCount !== before; ) {
       before = level.plainCount;
       this.#assignPlain(level);
@@ -186,8 +186,8 @@ class Round {
     const jobs: Job[] = [];
     for (let before = -1; jobs.length > before; ) {
       before = jobs.length;
-      for (const lane of level.plain.values()) {
-        const job = lane.first!;
+      for (const queue of level.plain.values()) {
+        const job = queue.first!;
         if (!this.#accepts(worker, job) || !this.#state.resources.fits(job)) continue;
         if (jobs.push(this.#assign(job, worker)) < count) continue;
         level.rotate(job.owner);
@@ -199,8 +199,8 @@ class Round {
 
   // Assigns jobs with `cpus`, `resources` or a bundle to idle workers. Returns false if one of them waits for slots,
   // which no other job may then take.
-  #assignSpecial(lane: Lane): boolean {
-    for (let job = lane.first; job !== undefined && this.#state.resources.fits(job); job = lane.first) {
+  #assignSpecial(queue: ClientQueue): boolean {
+    for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
       if (job.cpus > this.#freeSlots) return false;
       this.#freeSlots -= job.cpus;
       const worker = this.#workers.find(worker => isIdle(worker) && this.#accepts(worker, job));

@@ -37,7 +37,7 @@ class JobList {
  * One client's jobs with the same priority and requirements, in order. Subtasks go first: starting more top-level jobs
  * would only add more tasks that wait for their subtasks.
  */
-export class Lane {
+export class ClientQueue {
   readonly #nested = new JobList();
   readonly #topLevel = new JobList();
   size = 0;
@@ -55,13 +55,13 @@ export class Lane {
   }
 }
 
-/** The jobs with one priority. No lane is empty. */
+/** The jobs with one priority. None of its queues is empty. */
 export class Level {
   readonly priority: number;
   /** Jobs that need one slot and nothing else, by client. */
-  readonly plain = new Map<number, Lane>();
+  readonly plain = new Map<number, ClientQueue>();
   /** The other jobs, by client and requirements. */
-  readonly special = new Map<string, Lane>();
+  readonly special = new Map<string, ClientQueue>();
   plainCount = 0;
 
   constructor(priority: number) {
@@ -70,10 +70,10 @@ export class Level {
 
   /** Moves a client behind the others. */
   rotate(owner: number): void {
-    const lane = this.plain.get(owner);
-    if (lane === undefined || this.plain.size === 1) return;
+    const queue = this.plain.get(owner);
+    if (queue === undefined || this.plain.size === 1) return;
     this.plain.delete(owner);
-    this.plain.set(owner, lane);
+    this.plain.set(owner, queue);
   }
 }
 
@@ -96,20 +96,20 @@ export class JobQueue {
     if (this.levels[at]?.priority !== job.priority) this.levels.splice(at, 0, new Level(job.priority));
     const level = this.levels[at]!;
     const isPlain = this.#isPlain(job);
-    const lane = isPlain ? laneIn(level.plain, job.owner) : laneIn(level.special, keyOf(job));
-    if (typeof place === "boolean") lane.listFor(job).add(job, place);
-    else lane.listFor(job).insert(job, place);
-    this.#count(level, lane, isPlain, 1);
+    const queue = isPlain ? queueIn(level.plain, job.owner) : queueIn(level.special, keyOf(job));
+    if (typeof place === "boolean") queue.listFor(job).add(job, place);
+    else queue.listFor(job).insert(job, place);
+    this.#count(level, queue, isPlain, 1);
   }
 
   remove(job: Job): void {
     const at = this.#indexOf(job.priority);
     const level = this.levels[at]!;
     const isPlain = this.#isPlain(job);
-    const lane = (isPlain ? level.plain.get(job.owner) : level.special.get(keyOf(job)))!;
-    lane.listFor(job).remove(job);
-    this.#count(level, lane, isPlain, -1);
-    if (lane.size > 0) return;
+    const queue = (isPlain ? level.plain.get(job.owner) : level.special.get(keyOf(job)))!;
+    queue.listFor(job).remove(job);
+    this.#count(level, queue, isPlain, -1);
+    if (queue.size > 0) return;
     if (isPlain) level.plain.delete(job.owner);
     else level.special.delete(keyOf(job));
     if (level.priority !== 0 && level.plain.size + level.special.size === 0) this.levels.splice(at, 1);
@@ -118,8 +118,8 @@ export class JobQueue {
   /** The job that a new plain one would follow, if its client has at least `count` such jobs with its priority. */
   lastOf(job: Job, count: number): Job | undefined {
     const level = this.levels[this.#indexOf(job.priority)];
-    const lane = level?.priority === job.priority ? level.plain.get(job.owner) : undefined;
-    return lane !== undefined && lane.size >= count ? lane.listFor(job).last : undefined;
+    const queue = level?.priority === job.priority ? level.plain.get(job.owner) : undefined;
+    return queue !== undefined && queue.size >= count ? queue.listFor(job).last : undefined;
   }
 
   /** Counts jobs that have entered or left the pack of a plain job. */
@@ -130,18 +130,18 @@ export class JobQueue {
 
   /** The plain jobs by priority. The queue must not change during the iteration. */
   *plainJobs(): Generator<Job> {
-    for (const { plain } of this.levels) for (const lane of plain.values()) yield* lane;
+    for (const { plain } of this.levels) for (const queue of plain.values()) yield* queue;
   }
 
   /** All jobs by priority. The queue must not change during the iteration. */
   *jobs(): Generator<Job> {
     for (const { special, plain } of this.levels)
-      for (const lanes of [special, plain]) for (const lane of lanes.values()) yield* lane;
+      for (const queues of [special, plain]) for (const queue of queues.values()) yield* queue;
   }
 
-  #count(level: Level, lane: Lane, isPlain: boolean, change: number): void {
+  #count(level: Level, queue: ClientQueue, isPlain: boolean, change: number): void {
     this.size += change;
-    lane.size += change;
+    queue.size += change;
     if (!isPlain) return;
     this.plainCount += change;
     level.plainCount += change;
@@ -159,8 +159,8 @@ export class JobQueue {
   }
 }
 
-function laneIn<K>(lanes: Map<K, Lane>, key: K): Lane {
-  return lanes.get(key) ?? lanes.getOrInsert(key, new Lane());
+function queueIn<K>(queues: Map<K, ClientQueue>, key: K): ClientQueue {
+  return queues.get(key) ?? queues.getOrInsert(key, new ClientQueue());
 }
 
 function keyOf({ owner, cpus, call: { options, file } }: Job): string {

@@ -29,10 +29,10 @@ import { catchStrayErrors } from "./stray-errors.ts";
 /** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
 const STATE_FILE = 3;
 
-let channel: ((message: object) => unknown) | undefined;
+let sendToParent: ((message: object) => unknown) | undefined;
 
 const link = new MessageLink({
-  sendByChannel: message => void channel?.(message),
+  sendByIpc: message => void sendToParent?.(message),
   // The poller runs in the context of whichever task has started it.
   onMessage: message => inEmptyContext(() => receive(message as ToWorker)),
   onDamage() {
@@ -64,7 +64,7 @@ let replayed: Promise<void> | undefined;
 
 /** Turns this process into a worker of its parent. In a bundle, it takes no calls until `replay` has resolved. */
 export function runWorker(replay?: () => Promise<void>): void {
-  channel = parentChannel();
+  sendToParent = parentChannel();
   // Disable `process.send`, so that a module's "ready" message for a process manager does not reach the host.
   process.send = () => true;
   process.on("message", link.receive);

@@ -47,7 +47,7 @@ interface QueuedCall extends RunnableCall {
   /** The index of the task's definition in `Runner.#tasks`. */
   readonly number: number;
   /** See `WorkerState`. */
-  readonly claim: number;
+  readonly ticket: number;
 }
 
 interface RunningCall {
@@ -163,7 +163,7 @@ export class Runner {
       const job = run[at + Run.job]!;
       const number = run[at + Run.task]!;
       const flags = run[at + Run.flags]!;
-      const claim = run[at + Run.claim]!;
+      const ticket = run[at + Run.ticket]!;
       const { task, each } = this.#tasks[number]!;
       // Borrowed refs are enough: the host keeps these objects alive until the job is reported done.
       const results = [refsOf(this.#store).borrowAt(run, at + Run.result)];
@@ -184,15 +184,15 @@ export class Runner {
         isApart: (flags & RunFlag.APART) !== 0,
         isAwaited: (flags & RunFlag.AWAITED) !== 0,
         consumes: (flags & RunFlag.CONSUMES) !== 0,
-        claim,
-        hold: () => (this.#mustKeepApart(call) && this.#state.hold(claim) ? this.#hold() : undefined),
+        ticket,
+        hold: () => (this.#mustKeepApart(call) && this.#state.hold(ticket) ? this.#hold() : undefined),
         mayStart: begin,
         mayFail: begin,
         onStored: outcome => (call.isAwaited ? this.#report(job, outcome) : this.#begun.delete(job)),
         onFailure: this.#reportsErrors ? failure => this.#noteFailure(job, failure) : undefined,
       };
       if (!call.isLight) this.#queue.push(call);
-      else if (this.#state.take(call.claim)) this.#start(call);
+      else if (this.#state.take(call.ticket)) this.#start(call);
     }
     this.#next();
   }
@@ -241,8 +241,8 @@ export class Runner {
     return this.#begun.size <= unstoredResults();
   }
 
-  #mustKeepApart({ isApart, claim }: QueuedCall): boolean {
-    return isApart && !this.#isVacant && this.#state.canReturn(claim);
+  #mustKeepApart({ isApart, ticket }: QueuedCall): boolean {
+    return isApart && !this.#isVacant && this.#state.canReturn(ticket);
   }
 
   // Gives the host time to take a task back. It does not count as blocked meanwhile, so the host sees a queue.
@@ -253,8 +253,8 @@ export class Runner {
     this.#held--;
   }
 
-  #begin({ job, claim, isLight }: QueuedCall): boolean {
-    if (this.#hasEnded || !this.#state.begin(claim)) return false;
+  #begin({ job, ticket, isLight }: QueuedCall): boolean {
+    if (this.#hasEnded || !this.#state.begin(ticket)) return false;
     if (!isLight && this.#running.has(job)) this.#begun.add(job);
     this.#watch();
     return true;
@@ -264,13 +264,13 @@ export class Runner {
     for (;;) {
       const call = this.#takeNext();
       if (call === undefined) break;
-      if (this.#state.take(call.claim)) this.#start(call);
+      if (this.#state.take(call.ticket)) this.#start(call);
     }
     this.#watch();
   }
 
-  #isReturnable({ claim }: QueuedCall): boolean {
-    return this.#state.canReturn(claim) && this.#state.isQueued(claim);
+  #isReturnable({ ticket }: QueuedCall): boolean {
+    return this.#state.canReturn(ticket) && this.#state.isQueued(ticket);
   }
 
   #takeNext(): QueuedCall | undefined {
@@ -282,7 +282,7 @@ export class Runner {
       const [first] = this.#queue;
       if (first === undefined) return undefined;
       const mustWait = first.isAlone ? this.#running.size > 0 : this.#mustKeepApart(first);
-      return mustWait && this.#state.isQueued(first.claim) ? undefined : this.#queue.shift();
+      return mustWait && this.#state.isQueued(first.ticket) ? undefined : this.#queue.shift();
     }
     // If a result is waiting for store space, start a task that may free some.
     const at = this.#isFull ? this.#queue.findIndex(({ consumes, isAlone }) => consumes && !isAlone) : -1;
@@ -308,12 +308,12 @@ export class Runner {
     const known = isUnverified ? undefined : findTask(module, task);
     const found = code ? undefined : (known ?? (await this.#import(number)));
     setRelocation(relocation);
-    // Without a claim, the host cannot take the call back.
-    if (isUnverified && call.claim !== 0 && !this.#verify(module)) {
+    // Without a ticket, the host cannot take the call back.
+    if (isUnverified && call.ticket !== 0 && !this.#verify(module)) {
       this.#send({ stale: module });
     } else if (found instanceof Failure) {
       // A call that was recalled during the import may succeed elsewhere. So may a retry, in a cluster.
-      const isOurs = this.#state.begin(call.claim);
+      const isOurs = this.#state.begin(call.ticket);
       if (isOurs && call.isOnNode && call.mayRetry) outcome = "retry";
       else if (isOurs) this.#reject(call, found);
     } else {
@@ -351,7 +351,7 @@ export class Runner {
     const { job } = call;
     // It may have failed with an uncaught error, or have been taken back and sent again.
     if (this.#running.get(job)?.call !== call) return;
-    if (outcome !== "cancelled" || !this.#state.isRemoved(call.claim)) this.#report(job, outcome);
+    if (outcome !== "cancelled" || !this.#state.isRemoved(call.ticket)) this.#report(job, outcome);
     this.#running.delete(job);
     if (call.isLight) this.#light--;
     if (call.isAlone) this.#isAlone = false;
