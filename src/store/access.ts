@@ -100,6 +100,7 @@ export interface Attachment {
   readonly pendingReads: Pick<PendingReads, "beforeBlocking">;
   readonly spilled: Pick<SpilledObjects, "copyWhenFull">;
   clusterNames: ClusterNames | undefined;
+  staysOpen: boolean;
 }
 
 /** The settings and hooks of this process's attachment to the store. */

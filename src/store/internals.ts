@@ -63,6 +63,8 @@ export class StoreInternals implements RefHome {
   readonly warnings: WriteWarnings;
   /** Set if the store was opened through a connection to a cluster node. */
   clusterNames: ClusterNames | undefined;
+  /** Makes `Store.close` a no-op. */
+  staysOpen = false;
   readonly #wakeLoop: WakeLoop;
   #inspector: Inspector | undefined;
   #node: NodeAccess | undefined;

@@ -748,7 +748,7 @@ export class Store implements Disposable {
    * @example `store.close();`
    */
   close(): void {
-    this.#internals.close();
+    if (!this.#internals.staysOpen) this.#internals.close();
   }
 
   [Symbol.dispose](): void {

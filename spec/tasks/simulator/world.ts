@@ -1,7 +1,7 @@
 /** Runs the scheduler's state machine against simulated workers, a store and another node, on virtual time. */
 
 import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
-import { inlineCallOf } from "../../../src/tasks/scheduler/requirements.ts";
+import { inlineCallOf } from "../../../src/tasks/scheduler/inline-worker.ts";
 import type { Effect, Event } from "../../../src/tasks/state-machine/events.ts";
 import { isFinal, Job, type JobState } from "../../../src/tasks/state-machine/job.ts";
 import { handle } from "../../../src/tasks/state-machine/machine.ts";

@@ -55,7 +55,7 @@ export interface ProxyPool extends PoolClient {
   endActor(actor: ActorAddress): Promise<void>;
 }
 
-const poolOf = ({ store, token }: ActorId) => findPool(store, token) as unknown as ProxyPool;
+const poolOf = ({ store, token }: ActorId) => findPool(store, token) as ProxyPool;
 
 const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
 

@@ -498,9 +498,12 @@ export class TaskHost {
   #route(call: TaskCall, owner: number, parent: number | undefined): void {
     const { placement } = this;
     const isPlaced =
-      call.lacksCode || call.needs !== undefined || call.near !== undefined || !this.scheduler.canRun(call);
+      call.lacksCode ||
+      call.needs !== undefined ||
+      call.near !== undefined ||
+      !this.scheduler.state.canRun(call.options);
     if (placement !== undefined && (isPlaced || placement.isPlacing(owner))) placement.place(call, owner, parent);
-    else this.scheduler.addReceived(call, owner, parent);
+    else this.scheduler.add(call, owner, parent, true);
   }
 
   async #createFor(

@@ -1,9 +1,12 @@
 /** Words the scheduler's decisions for users. */
 
+import { InvalidArgumentError } from "../../base/errors.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledMessage } from "../protocol/failure.ts";
+import { type TaskCall } from "../protocol/task-call.ts";
 import type { Cause, JobFailure } from "../state-machine/events.ts";
 import type { Job } from "../state-machine/job.ts";
+import { type State } from "../state-machine/state.ts";
 import type { Executor } from "./executor.ts";
 
 /** A warning lists at most this many task names in each group. */
@@ -40,6 +43,17 @@ export function failureFor({ call, cancelledBy }: Job, cause: Cause, involved?: 
     default:
       return cause;
   }
+}
+
+/** The error for a call that needs more than the pool has in total. */
+export function shortageError(state: State, { task, options: { cpus, resources } }: TaskCall): InvalidArgumentError {
+  const name = state.resources.lacking(resources);
+  if (name === undefined || !state.canRun({ cpus })) {
+    const what = `task "${task}" needs ${cpus} workers, and the pool has ${state.config.slots}`;
+    return new InvalidArgumentError(what, {}, "open the pool with more workers");
+  }
+  const what = `task "${task}" needs ${resources![name]} of "${name}", and the pool has ${state.resources.totalOf(name)}`;
+  return new InvalidArgumentError(what, {}, "open the pool with more resources");
 }
 
 export function stallWarning(store: string, holders: readonly Job[], queued: readonly Job[], ms: number): string {

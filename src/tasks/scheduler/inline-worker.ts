@@ -9,9 +9,10 @@ import { hasStopHooks, runStopHooks } from "../client/stop-hooks.ts";
 import { findTask, taskConflictOf } from "../client/task.ts";
 import { Failure } from "../protocol/failure.ts";
 import { rejectResults } from "../protocol/reject-results.ts";
-import type { TaskCall } from "../protocol/task-call.ts";
+import { type TaskCall } from "../protocol/task-call.ts";
 import type { Inspection, Outcome } from "../state-machine/events.ts";
-import type { Job } from "../state-machine/job.ts";
+import { type Job } from "../state-machine/job.ts";
+import { type State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_TASK_POLL_MS } from "../timeouts.ts";
 import { Cancellation } from "../worker/cancellation.ts";
@@ -180,4 +181,39 @@ async function importTask(call: TaskCall): Promise<TaskFunction | undefined> {
   // bun-ignore TS100064: a compiled program has already imported its tasks.
   await import(call.module).catch(() => undefined);
   return findTask(call.module, call.task);
+}
+
+/**
+ * Adapts a call to a pool without workers, which starts no further task while one can go on. A call from a task or an
+ * actor (`isNested`) therefore takes no slot, and no call waits for a resource whose holder may be waiting for it.
+ */
+export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, parent: Job | undefined): TaskCall {
+  const isLight = isNested || call.options.cpus === 0;
+  const needsNothing = call.needs === undefined && call.options.resources === undefined;
+  if (needsNothing && call.options.cpus === (isLight ? 0 : undefined)) return call;
+  const { needs, options: given, ...rest } = call;
+  const { cpus: _, resources = {}, ...options } = given;
+  // A generator's reader may be a later task, and any task may be waiting for an actor.
+  const reserves = !call.stream && (!isNested || parent !== undefined);
+  const amounts = Object.entries(reserves ? resources : {})
+    .map(([name, amount]): [string, number] => [name, Math.min(amount, state.resources.totalOf(name))])
+    .filter(([name, amount]) => amount > 0 && !holds(state, parent, name));
+  // Other calls keep their place in the order, and wait for their arguments when it is their turn.
+  const mayBeOvertaken = isLight || amounts.length > 0 || options.priority !== undefined;
+  return {
+    ...rest,
+    ...(needs !== undefined && mayBeOvertaken && { needs }),
+    options: {
+      ...options,
+      ...(isLight && { cpus: 0 }),
+      ...(amounts.length > 0 && { resources: Object.fromEntries(amounts) }),
+    },
+  };
+}
+
+// Whether a job or one of its ancestors has some of a resource.
+function holds({ jobs }: State, first: Job | undefined, name: string): boolean {
+  for (let job = first; job !== undefined; job = jobs.get(job.parent ?? 0))
+    if (Object.hasOwn(job.call.options.resources ?? {}, name)) return true;
+  return false;
 }

@@ -20,12 +20,11 @@ import { State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
 import type { ClusterQueue, Executor } from "./executor.ts";
-import { failureFor, type Involved, stallWarning } from "./explain.ts";
-import { InlineWorker } from "./inline-worker.ts";
+import { failureFor, type Involved, shortageError, stallWarning } from "./explain.ts";
+import { InlineWorker, inlineCallOf } from "./inline-worker.ts";
 import { Inputs, type InputsHost, UNLIMITED } from "./inputs.ts";
 import { PackedCalls } from "./packed-calls.ts";
 import type { Planner } from "./planner.ts";
-import { inlineCallOf, shortageOf } from "./requirements.ts";
 import { TaskHistory } from "./task-history.ts";
 import { type ProcessHost, WorkerProcess } from "./worker-process.ts";
 
@@ -152,26 +151,19 @@ export class Scheduler {
     return (worker && this.#executors.get(worker)?.pid) ?? 0;
   }
 
-  /** Queues a call. `parent` is the job that submitted it. @throws InvalidArgumentError if it can never be run */
-  add(call: TaskCall, owner: number, parent?: number): void {
-    const shortage = shortageOf(this.#state, call);
-    if (this.#inline !== undefined) this.#addInline(call, owner, shortage, false);
-    else if (shortage === undefined) this.#submit(call, owner, parent);
+  /**
+   * Queues a call. `parent` is the job that submitted it. `isReceived` says that it arrived in a message, which in a pool
+   * without workers only actors send.
+   *
+   * @throws InvalidArgumentError if it can never be run
+   */
+  add(call: TaskCall, owner: number, parent?: number, isReceived = false): void {
+    if (this.#inline !== undefined) this.#addInline(call, owner, isReceived);
+    else if (this.#state.canRun(call.options)) this.#submit(call, owner, parent);
     else {
       this.#dropArguments(call, false);
-      throw shortage;
+      throw shortageError(this.#state, call);
     }
-  }
-
-  /** Like `add`, for a call that arrived in a message. In a pool without workers, only actors send those. */
-  addReceived(call: TaskCall, owner: number, parent: number | undefined): void {
-    if (this.#inline === undefined) this.add(call, owner, parent);
-    else this.#addInline(call, owner, shortageOf(this.#state, call), true);
-  }
-
-  /** Whether the pool has enough workers and resources in total to ever run this call. */
-  canRun(call: Pick<TaskCall, "task" | "options">): boolean {
-    return shortageOf(this.#state, call) === undefined;
   }
 
   /** Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. */
@@ -303,10 +295,10 @@ export class Scheduler {
     return job.state === "away";
   }
 
-  #addInline(call: TaskCall, owner: number, shortage: Error | undefined, isFromActor: boolean): void {
-    if (shortage !== undefined && !this.#warned.has(call.task)) {
+  #addInline(call: TaskCall, owner: number, isFromActor: boolean): void {
+    if (!this.#state.canRun(call.options) && !this.#warned.has(call.task)) {
       this.#warned.add(call.task);
-      const text = shortage.message.replace(call.task, withoutFingerprints);
+      const text = shortageError(this.#state, call).message.replace(call.task, withoutFingerprints);
       process.emitWarning(`${text} It runs anyway, because the pool has no workers.`, "PlasmidWarning");
     }
     const parent = isFromActor ? undefined : this.#inline!.caller;

@@ -18,6 +18,11 @@ export class Resources {
     return this.#totals.get(name) ?? 0;
   }
 
+  /** The name of a resource of which the pool has less than these amounts in total, if any. */
+  lacking(amounts: Amounts | undefined): string | undefined {
+    return amounts && Object.keys(amounts).find(name => amounts[name]! > this.totalOf(name));
+  }
+
   fits({ call: { options } }: Job): boolean {
     if (options.resources === undefined) return true;
     const fits = ([name, amount]: [string, number]) =>

@@ -96,6 +96,11 @@ export class State {
     return slots;
   }
 
+  /** Whether the pool has enough slots and resources in total to ever run a call. */
+  canRun({ cpus = 1, resources }: { cpus?: number | undefined; resources?: Amounts }): boolean {
+    return (cpus <= this.config.slots || this.config.isInline) && this.resources.lacking(resources) === undefined;
+  }
+
   /**
    * The only way to change a job's state. For "assigned", set `job.worker` first. For `place`, see `JobQueue.add`.
    *

@@ -119,7 +119,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
   // The store is shared by all tasks in this process, so a task's `using` block must not close it.
-  store.close = () => undefined;
+  attachmentOf(store).staysOpen = true;
   if (settings.forwardsLines) forward = forwardLines(send);
   pool = new LinkedPool(store, settings, send);
   enterPool(pool);
