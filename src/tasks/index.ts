@@ -25,10 +25,9 @@ export {
   type TaskOptions,
   task,
 } from "./client/task.ts";
-export type { WorkerRange } from "./client/worker-range.ts";
 export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 export { LinkedPool } from "./link/linked-pool.ts";
-export { Pool, type PoolOptions } from "./pool.ts";
+export { Pool, type PoolOptions, type WorkerRange } from "./pool.ts";
 export {
   ActorDiedError,
   ActorNameTakenError,

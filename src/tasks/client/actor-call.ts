@@ -5,8 +5,7 @@ import { whenAborted } from "../../base/race.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { pendingOf } from "../../store/access.ts";
-import { cancelledCall } from "../protocol/failure.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
+import { cancelledCall, rejectResults } from "../protocol/failure.ts";
 import type { PoolClient } from "./client.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 

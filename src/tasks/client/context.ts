@@ -43,11 +43,7 @@ export function currentJob(): number | undefined {
  * Creates the context of a call. This is a separate function so that the context's closures cannot capture the call's
  * arguments or result. Timers and promises started by the call may retain the context indefinitely.
  */
-export function contextOf(
-  task: string,
-  job: number | undefined,
-  cancellation: { readonly signal: AbortSignal },
-): JobContext {
+export function contextOf(task: string, job: number | undefined, cancellation: Cancellation): JobContext {
   return {
     get task() {
       return withoutFingerprints(task);
@@ -61,4 +57,25 @@ export function contextOf(
 
 export function runInContext<T>(context: JobContext, work: () => T): T {
   return running.run(context, work);
+}
+
+/** A lazily created AbortController, because most tasks never use their signal. */
+export class Cancellation {
+  #controller: AbortController | undefined;
+  #isAborted = false;
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#isAborted) this.#controller.abort();
+    return this.#controller.signal;
+  }
+
+  get isAborted(): boolean {
+    return this.#isAborted;
+  }
+
+  abort(): void {
+    this.#isAborted = true;
+    this.#controller?.abort();
+  }
 }

@@ -12,8 +12,7 @@ import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ListSource } from "../protocol/arguments.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
-import { ChunkCopies } from "./chunk-copies.ts";
-import { type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
+import { ChunkCopies, type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
 
 /** Options of `map`. */

@@ -2,8 +2,8 @@ import { checkInteger, showValue } from "../../base/arguments.ts";
 import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { type Duration, parseDuration } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import type { JobOptions } from "../protocol/messages.ts";
-import { checkRef } from "../protocol/ref-words.ts";
 import { retriesOf, type SubmitOptions, type TaskSettings } from "./task.ts";
 
 /** Rounds a timeout up to whole ms. Returns undefined if it is too long for a timer. @throws InvalidArgumentError */
@@ -23,6 +23,13 @@ export function checkResources(resources: unknown): void {
 export function checkSignal(signal: unknown): void {
   if (signal === undefined || signal instanceof AbortSignal) return;
   throw new InvalidArgumentError("signal is not an AbortSignal", {}, "pass the `signal` of an AbortController");
+}
+
+/** Validates a user-supplied ref. `what` names it in the error. @throws InvalidArgumentError */
+export function checkRef(ref: unknown, what: string): asserts ref is ObjectRef {
+  if (isRef(ref)) return;
+  const found = ref === null || typeof ref !== "object" ? String(ref) : `a ${ref.constructor?.name ?? "object"}`;
+  throw new InvalidArgumentError(`${what} is ${found}`, {}, "pass a ref; for a stream, pass its `done`");
 }
 
 /** Shared by all calls with default options, to save an allocation per queued task. */

@@ -2,7 +2,7 @@ import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
 import { isInProcess } from "../../native/backend.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -11,21 +11,19 @@ import { Child, type WorkerSettings } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { cancelledCall, Failure } from "../protocol/failure.ts";
-import type {
-  ActorDetails,
-  ActorInfo,
-  ActorSource,
-  ActorTraits,
-  FromClient,
-  FromWorker,
-  WorkerReports,
+import { cancelledCall, Failure, rejectResults } from "../protocol/failure.ts";
+import {
+  type ActorDetails,
+  type ActorInfo,
+  type ActorSource,
+  type ActorTraits,
+  type FromClient,
+  type FromWorker,
+  type WorkerReports,
+  wordsOf,
 } from "../protocol/messages.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { InlineActor } from "./inline-actor.ts";
-import { type Call, PendingCalls } from "./pending-calls.ts";
 
 /** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
 const MAX_UNSENT = 256;
@@ -46,6 +44,51 @@ export interface ActorProcesses extends WorkerSettings {
 
 /** An actor's process, or its in-process stand-in. */
 export type ActorProcess = Child | InlineActor;
+
+interface Call {
+  readonly number: number;
+  readonly method: string;
+  readonly args: ObjectRef;
+  readonly result: ObjectRef;
+  isCancelled: boolean;
+}
+
+/** The unfinished calls of an actor, in order. */
+class PendingCalls {
+  readonly #byNumber = new Map<number, Call>();
+  /** Exists only from a cancellation until the actor is idle. One signal or deadline can cancel all calls at once. */
+  #byResult: Map<string, Call> | undefined;
+
+  get size(): number {
+    return this.#byNumber.size;
+  }
+
+  add(call: Call): void {
+    this.#byNumber.set(call.number, call);
+    this.#byResult?.set(idText(call.result), call);
+  }
+
+  find(result: ObjectRef): Call | undefined {
+    if (this.size === 0) return undefined;
+    this.#byResult ??= new Map(this.#byNumber.values().map(call => [idText(call.result), call]));
+    return this.#byResult.get(idText(result));
+  }
+
+  take(number: number): Call | undefined {
+    const call = this.#byNumber.get(number);
+    this.#byNumber.delete(number);
+    if (this.size === 0) this.#byResult = undefined;
+    else if (call !== undefined) this.#byResult?.delete(idText(call.result));
+    return call;
+  }
+
+  takeAll(): Call[] {
+    const calls = [...this.#byNumber.values()];
+    this.#byNumber.clear();
+    this.#byResult = undefined;
+    return calls;
+  }
+}
 
 /** Manages one actor's process and its pending calls. */
 export class ActorHost {

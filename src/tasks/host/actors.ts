@@ -8,9 +8,8 @@ import type { FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
-import { nameTakenError } from "../protocol/failure.ts";
+import { nameTakenError, rejectResults } from "../protocol/failure.ts";
 import type { ActorInfo, ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
 import {
   ActorHost,

@@ -13,7 +13,7 @@ import type { Progress } from "../client/progress.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import { hasYielded } from "../protocol/arguments.ts";
-import { Failure, failureOf, requestFailure } from "../protocol/failure.ts";
+import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import {
   type ActorAddress,
   type ActorInfo,
@@ -28,7 +28,6 @@ import {
   type SubmitMessage,
   type Welcome,
 } from "../protocol/messages.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { type FinishedTask, traceOf } from "../protocol/trace.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";

@@ -6,6 +6,7 @@ import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
+import { checkRef } from "../client/submit-options.ts";
 import { taskLoadCount } from "../client/task.ts";
 import {
   type ActorAddress,
@@ -16,8 +17,8 @@ import {
   type SubmitMessage,
   sentOptions,
   type Welcome,
+  wordsOf,
 } from "../protocol/messages.ts";
-import { checkRef, wordsOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { Request } from "./request.ts";
 

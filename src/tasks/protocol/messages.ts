@@ -3,7 +3,7 @@
  * process or over a connection to a server. Arguments and results travel through the store.
  */
 
-import { REF_WORDS } from "../../native/ref-id.ts";
+import { REF_WORDS, type RefId } from "../../native/ref-id.ts";
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
@@ -45,6 +45,10 @@ export function isResubmittable({ idempotent, retries }: JobOptions): boolean {
 
 /** A ref in a JSON message. `wordsOf` creates it, and `refAt` reads it. */
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];
+
+export function wordsOf({ slot, a, b, c, d }: RefId): RefWords {
+  return [slot, a, b, c, d];
+}
 
 /**
  * Calls packed into a flat array, because serializing an object per call would take longer than a short task.

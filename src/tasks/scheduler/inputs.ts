@@ -3,7 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
+import { wordsOf } from "../protocol/messages.ts";
 import type { Event } from "../state-machine/events.ts";
 import { type Input, isOnWorker, type Job, NO_INPUTS } from "../state-machine/job.ts";
 

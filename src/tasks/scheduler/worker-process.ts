@@ -5,17 +5,18 @@ import type { ServedCode } from "../code/served-code.ts";
 import type { Child } from "../process/child.ts";
 import type { SpawnedWorker } from "../process/spawn-worker.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
-import type {
-  FromClient,
-  NamedTask,
-  OpenMessage,
-  RefWords,
-  Stamp,
-  ToWorker,
-  WorkerReports,
+import {
+  type FromClient,
+  type NamedTask,
+  type OpenMessage,
+  REPORT_WORDS,
+  type RefWords,
+  RunFlag,
+  type Stamp,
+  type ToWorker,
+  type WorkerReports,
+  wordsOf,
 } from "../protocol/messages.ts";
-import { REPORT_WORDS, RunFlag } from "../protocol/messages.ts";
-import { wordsOf } from "../protocol/ref-words.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { WorkerState } from "../protocol/worker-state.ts";
 import { isCancelled } from "../state-machine/cancel.ts";

@@ -4,17 +4,15 @@ import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { contextOf, runInContext } from "../client/context.ts";
+import { type Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
 import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
-import { type Failure, failureOf } from "../protocol/failure.ts";
+import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import { retryDelay } from "../protocol/pacing.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
 import type { Outcome } from "../state-machine/events.ts";
-import { isAborted } from "./cancellation.ts";
 import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
 import { isIterator, sendStream } from "./send-stream.ts";
 
@@ -58,7 +56,7 @@ export async function runCall(
   store: Store,
   call: RunnableCall,
   defined: TaskFunction | undefined,
-  cancellation: { readonly signal: AbortSignal },
+  cancellation: Cancellation,
 ): Promise<Outcome> {
   const { mayRetry, each } = call;
   let options = defined?.options;
@@ -69,7 +67,7 @@ export async function runCall(
     });
   } catch (error) {
     // If the task was cancelled or recalled, assume that this caused the error.
-    if (isAborted(cancellation) || call.mayFail?.() === false) return "cancelled";
+    if (cancellation.isAborted || call.mayFail?.() === false) return "cancelled";
     let reason = error;
     try {
       if (mayRetry && !each && options?.retryOn?.(error) === true) return "retry";
@@ -97,7 +95,7 @@ async function callFunction(
   store: Store,
   runnable: RunnableCall,
   defined: TaskFunction | undefined,
-  cancellation: { readonly signal: AbortSignal },
+  cancellation: Cancellation,
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
   const { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
@@ -117,7 +115,7 @@ async function callFunction(
     if (held === undefined) break;
     await held;
   }
-  if (isAborted(cancellation) || mayStart?.() === false) return undefined;
+  if (cancellation.isAborted || mayStart?.() === false) return undefined;
   const isList = results.length > 1 || (!each && options.returns === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];

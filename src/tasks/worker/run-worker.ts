@@ -1,13 +1,17 @@
 /** The life of a worker or actor process: it opens the pool's store and runs the calls sent by the host. */
 
 import { closeSync } from "node:fs";
+import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { findEmptyContext, inEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { mapFile } from "../../runtime/ffi.ts";
+import { resolveFrom, runtimeFlags } from "../../runtime/process.ts";
 import { parentChannel } from "../../runtime/subprocess.ts";
 import { attachmentOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
+import { watchBlocking } from "../../store/wait/thread-waits.ts";
+import { currentJob } from "../client/context.ts";
 import "../client/names.ts";
 import { defaultMode, watchProxies } from "../../gc/thread.ts";
 import { proxyCounts } from "../client/actor-proxy.ts";
@@ -15,16 +19,21 @@ import { enterPool } from "../client/current.ts";
 import { hasStopHooks, runStopHooks, whenStopHookExists } from "../client/stop-hooks.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
 import { MessageLink } from "../protocol/message-link.ts";
-import type { FromWorker, Inherited, OpenMessage, ToClient, ToWorker, WorkerCommands } from "../protocol/messages.ts";
+import {
+  type FromWorker,
+  type Inherited,
+  type OpenMessage,
+  TASK_PROTOCOL,
+  type ToClient,
+  type ToWorker,
+  type WorkerCommands,
+} from "../protocol/messages.ts";
 import { WorkerStateView } from "../protocol/worker-state.ts";
-import { WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
+import { BLOCKED_REPORT_DELAY_MS, WORKER_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import { ActorRunner } from "./actor-runner.ts";
 import { forwardLines, type LineListener, prefixConsole, writeSynchronously } from "./console.ts";
-import { inherit } from "./inherit.ts";
 import { discardHeldErrors } from "./replay.ts";
-import { reportBlocking } from "./report-blocking.ts";
 import { Runner } from "./runner.ts";
-import { catchStrayErrors } from "./stray-errors.ts";
 
 /** The inherited descriptor of the `WorkerState` file. Actor processes have none. */
 const STATE_FILE = 3;
@@ -123,14 +132,21 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   if (settings.forwardsLines) forward = forwardLines(send);
   pool = new LinkedPool(store, settings, send);
   enterPool(pool);
-  reportBlocking(send, () => {
-    pool.flush();
-    runner?.flush();
-  });
+  // While `getSync` blocks this thread, on any store, the host starts another worker: the awaited object may come from a
+  // task that is still queued.
+  watchBlocking({ delayMs: BLOCKED_REPORT_DELAY_MS, onChange: onBlocking });
   send({ ready: true });
   const waiting = early;
   early = undefined;
   if (!isStopping) for (const message of waiting) receive(message);
+}
+
+function onBlocking(isBlocked: boolean): void {
+  if (isBlocked) {
+    pool.flush();
+    runner?.flush();
+  }
+  send({ isBlocked });
 }
 
 function attachLink(file: number): void {
@@ -142,16 +158,7 @@ const dispatch = dispatcher<WorkerCommands, [], ToClient>({
   open: ({ open, inherited }) => void start(open, inherited),
   run: message => {
     if (runner === undefined) {
-      const { origin, forwardsLines: reportsErrors = false, isNode, takesBack, workers } = settings;
-      const sharers = takesBack ? workers : 0;
-      runner = new Runner(store, send, {
-        state: new WorkerStateView(STATE_FILE),
-        origin,
-        reportsErrors,
-        isNode,
-        sharers,
-        onIdle,
-      });
+      runner = new Runner(store, settings, new WorkerStateView(STATE_FILE), send, onIdle);
       catchStrayErrors(runner);
     }
     runner.add(message);
@@ -188,4 +195,49 @@ function openStore({ store: name, directory, code, polling }: OpenMessage): Stor
     console.error((error as Error).message);
     process.exit(1);
   }
+}
+
+/** Replays the host's startup: runs its preloads, then changes to its working directory. */
+async function inherit(inherited: Inherited): Promise<void> {
+  const { preloads, cwd, bunOptions, protocol = TASK_PROTOCOL, sharesPackage } = inherited;
+  if (protocol !== TASK_PROTOCOL) {
+    console.error(
+      `This bundle uses task protocol ${TASK_PROTOCOL}, but its host uses ${protocol}. Use one release for both.`,
+    );
+    process.exit(1);
+  }
+  if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
+  if (sharesPackage)
+    (require("../../runtime/share-package.ts") as typeof import("../../runtime/share-package.ts")).sharePackage(
+      PACKAGE_ROOT,
+    );
+  const start = process.cwd();
+  for (const preload of preloads) {
+    try {
+      // bun-ignore TS100064: the workers of a compiled program get no preloads here.
+      await import(resolveFrom(preload, start));
+    } catch (error) {
+      // Only warn: a preload that listens on a port or uses bun:test fails in a worker, and tasks rarely need it.
+      const advice = "Skip what only the application needs if process.env.PLASMID_TASK_WORKER is set.";
+      process.emitWarning(`The preload ${preload} failed in a worker: ${error}\n${advice}`, "PlasmidWarning");
+    }
+  }
+  if (cwd !== undefined) process.chdir(cwd);
+}
+
+/**
+ * Keeps an uncaught exception or unhandled rejection from failing other tasks than the one that caused it. That task
+ * may have finished long ago. The application's own handlers and flags take precedence.
+ */
+function catchStrayErrors(runner: Runner): void {
+  process.on("uncaughtException", error => {
+    if (process.listenerCount("uncaughtException") > 1) return;
+    console.error(error);
+    // Before 1.5, Bun does not restore the context of a rejection, so its task is unknown.
+    if (!runner.survives(error, currentJob())) process.exit(1);
+  });
+  if (/--unhandled-rejections[= ](warn|none)/.test(runtimeFlags())) return;
+  process.on("unhandledRejection", error => {
+    if (process.listenerCount("unhandledRejection") === 1) process.emit("uncaughtException", error as Error);
+  });
 }

@@ -4,13 +4,15 @@ import { refAt } from "../../object/ref.ts";
 import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
+import { Cancellation } from "../client/context.ts";
 import { findTask, type Task, taskConflictOf } from "../client/task.ts";
 import { isPending } from "../protocol/arguments.ts";
 import { setRelocation } from "../protocol/definitions.ts";
-import { type ErrorText, errorTextOf, Failure } from "../protocol/failure.ts";
+import { type ErrorText, errorTextOf, Failure, rejectResults } from "../protocol/failure.ts";
 import {
   type FromWorker,
   type NamedTask,
+  type OpenMessage,
   REPORT_WORDS,
   Run,
   RunFlag,
@@ -18,11 +20,9 @@ import {
   type WorkerCommands,
 } from "../protocol/messages.ts";
 import { aheadAfter } from "../protocol/pacing.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
 import type { WorkerStateView } from "../protocol/worker-state.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { IDLE_TASK_POLL_MS, MEMORY_SAMPLE_INTERVAL_MS, TASK_REPORT_DELAY_MS } from "../timeouts.ts";
-import { Cancellation } from "./cancellation.ts";
 import { largeResultBytes, unstoredResults, watchSpace } from "./fulfil.ts";
 import { importModule } from "./import-module.ts";
 import { privateMemory } from "./private-memory.ts";
@@ -35,6 +35,8 @@ const MAX_UNSTORED = 8;
 const BATCH_SHARE = 1 / 16;
 
 const NOT_DEFINED = "does not define it. Define tasks at the top of their module";
+
+type Send = (message: FromWorker) => void;
 
 interface QueuedCall extends RunnableCall {
   readonly job: number;
@@ -60,31 +62,17 @@ interface RunningCall {
   error: ErrorText | undefined;
 }
 
-export interface RunnerSettings {
-  readonly state: WorkerStateView;
-  /** See `OpenMessage`. */
-  readonly origin: number;
-  /** Whether to tell the host why tasks have failed. */
-  readonly reportsErrors: boolean;
-  readonly isNode: boolean;
-  /** The number of workers in the pool, or 0 if the host does not take back queued tasks on request. */
-  readonly sharers: number;
-  /** Called when a task that arrived alone has finished. */
-  readonly onIdle: () => void;
-}
-
 /**
  * Runs a worker's tasks one at a time. The next can start while one waits for its arguments or for space, and, unless it
  * is `APART`, while a function waits.
  */
 export class Runner {
   readonly #store: Store;
-  readonly #send: (message: FromWorker) => void;
+  readonly #send: Send;
   readonly #state: WorkerStateView;
   /** The host's start time on this process's monotonic clock. */
   readonly #origin: number;
-  readonly #reportsErrors: boolean;
-  readonly #isNode: boolean;
+  readonly #open: OpenMessage;
   readonly #onIdle: () => void;
   /** Whether the last message had one task, and found this worker idle. */
   #wasLone = false;
@@ -134,15 +122,16 @@ export class Runner {
   #hasEnded = false;
   #timer: Timeout | undefined;
 
-  constructor(store: Store, send: (message: FromWorker) => void, settings: RunnerSettings) {
-    const { state, origin, reportsErrors, isNode, sharers, onIdle } = settings;
+  /** `onIdle` is called when a task that arrived alone has finished. */
+  constructor(store: Store, open: OpenMessage, state: WorkerStateView, send: Send, onIdle: () => void) {
     this.#onIdle = onIdle;
     this.#store = store;
     this.#send = send;
     this.#state = state;
-    this.#origin = origin - performance.timeOrigin;
-    this.#reportsErrors = reportsErrors;
-    this.#isNode = isNode;
+    this.#origin = open.origin - performance.timeOrigin;
+    this.#open = open;
+    // Unlimited if the host does not take back queued tasks on request.
+    const sharers = open.takesBack ? open.workers : 0;
     this.#maxBatchBytes = (BATCH_SHARE * attachmentOf(store).segment.capacityMiB * 2 ** 20) / sharers;
     threadWaits.onChange = () => this.#watch();
     watchSpace(isFull => {
@@ -177,7 +166,7 @@ export class Runner {
         args: refsOf(this.#store).borrowAt(run, at + Run.args),
         results,
         mayRetry: (flags & RunFlag.RETRY) !== 0,
-        isOnNode: this.#isNode,
+        isOnNode: this.#open.isNode,
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,
         isLight: (flags & RunFlag.LIGHT) !== 0,
         isAlone: (flags & RunFlag.ALONE) !== 0,
@@ -189,7 +178,7 @@ export class Runner {
         mayStart: begin,
         mayFail: begin,
         onStored: outcome => (call.isAwaited ? this.#report(job, outcome) : this.#begun.delete(job)),
-        onFailure: this.#reportsErrors ? failure => this.#noteFailure(job, failure) : undefined,
+        onFailure: this.#open.forwardsLines ? failure => this.#noteFailure(job, failure) : undefined,
       };
       if (!call.isLight) this.#queue.push(call);
       else if (this.#state.take(call.ticket)) this.#start(call);

@@ -4,8 +4,7 @@ import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { ownTurn, whenReturned } from "../client/returned.ts";
 import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
-import { failureOf } from "../protocol/failure.ts";
-import { rejectResults } from "../protocol/reject-results.ts";
+import { failureOf, rejectResults } from "../protocol/failure.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { fulfilWhenFits, type PendingResults, putWhenFits } from "./fulfil.ts";
 
