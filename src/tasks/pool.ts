@@ -26,10 +26,9 @@ import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 import { POOL_DEFAULTS } from "./process/child.ts";
 import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
-import { TaskQueueFullError } from "./protocol/errors.ts";
 import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
 import type { TaskCall } from "./protocol/task-call.ts";
-import { type TraceEvent, traceOf } from "./protocol/trace.ts";
+import { type TraceEvent } from "./protocol/trace.ts";
 import { stopReplay } from "./worker/replay.ts";
 
 const MAX_WORKERS = 1000;
@@ -121,7 +120,8 @@ const SELF = 0;
 export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly store: Store;
   readonly workers: number;
-  readonly #limit: number;
+  /** @internal */
+  protected override readonly isHost = true;
   readonly #host: TaskHost;
   readonly #bar: ProgressBar | undefined;
   readonly #leave: () => void;
@@ -138,24 +138,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     super();
     // Loaded late, so that the workers load meanwhile. They import this file too, and never need a host.
     const { TaskHost } = require("./host/task-host.ts") as typeof import("./host/task-host.ts");
-    const { min: minWorkers, max: workers, ...idle } = range;
-    const { queue = 100_000, resources = {}, maxTasksPerWorker, code = false } = options;
-    const maxMemory = maxMemoryOf(options);
-    this.#limit = queue;
+    const { min: minWorkers, max: workers, idleMs } = range;
+    const { queue = 100_000, resources, maxTasksPerWorker, code } = options;
+    this.queueLimit = queue;
     this.store = store;
     this.workers = workers;
-    this.#host = new TaskHost(store, {
-      workers,
-      minWorkers,
-      ...idle,
-      directory,
-      inlineStore: store,
-      resources,
-      code,
-      spawned,
-      ...(maxTasksPerWorker !== undefined && { maxTasksPerWorker }),
-      ...(maxMemory !== undefined && { maxMemory }),
-    });
+    const limits = { workers, minWorkers, idleMs, resources, maxTasksPerWorker, maxMemory: maxMemoryOf(options) };
+    this.#host = new TaskHost(store, { ...limits, directory, inlineStore: store, code, spawned });
     this.#host.onEnd = () => this.wake(1);
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
@@ -238,8 +227,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal */
-  protected get isQueueFull(): boolean {
-    return this.#jobCount >= this.#limit + this.allowance && !this.#isClosed;
+  protected get unfinishedCount(): number {
+    return this.#host.scheduler.state.topLevelCount;
   }
 
   /**
@@ -271,7 +260,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * @example `await Bun.write("trace.json", JSON.stringify(pool.trace()));`
    */
   trace(): TraceEvent[] {
-    return traceOf(this.#host.history);
+    return this.#host.scheduler.history.trace;
   }
 
   /** @internal See `Actor.create`. */
@@ -325,6 +314,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 
   async #stop(): Promise<void> {
     this.#isClosed = true;
+    this.queueLimit = Infinity;
     this.#leave();
     this.#unregister();
     this.#bar?.end();
@@ -340,11 +330,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal */
-  protected override get isHost(): boolean {
-    return true;
-  }
-
-  /** @internal */
   protected add(call: TaskCall): void {
     this.#host.scheduler.add(call, SELF);
   }
@@ -352,16 +337,6 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal */
   flush(): void {
     this.#host.scheduler.dispatch();
-  }
-
-  /** @internal */
-  protected override checkSpace(): void {
-    this.checkOpen();
-    if (this.#jobCount >= this.#limit + this.allowance) throw new TaskQueueFullError(this.#limit);
-  }
-
-  get #jobCount(): number {
-    return this.#host.scheduler.ownCount;
   }
 
   /** @internal */

@@ -46,7 +46,7 @@ export class Recomputer {
   constructor(parts: RecomputerParts) {
     this.#parts = parts;
     // With `resubmits`, a stopping host leaves unfinished results pending, and the next server recomputes them.
-    this.#client = parts.host.connect({ send: () => undefined, resubmits: true });
+    this.#client = parts.host.clients.add({ send: () => undefined, resubmits: true });
   }
 
   get isBusy(): boolean {

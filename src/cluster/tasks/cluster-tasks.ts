@@ -140,7 +140,7 @@ export class ClusterTasks implements Placement {
   onEnd(job: Job, isKept: boolean): void {
     if (this.#queue.has(job)) this.#queue.emit({ type: "closed", job, isKept });
     // A subtask may have been submitted, and granted to another node, after its client had gone.
-    if (job.parent !== undefined && this.#parts.host.hasEnded(job.owner)) this.onDisconnect(job.owner);
+    if (job.parent !== undefined && this.#parts.host.clients.hasEnded(job.owner)) this.onDisconnect(job.owner);
   }
 
   onDisconnect(owner: number): void {

@@ -171,7 +171,7 @@ export class Guests {
 
   #ownerFor(client: GuestClient): number {
     return this.#clients.getOrInsertComputed(client, () =>
-      this.#parts.host.connect({
+      this.#parts.host.clients.add({
         send: message => "printed" in message && this.#emit({ type: "printed", client, lines: message }),
         onEnd: job => this.#onEnd(job),
         onFetchError: ({ call }, error) => {

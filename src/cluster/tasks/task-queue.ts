@@ -245,7 +245,7 @@ export class TaskQueue implements ClusterQueue {
           this.emit({ type: "submit", job: effect.job, node: node.number });
         break;
       case "print":
-        host.print(effect.client, effect.lines);
+        host.clients.send(effect.client, effect.lines);
         break;
       case "disconnect":
         this.guests.disconnect(effect.client);

@@ -1,4 +1,3 @@
-import { traceOf } from "../../tasks/protocol/trace.ts";
 import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../../tasks/scheduler/task-journal.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { notFound } from "../http/http-error.ts";
@@ -48,7 +47,8 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
     about: "The last 10,000 tasks in the format of Chrome's trace viewer.",
     access: "read",
     answers: RESPONSES,
-    handle: ({ context, path, response }) => sendJson(response, 200, traceOf(context.tasks.of(path.store!).history)),
+    handle: ({ context, path, response }) =>
+      sendJson(response, 200, context.tasks.of(path.store!).scheduler.history.trace),
   },
   {
     method: "GET",

@@ -71,7 +71,7 @@ export class ServedTasks {
       isNode: cluster !== undefined,
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
-      ...(workerMemory !== undefined && { maxMemory: workerMemory }),
+      maxMemory: workerMemory,
       code: allowCode,
       forwardsLines: true,
       ownsResults: true,
@@ -80,7 +80,7 @@ export class ServedTasks {
       // A cache is served to be inspected, so its workers start only on demand.
       const minWorkers = cacheNameOf(name) === undefined ? settings.minWorkers : 0;
       const host = new TaskHost(stores.get(name), { ...options, minWorkers });
-      host.scheduler.history.journal = new TaskJournal(host.history.origin);
+      host.scheduler.history.journal = new TaskJournal(host.scheduler.history.origin);
       this.#hosts.set(name, host);
     }
   }
@@ -157,7 +157,7 @@ export class ServedTasks {
     const outbox = new ClientOutbox(connection);
     this.#outboxes.add(outbox);
     const { send } = outbox;
-    const owner = host.connect({ send, resubmits: RESUBMITS_HEADER in request.headers, executable });
+    const owner = host.clients.add({ send, resubmits: RESUBMITS_HEADER in request.headers, executable });
     const isJoining = host.welcome.isNode && this.#cluster === undefined;
     connection.write(jsonLineOf({ ...host.welcome, ...(isJoining && { isJoining }) } satisfies Welcome));
     const receive = (message: unknown) => {

@@ -9,6 +9,7 @@ import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { freeArguments, type ListSource } from "../protocol/arguments.ts";
+import { TaskQueueFullError } from "../protocol/errors.ts";
 import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
 import { type ActorAddress, type JobOptions, wordsOf } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -84,8 +85,13 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal The number of workers on other nodes, which `map` also keeps busy. */
   protected otherWorkers = 0;
-  /** @internal How many calls the queue accepts beyond its limit for now. */
-  protected allowance = 0;
+  /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
+  protected readonly isHost: boolean = false;
+  /**
+   * @internal The option `queue`. A closed pool has no limit, so that calls fail instead of waiting. Nor has a task,
+   * which counts toward the limit itself, and so could deadlock.
+   */
+  protected queueLimit = Infinity;
   /** @internal */
   protected readonly shutdown = new Shutdown();
 
@@ -95,6 +101,8 @@ export abstract class PoolClient implements TaskPool {
   /** All delayed calls that have not been cancelled, each with a function that ends its wait for space. */
   readonly #unsent = new Map<DelayedCall, () => void>();
   readonly #signals = new Signals(this);
+  /** How many calls the queue accepts beyond its limit for now. */
+  #allowance = 0;
   /** `submitAsync` calls waiting for space in the queue. */
   readonly #waiting: (() => void)[] = [];
 
@@ -109,18 +117,22 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Passes on the batched calls now, instead of in the next microtask. */
   abstract flush(): void;
 
-  /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
-  protected get isHost(): boolean {
-    return false;
+  /** @internal The number of calls that count toward `queueLimit`. */
+  protected abstract readonly unfinishedCount: number;
+
+  get #isQueueFull(): boolean {
+    return this.unfinishedCount >= this.queueLimit + this.#allowance;
   }
 
-  /** @internal @throws TaskQueueFullError */
-  protected checkSpace(): void {}
+  #checkSpace(): void {
+    this.checkOpen();
+    if (this.#isQueueFull) throw new TaskQueueFullError(this.queueLimit);
+  }
 
   /** @internal See `Task.submit`. */
   submit(task: Task, args: readonly unknown[], options: SubmitOptions = {}): RefsOfCall {
     this.shutdown.checkAccepts(this);
-    this.checkSpace();
+    this.#checkSpace();
     const list = this.#listOf(task)(args);
     const send = this.#prepare({ task, args, list, options, each: false });
     return send(this.isHost ? valuesOf(this.store).writer.put(list, undefined, true) : this.store.put(list));
@@ -129,7 +141,7 @@ export abstract class PoolClient implements TaskPool {
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
     this.shutdown.checkAccepts(this);
-    if (!this.isQueueFull) this.checkSpace();
+    if (!this.#isQueueFull) this.#checkSpace();
     return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, each: false });
   }
 
@@ -138,7 +150,7 @@ export abstract class PoolClient implements TaskPool {
     const { codec, writer } = valuesOf(this.store);
     const { list } = call;
     call.stopped?.throwIfAborted();
-    if (this.isQueueFull) {
+    if (this.#isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
       const snapshotted = {
         ...call,
@@ -147,7 +159,7 @@ export abstract class PoolClient implements TaskPool {
       };
       return this.shutdown.track(this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted)));
     }
-    this.checkSpace();
+    this.#checkSpace();
     const send = this.#prepare(call);
     if (isRef(list)) return send(list);
     // If the store is full, wait: space becomes free as other tasks finish.
@@ -158,7 +170,7 @@ export abstract class PoolClient implements TaskPool {
     if (!(storedArgs instanceof Promise)) return send(storedArgs);
     const sent = storedArgs.then(stored =>
       this.#whenQueueHasSpace(() => {
-        this.checkSpace();
+        this.#checkSpace();
         return send(stored);
       }),
     );
@@ -168,7 +180,7 @@ export abstract class PoolClient implements TaskPool {
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
     try {
       // Recheck after waking, because another call may have filled the queue again.
-      while (this.isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
+      while (this.#isQueueFull) await new Promise<void>(resolve => this.#waiting.push(resolve));
       return await submit();
     } catch (error) {
       // The call failed without using its place in the queue, so wake the next waiter.
@@ -179,7 +191,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal The host holds queued tasks back until their consumers are submitted, so those must find room. */
   protected allow(count: number): void {
-    this.allowance = count;
+    this.#allowance = count;
     this.wake(count);
   }
 
@@ -311,9 +323,6 @@ export abstract class PoolClient implements TaskPool {
   openGate(gate: ObjectRef, shouldContinue: boolean): void {
     openGate(this.store, gate, shouldContinue);
   }
-
-  /** @internal Whether `submitAsync` must wait. False once the pool is closed, so the call fails instead. */
-  protected abstract get isQueueFull(): boolean;
 
   /**
    * Cancels a task, whose result becomes a TaskCancelledError. A queued task never runs. A running task has its signal

@@ -45,6 +45,8 @@ const AHEAD_MS = 10;
 const BYTES_PER_MS = 2 ** 26;
 /** The weight of the newest sample in the moving average of the time per chunk. */
 const SMOOTHING = 0.1;
+/** The fraction of free store space that zero-copy results may hold. */
+const VIEW_SHARE = 0.25;
 
 /** The pool operations that `map` needs. */
 export interface MapPool {
@@ -123,11 +125,11 @@ export function checkMap(items: unknown, options: MapOptions | undefined): MapSe
 class RunningChunks {
   readonly #pool: MapPool;
   readonly #stopped: AbortController;
-  readonly #reader: ResultReader;
   /** The unread results, with the index of each chunk. */
   readonly #running = new Map<ObjectRef, number>();
   readonly #results: unknown[][] = [];
   readonly #aheadMs: number;
+  #viewBytesLeft: number;
   #meanMs = AHEAD_MS;
   #lastReadAt = now();
   #isReading = false;
@@ -141,7 +143,7 @@ class RunningChunks {
   constructor(pool: MapPool, stopped: AbortController, freeBytes: number) {
     this.#pool = pool;
     this.#stopped = stopped;
-    this.#reader = new ResultReader(pool.store, freeBytes);
+    this.#viewBytesLeft = freeBytes * VIEW_SHARE;
     this.#aheadMs = Math.min(AHEAD_MS, freeBytes / BYTES_PER_MS);
   }
 
@@ -213,31 +215,17 @@ class RunningChunks {
       const index = this.#running.get(result);
       if (index === undefined) return;
       this.#running.delete(result);
-      this.#results[index] = (await this.#reader.read(result)) as unknown[];
+      this.#results[index] = (await this.#read(result)) as unknown[];
       const time = now();
       this.#meanMs += (time - this.#lastReadAt - this.#meanMs) * SMOOTHING;
       this.#lastReadAt = time;
     }
   }
-}
 
-/** The fraction of free store space that zero-copy results may hold. */
-const VIEW_SHARE = 0.25;
-
-/** Reads the results of a `map`: zero-copy until a byte budget is spent, then as copies, so the store cannot fill. */
-class ResultReader {
-  readonly #store: Store;
-  #viewBytesLeft: number;
-
-  constructor(store: Store, freeBytes: number) {
-    this.#store = store;
-    this.#viewBytesLeft = freeBytes * VIEW_SHARE;
-  }
-
-  /** Reads a result and disposes its ref. @throws (rejects) the errors of `Store.get` */
-  async read(ref: ObjectRef): Promise<unknown> {
+  // Reads a result and disposes its ref. Once the budget for views is spent it copies, so that the store cannot fill.
+  async #read(ref: ObjectRef): Promise<unknown> {
     using result = ref;
-    const store = this.#store;
+    const { store } = this.#pool;
     if (!store.contains(result)) await store.wait([result]);
     const small = valuesOf(store).resolver.peekSmall(result);
     if (small !== undefined) return small.value;

@@ -37,13 +37,15 @@ export class Clients {
     this.#jobs = jobs;
   }
 
+  /** Registers a client and returns its number. */
   add(client: Client): number {
     this.#entries.set(++this.#lastNumber, { client, ended: 0, failed: 0, running: 0 });
     return this.#lastNumber;
   }
 
-  has(owner: number): boolean {
-    return this.#entries.has(owner);
+  /** Whether this client has disconnected. */
+  hasEnded(owner: number): boolean {
+    return owner !== 0 && !this.#entries.has(owner);
   }
 
   executableOf(owner: number): ClientExecutable | undefined {

@@ -22,14 +22,12 @@ import {
   type ActorSource,
   type ClientRequests,
   type FromClient,
-  type Printed,
   type RefWords,
   receivedOptions,
   type SubmitMessage,
   type Welcome,
 } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
-import { type FinishedTask, traceOf } from "../protocol/trace.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
@@ -54,7 +52,7 @@ export interface HostOptions extends SchedulerOptions {
   /** Whether the host is a cluster node. Default: false. */
   readonly isNode?: boolean;
   /** Whether arguments and results may contain serialized functions. Default: false. */
-  readonly code?: boolean;
+  readonly code?: boolean | undefined;
 }
 
 /** The status of an unfinished task. */
@@ -135,30 +133,19 @@ export class TaskHost {
   readonly scheduler: Scheduler;
   #placement: Placement | undefined;
   readonly #actors: Actors;
-  readonly #clients = new Clients(() => this.scheduler.jobs);
-  readonly #origin = Date.now();
+  readonly clients = new Clients(() => this.scheduler.jobs);
   /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
   readonly #released: ObjectRef[] | undefined;
   observer: CallObserver | undefined;
   /** Called whenever a job finishes. */
   onEnd: () => void = () => undefined;
   /** Lets a client exceed its `queue` option by `count` calls. */
-  onAllowance = (owner: number, count: number): unknown => this.#clients.allow(owner, count);
+  onAllowance = (owner: number, count: number): unknown => this.clients.allow(owner, count);
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
-    const {
-      workers,
-      directory,
-      inlineStore,
-      served,
-      isNode = false,
-      code = false,
-      forwardsLines = false,
-      ownsResults = false,
-      ...limits
-    } = options;
+    const { workers, directory, inlineStore, served, isNode = false, code = false, forwardsLines = false } = options;
     this.#store = store;
     this.#gate = gateOf(store);
     this.#served = served;
@@ -167,7 +154,7 @@ export class TaskHost {
       open: {
         store: store.name,
         directory,
-        origin: this.#origin,
+        origin: Date.now(),
         parent: process.pid,
         code,
         gc: attachmentOf(store).gc.mode,
@@ -188,9 +175,9 @@ export class TaskHost {
       if ("printed" in message) this.#onPrinted(message, owner);
       else this.receive(message, child, "createActor" in message ? owner : 0, file);
     });
-    this.#released = ownsResults ? [] : undefined;
+    this.#released = options.ownsResults ? [] : undefined;
     this.#actors.onResult = result => this.release(result);
-    this.scheduler = new Scheduler(store, settings, limits, {
+    this.scheduler = new Scheduler(store, settings, options, {
       onRequest: (message, worker) =>
         "printed" in message ? this.#onPrinted(message) : this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
@@ -199,7 +186,7 @@ export class TaskHost {
         job.parent === undefined &&
         (job.call.isGuest === true || job.node !== undefined || this.#willBeResubmitted(job)),
       onAllowance: (owner, count) => this.onAllowance(owner, count),
-      onFetchError: (job, error) => this.#clients.onFetchError(job, error),
+      onFetchError: (job, error) => this.clients.onFetchError(job, error),
       versions: served && {
         code: served,
         setVersion: (call, version) => this.setVersion(call, version),
@@ -251,7 +238,7 @@ export class TaskHost {
     const { scheduler } = this;
     return {
       ...this.progress,
-      workers: [...scheduler.workers].map(({ id, jobs, finishedCount: finished, rss }) => ({
+      workers: [...scheduler.state.workers.values()].map(({ id, jobs, finishedCount: finished, rss }) => ({
         pid: scheduler.pidOf(id),
         tasks: jobs.size,
         finished,
@@ -283,30 +270,15 @@ export class TaskHost {
     return this.scheduler.count === 0 && !this.#actors.hasCalls;
   }
 
-  /** The most recent tasks, and the host's start time in milliseconds since the Unix epoch. */
-  get history(): { origin: number; tasks: FinishedTask[] } {
-    return { origin: this.#origin, tasks: this.scheduler.history.tasks };
-  }
-
-  /** Registers a client and returns its number. */
-  connect(client: Client): number {
-    return this.#clients.add(client);
-  }
-
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
   disconnect(owner: number): void {
     // Its postponed requests go first.
     this.#gate.run(() => {
-      this.#clients.delete(owner);
+      this.clients.delete(owner);
       this.scheduler.cancelAll(owner);
       void this.#actors.endAllOf(owner);
       this.#placement?.onDisconnect(owner);
     });
-  }
-
-  /** Whether this client has disconnected. */
-  hasEnded(owner: number): boolean {
-    return owner !== 0 && !this.#clients.has(owner);
   }
 
   /** Drops the host's ref to a finished call's result. Otherwise an idle server would hold it until the next GC. */
@@ -314,11 +286,6 @@ export class TaskHost {
     // Deferred, because a failure may still be written to the result later in this turn.
     if (this.#released?.push(result) === 1)
       queueMicrotask(() => this.#store.closed || refsOf(this.#store).release(this.#released!.splice(0)));
-  }
-
-  /** Relays console output from a client's tasks or actors to that client. */
-  print(owner: number, lines: Printed): void {
-    this.#clients.send(owner, lines);
   }
 
   cancel(store: Store, result: ObjectRef): void {
@@ -376,7 +343,7 @@ export class TaskHost {
   /** Cancels queued tasks, waits up to `ms` for running ones, then closes the host. */
   async stop(ms: number): Promise<void> {
     this.#draining ??= new WaitGroup();
-    this.#clients.announceStop();
+    this.clients.announceStop();
     this.scheduler.cancelWaiting();
     this.#draining.set(this.scheduler.count);
     await this.#draining.wait(ms);
@@ -402,7 +369,7 @@ export class TaskHost {
       for (; sender.taken < submit.length; sender.taken++) this.#accept(store, submit[sender.taken]!, sender);
       const otherWorkers = this.#placement?.otherWorkers;
       sender.client.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
-      this.#clients.watch();
+      this.clients.watch();
     },
     cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
     gate: ({ gate, goesOn }, store) => this.#openGate(store, gate, goesOn),
@@ -414,7 +381,7 @@ export class TaskHost {
     },
     createActor: ({ createActor }, store, { owner, bundle }) =>
       this.#answer(store, createActor.answer, store => this.#createFor(store, createActor, owner, bundle)),
-    trace: ({ answer }, store) => this.#answer(store, answer, () => traceOf(this.history)),
+    trace: ({ answer }, store) => this.#answer(store, answer, () => this.scheduler.history.trace),
     findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
     listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
     hasTasks: ({ answer }, store, { owner }) =>
@@ -426,13 +393,13 @@ export class TaskHost {
   #onPrinted({ job: number = 0, ...lines }: ClientRequests["printed"], owner = 0): void {
     const job = this.scheduler.jobs.get(number);
     if (job !== undefined) this.scheduler.history.journal?.onPrinted(job, this.scheduler.pidOf(job.worker), lines);
-    this.print(job?.owner ?? owner, lines);
+    this.clients.send(job?.owner ?? owner, lines);
   }
 
   #accept(store: Store, message: SubmitMessage, { owner, bundle }: Sender): void {
     const { args, results, options: sent, parent, needs, near, ...named } = message;
     const options = receivedOptions(sent);
-    const isResubmitted = this.#clients.resubmits(owner, options);
+    const isResubmitted = this.clients.resubmits(owner, options);
     const isTaken = this.#attempt(store, named.task, results, isResubmitted, promised => {
       const bind = (words: RefWords) => refsOf(store).bind(refAt(words));
       const call = {
@@ -449,11 +416,11 @@ export class TaskHost {
       this.observer?.onSubmit(accepted);
       this.#route(accepted, owner, parent);
     });
-    if (!isTaken && parent === undefined) this.#clients.countEnd(owner, true);
+    if (!isTaken && parent === undefined) this.clients.countEnd(owner, true);
   }
 
   #willBeResubmitted({ owner, call }: Job): boolean {
-    return this.#clients.resubmits(owner, call.options) && !hasYielded(this.#store, call);
+    return this.clients.resubmits(owner, call.options) && !hasYielded(this.#store, call);
   }
 
   #openGate(store: Store, text: string, goesOn: boolean): void {
@@ -486,7 +453,7 @@ export class TaskHost {
     }
     if (call.isExact) return { ...call, ...(served.find(call.module, call.version!) ?? { lacksCode: true }) };
     const local = served.admit(call.module);
-    const executable = this.#clients.executableOf(owner);
+    const executable = this.clients.executableOf(owner);
     if (executable === undefined || !served.differsFrom(executable)) return { ...call, ...local };
     const { version } = executable;
     if (this.placement?.hasExecutable(version)) return { ...call, version, isExact: true, lacksCode: true };
@@ -522,7 +489,7 @@ export class TaskHost {
     const served = this.#served;
     if (served === undefined) return module;
     const local = served.admit(module);
-    const executable = this.#clients.executableOf(owner);
+    const executable = this.clients.executableOf(owner);
     if (executable !== undefined && served.differsFrom(executable)) served.checkSupersedes(executable);
     return local.module;
   }
@@ -585,7 +552,7 @@ export class TaskHost {
     this.#draining?.set(this.scheduler.count);
     this.#placement?.onEnd(job, job.hasLeftResults && !this.#willBeResubmitted(job));
     if (!job.call.isGuest) this.observer?.onEnd(job);
-    this.#clients.ended(job);
+    this.clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
   }
 }

@@ -18,7 +18,6 @@ import { type Progress, ProgressBar } from "../client/progress.ts";
 import type { CloseOptions } from "../client/shutdown.ts";
 import { PendingResults } from "../client/signals.ts";
 import { freeArguments } from "../protocol/arguments.ts";
-import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type HostEvents, isResubmittable } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
@@ -52,9 +51,6 @@ export interface ConnectOptions extends OpenOptions {
   signal?: AbortSignal;
 }
 
-/** More calls than a client can make one at a time while a server delays its counts. */
-const AMPLE_QUEUE_ROOM = 1000;
-
 interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | keyof WaitOptions | "socket">> {
   readonly server: ServerAddress;
   readonly reconnectTimeoutMs: number;
@@ -79,7 +75,6 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   #isServerStopping = false;
   /** Why the last attempt to reconnect failed. */
   #connectError: Error | undefined;
-  #jobCount = 0;
   #runningCount = 0;
   #doneCount = 0;
   #failedCount = 0;
@@ -87,6 +82,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   private constructor(link: ServerLink, settings: Settings) {
     super(link.store, link.welcome, message => this.#connection?.write(jsonLineOf(message)));
     this.#settings = settings;
+    this.queueLimit = settings.queue;
     this.#held = new HeldRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
     if (settings.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     this.#flushBeforeBlocking();
@@ -124,21 +120,11 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     return this.#connection !== undefined && !this.#isServerStopping;
   }
 
-  /** @internal */
-  protected override get isQueueFull(): boolean {
-    return this.#jobCount >= this.#settings.queue + this.allowance && !this.#closing.signal.aborted;
-  }
-
-  /** @internal */
-  protected override get hasAmpleQueue(): boolean {
-    return this.#settings.queue - this.#jobCount > AMPLE_QUEUE_ROOM;
-  }
-
   readonly #receive = dispatcher<HostEvents>({
     taken: message => this.onTaken(message),
     ended: ({ ended, failed = 0 }) => {
       this.#countFinished(ended, failed);
-      this.#resubmissions.onEnded(this.store, ended, this.#jobCount === 0);
+      this.#resubmissions.onEnded(this.store, ended, this.unfinishedCount === 0);
     },
     stopping: () => (this.#isServerStopping = true),
     running: ({ running, allowance }) => {
@@ -161,8 +147,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    const running = Math.min(this.#runningCount, this.#jobCount);
-    return { waiting: this.#jobCount - running, running, done: this.#doneCount, failed: this.#failedCount };
+    const running = Math.min(this.#runningCount, this.unfinishedCount);
+    return { waiting: this.unfinishedCount - running, running, done: this.#doneCount, failed: this.#failedCount };
   }
 
   /**
@@ -181,7 +167,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   #countFinished(ended: number, failed: number): void {
-    this.#jobCount -= ended;
+    this.unfinishedCount -= ended;
     this.#doneCount += ended;
     this.#failedCount += failed;
     this.wake(ended);
@@ -209,7 +195,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   async #isIdle(signal: AbortSignal): Promise<boolean> {
     // A stopping server has reported the tasks that it leaves to this client as finished.
-    if (this.#jobCount > 0 || !this.#resubmissions.isEmpty) return false;
+    if (this.unfinishedCount > 0 || !this.#resubmissions.isEmpty) return false;
     try {
       // A result on another node stays pending here until something waits for it.
       await this.store.wait(
@@ -231,6 +217,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.flush();
     const unanswered = hasDrained ? this.takeUnacknowledged() : [];
     this.#closing.abort();
+    this.queueLimit = Infinity;
     this.#bar?.end();
     this.#leave();
     this.#connection?.close();
@@ -252,7 +239,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal */
   protected override add(call: TaskCall): void {
-    this.#jobCount++;
+    this.unfinishedCount++;
     super.add(call);
   }
 
@@ -289,12 +276,6 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     if (this.#closing.signal.aborted) throw new NodeUnavailableError("the pool is closed", context, "connect again");
     if (this.#connection === undefined && this.#settings.reconnectTimeoutMs === 0)
       throw new NodeUnavailableError("the pool's server has stopped", context, "retry once it has restarted");
-  }
-
-  /** @internal */
-  protected override checkSpace(): void {
-    this.checkOpen();
-    if (this.#jobCount >= this.#settings.queue + this.allowance) throw new TaskQueueFullError(this.#settings.queue);
   }
 
   /** @internal */
@@ -360,7 +341,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const held = [...this.#resubmissions.takeAll(store, hasCrashed), ...this.#held.takeAll()];
     for (const request of held) this.#held.add(request);
     // This can be negative, because a stopping server reports the tasks that it leaves to the client as failed.
-    const lost = this.#jobCount - held.filter(({ call }) => call !== undefined).length;
+    const lost = this.unfinishedCount - held.filter(({ call }) => call !== undefined).length;
     this.#runningCount = 0;
     this.allow(0);
     this.#countFinished(lost, lost);

@@ -25,12 +25,17 @@ import type { Request } from "./request.ts";
 /** Maximum calls per message, so that a large batch does not block the host for long. */
 const MAX_CALLS = 1000;
 
+/** More calls than a client can make one at a time while a server delays its counts. */
+const AMPLE_QUEUE_ROOM = 1000;
+
 /**
  * A pool whose host is in another process: a server's pool, or a worker's own pool as its tasks see it.
  *
  * @example `await using pool = await Pool.connect("features");`
  */
 export class LinkedPool extends PoolClient implements ActorPool {
+  /** @internal Only a `ConnectedPool` counts its calls. */
+  protected unfinishedCount = 0;
   #store: Store;
   #welcome: Welcome;
   readonly #send: (message: FromClient) => void;
@@ -68,15 +73,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
     return this.#welcome.workers;
   }
 
-  // Never full: a task waiting for room in the queue could deadlock, because it counts toward the limit itself.
-  /** @internal */
-  protected get isQueueFull(): boolean {
-    return false;
-  }
-
-  /** @internal Whether no call would wait or fail if the counts of finished tasks came late. */
-  protected get hasAmpleQueue(): boolean {
-    return true;
+  // Whether no call would wait or fail if the counts of finished tasks came late.
+  get #hasAmpleQueue(): boolean {
+    return this.queueLimit - this.unfinishedCount > AMPLE_QUEUE_ROOM;
   }
 
   /**
@@ -123,7 +122,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
     const message = {
       callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) },
-      isUnhurried: this.hasAmpleQueue || undefined,
+      isUnhurried: this.#hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });
   }
@@ -206,7 +205,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     for (let at = 0; at < submitted.length; at += MAX_CALLS) {
       const hasNewCode = this.#loadCount !== taskLoadCount() || undefined;
       this.#loadCount = taskLoadCount();
-      const isUnhurried = (submitted.length === 1 && this.hasAmpleQueue) || undefined;
+      const isUnhurried = (submitted.length === 1 && this.#hasAmpleQueue) || undefined;
       this.#send({ submit: submitted.slice(at, at + MAX_CALLS), hasNewCode, isUnhurried });
     }
   }

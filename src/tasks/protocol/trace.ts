@@ -25,16 +25,3 @@ export interface TraceEvent {
   /** Details that the viewer shows for the selected task. */
   readonly args: { readonly failed: boolean };
 }
-
-/** `origin` is the host's start time in milliseconds since the Unix epoch. */
-export function traceOf({ origin, tasks }: { origin: number; tasks: readonly FinishedTask[] }): TraceEvent[] {
-  return tasks.map(({ task, pid, start, duration, hasFailed }) => ({
-    name: task,
-    ph: "X",
-    ts: origin * 1000 + start,
-    dur: duration,
-    pid,
-    tid: pid,
-    args: { failed: hasFailed },
-  }));
-}

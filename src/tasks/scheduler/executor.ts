@@ -1,7 +1,9 @@
+import { type ObjectRef } from "../../object/ref.ts";
 import type { ErrorText } from "../protocol/failure.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
 import type { Event, Inspection } from "../state-machine/events.ts";
 import type { Job } from "../state-machine/job.ts";
+import { type State } from "../state-machine/state.ts";
 
 /**
  * Runs jobs for the scheduler: in a process, in the host's own thread, or anywhere else. It reports through its
@@ -50,4 +52,16 @@ export interface ClusterQueue {
   resume(job: Job): void;
   /** Called when slots may have become free, or jobs have been queued. */
   onDispatch(): void;
+}
+
+/** What the parts of the scheduler use of it. */
+export interface SchedulerView {
+  readonly state: State;
+  /** The number of unfinished calls, including packed ones. */
+  readonly count: number;
+  readonly emit: (event: Event) => void;
+  readonly dispatch: () => void;
+  readonly queue: ClusterQueue | undefined;
+  /** The unfinished job that produces a result, if any. */
+  producerOf(result: ObjectRef): Job | undefined;
 }

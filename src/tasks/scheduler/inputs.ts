@@ -4,35 +4,28 @@ import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/acces
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
 import { wordsOf } from "../protocol/messages.ts";
-import type { Event } from "../state-machine/events.ts";
 import { type Input, isOnWorker, type Job, NO_INPUTS } from "../state-machine/job.ts";
+import { type SchedulerView } from "./executor.ts";
 
 /** The part of the store that the inputs of admitted jobs may take. Their results need the rest. */
 const INPUT_SHARE = 1 / 2;
 
 export const UNLIMITED = { inputs: NO_INPUTS, byteLimit: Number.POSITIVE_INFINITY };
 
-export interface InputsHost {
-  readonly emit: (event: Event) => void;
-  /** The unfinished job that produces a result, if any. */
-  readonly producerOf: (result: ObjectRef) => Job | undefined;
-  readonly onFetchError: (job: Job, error: unknown) => void;
-}
-
 /** Waits for the `needs` of jobs, measures them, and fetches those that are on other nodes. */
 export class Inputs {
   readonly #store: GatedStore;
-  readonly #host: InputsHost;
-  readonly #isNode: boolean;
+  readonly #host: SchedulerView;
+  readonly #onFetchError: (job: Job, error: unknown) => void;
   readonly #waits = new Map<Job, AbortController>();
   /** For each queued job, the jobs that wait for its results. */
   readonly #dependents = new Map<Job, Job[]>();
   /** The `needs` that were complete on another node, and have been lost there. */
   readonly #lost = new WeakSet<ObjectRef>();
 
-  constructor(store: GatedStore, isNode: boolean, host: InputsHost) {
+  constructor(store: GatedStore, host: SchedulerView, onFetchError: (job: Job, error: unknown) => void) {
     this.#store = store;
-    this.#isNode = isNode;
+    this.#onFetchError = onFetchError;
     this.#host = host;
   }
 
@@ -43,7 +36,9 @@ export class Inputs {
     // An argument with a known size is complete on another node.
     const pending = needs.filter((ref, i) => (!sizes[i] || this.#lost.has(ref)) && isPending(this.#store, ref));
     // The store polls each of its waits, so a large graph of queued jobs waits here instead.
-    const producer = pending.map(this.#host.producerOf).find(other => other !== undefined && !isOnWorker(other.state));
+    const producer = pending
+      .map(ref => this.#host.producerOf(ref))
+      .find(other => other !== undefined && !isOnWorker(other.state));
     if (pending.length > 0) job.queuedAt = undefined;
     if (pending.length === 0) {
       this.#report(job);
@@ -86,7 +81,7 @@ export class Inputs {
       await this.#store.wait(refs, { signal: controller.signal });
     } catch (error) {
       // The job goes on, and its worker reports why an argument cannot be read.
-      if (!controller.signal.aborted) this.#host.onFetchError(job, error);
+      if (!controller.signal.aborted) this.#onFetchError(job, error);
     }
     if (controller.signal.aborted) return;
     this.#waits.delete(job);
@@ -106,7 +101,7 @@ export class Inputs {
 
   // Arguments count unless all of them stay in memory. Copies of remote objects do not: a full store drops them first.
   #measure(store: Store, { call: { needs = [], sizes = [] } }: Job): { inputs: readonly Input[]; byteLimit: number } {
-    const hasRemote = this.#isNode && needs.some(ref => !refsOf(store).originOf(ref)?.isHere);
+    const hasRemote = this.#host.state.config.isNode && needs.some(ref => !refsOf(store).originOf(ref)?.isHere);
     if (!hasRemote && !attachmentOf(store).segment.spills) return UNLIMITED;
     const { capacity, spilled } = store.stats();
     if (!hasRemote && spilled === 0) return UNLIMITED;

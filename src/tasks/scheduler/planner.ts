@@ -3,12 +3,9 @@
 import { backoffDelay } from "../../base/backoff.ts";
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import type { ObjectRef } from "../../object/ref.ts";
 import { type GatedStore } from "../../store/access.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
-import type { Event } from "../state-machine/events.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
-import type { State } from "../state-machine/state.ts";
 import {
   BUSY_PLAN_STALL_MS,
   FUTILE_PAUSE_BACKOFF_MS,
@@ -17,7 +14,7 @@ import {
   PLAN_STALL_MS,
   REMOTE_SIZE_INTERVAL_MS,
 } from "../timeouts.ts";
-import type { ClusterQueue } from "./executor.ts";
+import { type SchedulerView } from "./executor.ts";
 import { Plan, Step } from "./plan.ts";
 import { StoredResults } from "./stored-results.ts";
 
@@ -39,19 +36,6 @@ const MAX_WIDENINGS = 32;
 /** After a pass over a whole plan that took longer than `FREE_PASS_MS`, the next waits this many times as long. */
 const PASS_PAUSE = 4;
 const FREE_PASS_MS = 0.5;
-
-export interface PlannerHost {
-  readonly state: State;
-  /** The number of unfinished calls, including packed ones. */
-  readonly count: number;
-  readonly emit: (event: Event) => void;
-  readonly dispatch: () => void;
-  readonly queue: ClusterQueue | undefined;
-  /** The unfinished job that produces a result, if any. */
-  producerOf(result: ObjectRef): Job | undefined;
-  /** Lets a client exceed its `queue` option by `count` calls. */
-  allow(owner: number, count: number): void;
-}
 
 /** What has been learned about the calls of one task. */
 interface Profile {
@@ -92,7 +76,8 @@ class Group {
 type Caller = Pick<Job, "owner" | "parent" | "priority">;
 
 export class Planner {
-  readonly #host: PlannerHost;
+  readonly #host: SchedulerView;
+  readonly #allow: (owner: number, count: number) => void;
   readonly #stored: StoredResults;
   readonly #groups = new Map<number, Group>();
   readonly #steps = new Map<Job, Step>();
@@ -103,7 +88,9 @@ export class Planner {
   #latestBytes = 0;
   #timer: Timeout | undefined;
 
-  constructor(store: GatedStore, host: PlannerHost) {
+  /** `allow` lets a client exceed its `queue` option by `count` calls. */
+  constructor(store: GatedStore, host: SchedulerView, allow: (owner: number, count: number) => void) {
+    this.#allow = allow;
     this.#host = host;
     this.#stored = new StoredResults(store);
   }
@@ -289,7 +276,7 @@ export class Planner {
     plan.isStale = true;
     // The caller may itself be waiting for room in the queue.
     const last = [...group.jobs.values()].at(-1)!;
-    if (latest.parent === undefined) this.#host.allow(latest.owner, stored.roomForCalls(last.call.args));
+    if (latest.parent === undefined) this.#allow(latest.owner, stored.roomForCalls(last.call.args));
   }
 
   #endPause(group: Group): void {
@@ -300,7 +287,7 @@ export class Planner {
     if (isFutile || now() - since >= MAX_PAUSE_MS)
       profile.pauseAt = now() + backoffDelay(FUTILE_PAUSE_BACKOFF_MS, profile.futilePauses++);
     else profile.futilePauses = 0;
-    if (latest.parent === undefined) this.#host.allow(latest.owner, 0);
+    if (latest.parent === undefined) this.#allow(latest.owner, 0);
   }
 
   #poll(): void {

@@ -21,7 +21,7 @@ import { IDLE_WORKER_MS } from "../timeouts.ts";
 import type { ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, shortageError, stallWarning } from "./explain.ts";
 import { InlineWorker, inlineCallOf } from "./inline-worker.ts";
-import { Inputs, type InputsHost, UNLIMITED } from "./inputs.ts";
+import { Inputs, UNLIMITED } from "./inputs.ts";
 import { PackedCalls } from "./packed-calls.ts";
 import type { Planner } from "./planner.ts";
 import { TaskHistory } from "./task-history.ts";
@@ -30,40 +30,44 @@ import { type ProcessHost, WorkerProcess } from "./worker-process.ts";
 /** Once a client has this many jobs queued, its further ones are packed. */
 const PACK_THRESHOLD = 1024;
 
+const loadPlanner = () => require("./planner.ts") as typeof import("./planner.ts");
+
 const DISPATCH: Event = { type: "dispatch" };
 
 /** The options of a pool besides its maximum number of workers. */
 export interface SchedulerOptions {
   /** The number of workers that stay when the pool is idle. Default: all. */
-  readonly minWorkers?: number;
+  readonly minWorkers?: number | undefined;
   /** How long any further worker may be idle, in milliseconds. */
-  readonly idleMs?: number;
+  readonly idleMs?: number | undefined;
   /** The amounts of named resources. */
-  readonly resources?: Readonly<Record<string, number>>;
-  readonly maxTasksPerWorker?: number;
+  readonly resources?: Readonly<Record<string, number>> | undefined;
+  readonly maxTasksPerWorker?: number | undefined;
   /** Limit on a worker's private memory, in bytes. */
-  readonly maxMemory?: number;
+  readonly maxMemory?: number | undefined;
   /** Processes to use for the first workers. The scheduler removes those that it takes from the array. */
   readonly spawned?: SpawnedWorker[];
 }
 
-export interface SchedulerEvents extends Pick<ProcessHost, "onRequest" | "versions">, Pick<InputsHost, "onFetchError"> {
+export interface SchedulerEvents extends Pick<ProcessHost, "onRequest" | "versions"> {
+  readonly onFetchError: (job: Job, error: unknown) => void;
   readonly onEnd: (job: Job) => void;
   /** Whether the host is stopping, and the job will run elsewhere or later with the same arguments and results. */
   readonly isLeftToOwner: (job: Job) => boolean;
-  /** See `PlannerHost.allow`. */
+  /** Lets a client exceed its `queue` option by `count` calls. */
   readonly onAllowance: (owner: number, count: number) => void;
 }
 
 /** Drives the state machine: turns calls into events, and performs the effects. */
 export class Scheduler {
-  readonly history = new TaskHistory();
+  /** For reading only. */
+  readonly state: State;
+  readonly history: TaskHistory;
   /** Set in a cluster. */
   queue: ClusterQueue | undefined;
   readonly #store: GatedStore;
   readonly #settings: WorkerSettings;
   readonly #events: SchedulerEvents;
-  readonly #state: State;
   readonly #inputs: Inputs;
   readonly #spawned: SpawnedWorker[];
   readonly #executors = new WeakMap<Worker, Executor>();
@@ -88,11 +92,12 @@ export class Scheduler {
     this.#store = store;
     this.#settings = settings;
     this.#events = events;
+    this.history = new TaskHistory(settings.open.origin);
     this.#spawned = options.spawned ?? [];
     const isInline = settings.open.workers === 0;
     const slots = isInline ? 1 : settings.open.workers;
     const limits = isInline ? {} : options;
-    this.#state = new State({
+    this.state = new State({
       slots,
       minWorkers: limits.minWorkers ?? slots,
       idleMs: limits.idleMs ?? IDLE_WORKER_MS,
@@ -108,28 +113,18 @@ export class Scheduler {
         : { threshold: PACK_THRESHOLD, create: leader => new PackedCalls(store, leader, this.#index) },
       random: Math.random,
     });
-    const { onFetchError } = events;
-    this.#inputs = new Inputs(store, settings.open.isNode, {
-      emit: this.emit,
-      producerOf: ref => this.producerOf(ref),
-      onFetchError,
-    });
+    this.#inputs = new Inputs(store, this, events.onFetchError);
     this.dispatch();
   }
 
   /** The number of unfinished jobs, including packed ones. */
   get count(): number {
-    return this.#state.jobs.size + this.#state.packedCount;
-  }
-
-  /** The number of unfinished calls that were not submitted by another task. */
-  get ownCount(): number {
-    return this.#state.topLevelCount;
+    return this.state.jobs.size + this.state.packedCount;
   }
 
   /** See `State.jobs`. */
   get jobs(): ReadonlyMap<number, Job> {
-    return this.#state.jobs;
+    return this.state.jobs;
   }
 
   /** All unfinished jobs in the order of submission, for reading only. */
@@ -140,13 +135,9 @@ export class Scheduler {
     }
   }
 
-  get workers(): Iterable<Worker> {
-    return this.#state.workers.values();
-  }
-
   /** The process of the worker with this ID, or 0. */
   pidOf(id: number): number {
-    const worker = this.#state.workers.get(id);
+    const worker = this.state.workers.get(id);
     return (worker && this.#executors.get(worker)?.pid) ?? 0;
   }
 
@@ -158,10 +149,10 @@ export class Scheduler {
    */
   add(call: TaskCall, owner: number, parent?: number, isReceived = false): void {
     if (this.#inline !== undefined) this.#addInline(call, owner, isReceived);
-    else if (this.#state.canRun(call.options)) this.#submit(call, owner, parent);
+    else if (this.state.canRun(call.options)) this.#submit(call, owner, parent);
     else {
       this.#dropArguments(call, false);
-      throw shortageError(this.#state, call);
+      throw shortageError(this.state, call);
     }
   }
 
@@ -183,7 +174,7 @@ export class Scheduler {
   }
 
   #setHostBlocked(isBlocked: boolean): void {
-    for (const worker of this.workers) this.#executors.get(worker)?.setHostBlocked?.(isBlocked);
+    for (const worker of this.state.workers.values()) this.#executors.get(worker)?.setHostBlocked?.(isBlocked);
   }
 
   /** Resolves when the job with this result has ended. */
@@ -246,36 +237,26 @@ export class Scheduler {
   async close(): Promise<void> {
     this.emit({ type: "close" });
     this.#tick?.cancel();
-    await Promise.all([...this.workers].map(worker => this.#executors.get(worker)?.stop()));
+    await Promise.all([...this.state.workers.values()].map(worker => this.#executors.get(worker)?.stop()));
   }
 
   /** Created for the first large result. */
   get planner(): Planner {
-    this.#planner ??= new (require("./planner.ts") as typeof import("./planner.ts")).Planner(this.#store, this);
+    this.#planner ??= new (loadPlanner().Planner)(this.#store, this, this.#events.onAllowance);
     return this.#planner;
-  }
-
-  /** See `PlannerHost`. */
-  allow(owner: number, count: number): void {
-    this.#events.onAllowance(owner, count);
   }
 
   // What the cluster needs to move jobs between nodes, besides `queue` and `emit`.
 
   /** Lets the jobs that need a lost object wait outside the byte budget, which its recomputation may need. */
   awaitLostInputs(isLost: (ref: ObjectRef) => boolean): void {
-    const { throttled, bytes } = this.#state;
+    const { throttled, bytes } = this.state;
     for (const job of [...throttled.plainJobs(), ...bytes.holders]) this.#inputs.checkForLosses(job, isLost);
   }
 
   /** Whether any task is computing, rather than waiting. */
   get isComputing(): boolean {
-    return this.#state.usedSlots > 0;
-  }
-
-  /** For reading only. */
-  get state(): State {
-    return this.#state;
+    return this.state.usedSlots > 0;
   }
 
   /** Creates a job for which the cluster chooses a node. */
@@ -295,21 +276,21 @@ export class Scheduler {
   }
 
   #addInline(call: TaskCall, owner: number, isFromActor: boolean): void {
-    if (!this.#state.canRun(call.options) && !this.#warned.has(call.task)) {
+    if (!this.state.canRun(call.options) && !this.#warned.has(call.task)) {
       this.#warned.add(call.task);
-      const text = shortageError(this.#state, call).message.replace(call.task, withoutFingerprints);
+      const text = shortageError(this.state, call).message.replace(call.task, withoutFingerprints);
       process.emitWarning(`${text} It runs anyway, because the pool has no workers.`, "PlasmidWarning");
     }
     const parent = isFromActor ? undefined : this.#inline!.caller;
     const isNested = isFromActor || taskContext() !== undefined;
-    this.#submit(inlineCallOf(this.#state, call, isNested, parent), owner, parent?.number);
+    this.#submit(inlineCallOf(this.state, call, isNested, parent), owner, parent?.number);
   }
 
   #submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
     if (job.state !== "new" && !isFinal(job.state)) this.#index(job);
-    if (job.state === "ready") job.queuedAt = this.#state.now;
+    if (job.state === "ready") job.queuedAt = this.state.now;
     this.#planner?.onSubmit(job);
     return job;
   }
@@ -320,7 +301,7 @@ export class Scheduler {
 
   // Restores the packed job with this result, if there is one.
   #unpack(result: ObjectRef): void {
-    const leader = this.#state.leaders.values().find(({ pack }) => pack!.has(result));
+    const leader = this.state.leaders.values().find(({ pack }) => pack!.has(result));
     if (leader !== undefined) this.emit({ type: "unpack", job: leader });
   }
 
@@ -355,7 +336,7 @@ export class Scheduler {
   };
 
   #handle(event: Event): void {
-    const effects = handle(this.#state, event, now());
+    const effects = handle(this.state, event, now());
     if (this.#effects !== undefined) {
       for (const effect of effects) this.#effects.push(effect);
     } else if (effects.length > 0) {
@@ -433,7 +414,7 @@ export class Scheduler {
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults, versions };
-    if (this.#state.config.isInline) {
+    if (this.state.config.isInline) {
       this.#inline = new InlineWorker(inlineStore!, open.origin, worker, host);
       this.#executors.set(worker, this.#inline);
       return;
@@ -456,7 +437,7 @@ export class Scheduler {
     const [first] = this.jobs.values();
     if (first !== undefined && isUnusable(this.#store, first.call.args)) {
       // Like callers that wait in the store, these must not wait for results that can never be read.
-      for (const job of this.#state.leaders) this.emit({ type: "unpack", job });
+      for (const job of this.state.leaders) this.emit({ type: "unpack", job });
       for (const { call } of this.jobs.values()) call.onEnd?.();
     }
     this.emit({ type: "tick" });

@@ -1,6 +1,6 @@
 import { Ring } from "../../base/ring.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
-import type { FinishedTask } from "../protocol/trace.ts";
+import { type FinishedTask, type TraceEvent } from "../protocol/trace.ts";
 import type { Job } from "../state-machine/job.ts";
 import type { TaskJournal } from "./task-journal.ts";
 
@@ -15,9 +15,20 @@ export class TaskHistory {
   /** Set by a server. */
   journal: TaskJournal | undefined;
 
+  /** `origin` is the host's start time in milliseconds since the Unix epoch. */
+  constructor(readonly origin: number) {}
+
   /** The most recent runs, oldest first. */
-  get tasks(): FinishedTask[] {
-    return this.#last.toArray();
+  get trace(): TraceEvent[] {
+    return this.#last.toArray().map(({ task, pid, start, duration, hasFailed }) => ({
+      name: task,
+      ph: "X",
+      ts: this.origin * 1000 + start,
+      dur: duration,
+      pid,
+      tid: pid,
+      args: { failed: hasFailed },
+    }));
   }
 
   readonly record = (task: FinishedTask, job: Job, error?: ErrorText): void => {
