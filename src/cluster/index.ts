@@ -1,8 +1,9 @@
 /** Cluster client: read objects stored on other machines as if they were local. */
 
 import { checkOptions, showValue } from "../base/arguments.ts";
-import { FreedError, InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../base/errors.ts";
+import { InvalidArgumentError, NodeUnavailableError } from "../base/errors.ts";
 import { checkShared } from "../native/backend.ts";
+import { isGone } from "../native/failure.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { attachmentOf, nodeAccessOf, refsOf } from "../store/access.ts";
 import { ClusterNames } from "../store/cluster-client/cluster-names.ts";
@@ -84,7 +85,7 @@ export class NodeConnection implements Disposable {
         nodeAccessOf(this.store).prefetch(refsOf(this.store).bind(ref));
       } catch (error) {
         // Any node can free an object at any time. A later get reports that; keep prefetching the rest.
-        if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;
+        if (!isGone(error)) throw error;
       }
     }
   }

@@ -63,7 +63,7 @@ export function failure(
 }
 
 /** Whether a read failed because its object was freed or evicted. */
-export function isGone(error: unknown): boolean {
+export function isGone(error: unknown): error is errors.FreedError | errors.ObjectLostError {
   return error instanceof errors.FreedError || error instanceof errors.ObjectLostError;
 }
 

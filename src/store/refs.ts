@@ -1,7 +1,8 @@
 import { showValue, warnOnce } from "../base/arguments.ts";
-import { FreedError, InvalidArgumentError, ObjectLostError } from "../base/errors.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
+import { isGone } from "../native/failure.ts";
 import { type RefId, writeRef } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";
@@ -111,7 +112,7 @@ export class Refs {
     try {
       return this.bind(ref);
     } catch (error) {
-      if (!(error instanceof FreedError || error instanceof ObjectLostError)) throw error;
+      if (!isGone(error)) throw error;
       return ref;
     }
   }

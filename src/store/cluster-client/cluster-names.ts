@@ -1,11 +1,6 @@
 import { now } from "../../base/clock.ts";
-import {
-  FreedError,
-  ObjectLostError,
-  ObjectNotFoundError,
-  StoreClosedError,
-  TimedOutError,
-} from "../../base/errors.ts";
+import { ObjectNotFoundError, StoreClosedError, TimedOutError } from "../../base/errors.ts";
+import { isGone } from "../../native/failure.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
 import { checkObjectName } from "../name.ts";
 import type { Target } from "../target.ts";
@@ -50,7 +45,7 @@ export class ClusterNames {
         return await this.#store.get(ref, { ...waiting, timeoutMs: timeUntil(deadline) });
       } catch (error) {
         // Retry: the name may have been rebound since the lookup.
-        if (!(error instanceof FreedError || error instanceof ObjectLostError) || last?.equals(ref)) throw error;
+        if (!isGone(error) || last?.equals(ref)) throw error;
         last = ref;
       }
     }

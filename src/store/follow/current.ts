@@ -1,7 +1,8 @@
 import type { Duration } from "../../base/duration.ts";
-import { FreedError, LockTimeoutError, ObjectLostError } from "../../base/errors.ts";
+import { LockTimeoutError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import { isGone } from "../../native/failure.ts";
 import type { RefCalls } from "../../native/ref-calls.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
@@ -146,7 +147,7 @@ export class Current<T = unknown> implements Listener {
       } catch (error) {
         ref[Symbol.dispose]();
         // The version was freed during the read.
-        if (error instanceof FreedError || error instanceof ObjectLostError) continue;
+        if (isGone(error)) continue;
         // Other errors may be transient, so retry this version on the next read.
         if (error instanceof DecodeError) {
           this.#keep(NO_REF, undefined);

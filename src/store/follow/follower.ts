@@ -1,7 +1,6 @@
 import { checkChoice, checkOptionsStrict } from "../../base/arguments.ts";
 import {
   AbortedError,
-  FreedError,
   LockTimeoutError,
   ObjectLostError,
   StoreClosedError,
@@ -10,6 +9,7 @@ import {
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import { isGone } from "../../native/failure.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { countAsWait } from "../wait/thread-waits.ts";
 import { signalOf, type WaitOptions } from "../wait/wait-options.ts";
@@ -39,7 +39,6 @@ const OPTION_NAMES = new OptionNames<FollowOptions>("follow", {
 });
 
 const ENDS = [AbortedError, StoreClosedError, StoreDestroyedError];
-const GONE = [FreedError, ObjectLostError];
 
 const nothing = () => undefined;
 
@@ -179,7 +178,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
       } catch (error) {
         if (ENDS.some(type => error instanceof type)) this.#ended = true;
         // Keep going if the version was replaced or freed during the read.
-        else if (!GONE.some(type => error instanceof type)) throw error;
+        else if (!isGone(error)) throw error;
       }
     }
     this.#end();

@@ -1,6 +1,6 @@
 import { backoffDelay } from "../../base/backoff.ts";
 import { startTimeout } from "../../base/clock.ts";
-import { FreedError, ObjectLostError } from "../../base/errors.ts";
+import { isGone } from "../../native/failure.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { ClusterNames, LocalReader } from "../cluster-client/cluster-names.ts";
 import { NAME_RETRY_BACKOFF_MS } from "../timeouts.ts";
@@ -84,7 +84,7 @@ export class PublishedVersions implements Versions {
           process.emitWarning(text, { code: "PLASMID_NOT_FOLLOWED" });
         }
         // If the version was replaced before it arrived, its successor is already published.
-        const isReplaced = failures === 0 && (error instanceof FreedError || error instanceof ObjectLostError);
+        const isReplaced = failures === 0 && isGone(error);
         const delayMs = isReplaced ? 0 : backoffDelay(NAME_RETRY_BACKOFF_MS, failures);
         await new Promise<void>(resolve => startTimeout(resolve, delayMs).unref());
       }

@@ -1,9 +1,10 @@
 import { now } from "../../base/clock.ts";
-import { FreedError, NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
+import { NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
+import { isGone } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
@@ -98,7 +99,7 @@ export class PartReader {
       // No application code has seen these buffers.
       if (mode !== ReadMode.COPY) for (const { buffers } of leases) releaseLeases(this.#segment, buffers, []);
       for (const ref of refs) ref[Symbol.dispose]();
-      throw error instanceof FreedError || error instanceof ObjectLostError ? this.#lostPart(error) : error;
+      throw isGone(error) ? this.#lostPart(error) : error;
     } finally {
       this.#isReading = false;
     }

@@ -1,6 +1,7 @@
-import { FreedError, ObjectLostError } from "../../base/errors.ts";
+import { ObjectLostError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
+import { isGone } from "../../native/failure.ts";
 import { packRefs, REF_WORDS } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type CachedViews, ViewCache } from "../../object/cached-views.ts";
@@ -135,7 +136,7 @@ export class Resolver {
 
   /** Whether reading `ref` failed with `error` only because it is no longer the object of that name. */
   isSuperseded(error: unknown, name: string, ref: ObjectRef): boolean {
-    return (error instanceof FreedError || error instanceof ObjectLostError) && !this.#refs.lookUp(name)?.equals(ref);
+    return isGone(error) && !this.#refs.lookUp(name)?.equals(ref);
   }
 
   /** Copies a small object to the exchange buffer. Returns its size or a negative `Code` (BAD_NAME for ref strings). */
