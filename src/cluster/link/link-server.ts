@@ -106,7 +106,7 @@ export class LinkServer {
     if (match === null) throw refusal("only nodes of this cluster can use this path");
     const [, node, id, counter, signature] = match as unknown as [string, string, string, string, string];
     const login = this.#logins.find(id);
-    if (login?.node !== node) throw refusal("the session has expired: log in again");
+    if (login?.node !== node) throw refusal("the login has expired: log in again");
     return { login, counter: Number(counter), signature };
   }
 }

@@ -96,7 +96,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
     answer: (_node, _peer, message, { tasks }) => tasks.lineage!.answerUses(tasks.nodeStore!, message),
   },
   ...Object.fromEntries([
-    taskMessage(TaskPath.BATCH, "Accepts claims, grants and reports of tasks from another node."),
+    taskMessage(TaskPath.BATCH, "Accepts bids, grants and reports of tasks from another node."),
     taskMessage(TaskPath.BUNDLE, "Returns a bundle of a task module."),
     taskMessage(TaskPath.PROBE, "Checks whether the calling node can be reached at its address."),
     taskMessage(TaskPath.BYTES, "Returns the sizes of objects."),
@@ -201,7 +201,7 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
     ...POST,
     path: HELLO_PATH,
     about: "Authenticates a peer.",
-    answers: { 200: "a session", 401: "the node does not have the cluster's secret" },
+    answers: { 200: "a login", 401: "the node does not have the cluster's secret" },
     handle: hello,
   },
   ...MESSAGE_ROUTES,
@@ -209,7 +209,7 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
     ...POST,
     path: TUNNEL_PATH,
     about:
-      "Opens a channel that carries another node's signed messages and their replies, until either side closes it.",
+      "Opens a tunnel that carries another node's signed messages and their replies, until either side closes it.",
     answers: {
       101: "signed frames follow, after `Upgrade: plasmid-rpc`",
       200: "signed frames in the body, without Upgrade",
