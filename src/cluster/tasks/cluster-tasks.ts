@@ -93,7 +93,7 @@ export class ClusterTasks implements Placement {
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
-    this.#place(this.#parts.host.scheduler.addAway(call, owner, parent));
+    this.#place(this.#parts.host.scheduler.submit(call, owner, parent, true));
   }
 
   #place(job: Job): void {

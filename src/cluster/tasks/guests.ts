@@ -156,7 +156,7 @@ export class Guests {
   #start(holdings: Holdings): void {
     const { guest, call } = holdings;
     this.#byCall.set(call, holdings);
-    const job = this.#parts.host.scheduler.addGuest(call, this.#ownerFor(guest.client));
+    const job = this.#parts.host.scheduler.submit(call, this.#ownerFor(guest.client));
     this.#emit({ type: "scheduled", guest, job });
     if (isAnnouncedOnYield(guest.grant) && this.#holdings.has(guest)) this.#awaitValue(holdings);
   }

@@ -39,7 +39,7 @@ import { ClientOutbox } from "./client-outbox.ts";
 
 /** Runs clients' tasks, with one TaskHost per served store. */
 export class ServedTasks {
-  readonly #hosts = new Map<string, TaskHost>();
+  readonly hosts = new Map<string, TaskHost>();
   readonly #stores: ServedStores;
   /** Undefined without workers. */
   readonly #code: ServedCode | undefined;
@@ -48,7 +48,8 @@ export class ServedTasks {
   nodeStore: Store | undefined;
   #cluster: ClusterTasks | undefined;
   #taskNode: TaskNode | undefined;
-  #lineage: Lineage | undefined;
+  /** Undefined outside a cluster. */
+  lineage: Lineage | undefined;
   readonly #outboxes = new Set<ClientOutbox>();
   readonly #ending = new AbortController();
 
@@ -81,17 +82,13 @@ export class ServedTasks {
       const minWorkers = cacheNameOf(name) === undefined ? settings.minWorkers : 0;
       const host = new TaskHost(stores.get(name), { ...options, minWorkers });
       host.scheduler.history.journal = new TaskJournal(host.scheduler.history.origin);
-      this.#hosts.set(name, host);
+      this.hosts.set(name, host);
     }
-  }
-
-  get hosts(): ReadonlyMap<string, TaskHost> {
-    return this.#hosts;
   }
 
   /** Returns a store's task host. @throws HttpError if the server runs no tasks for the store */
   of(store: string): TaskHost {
-    const host = this.#hosts.get(store);
+    const host = this.hosts.get(store);
     if (host !== undefined) return host;
     throw new HttpError(404, "ERR_PLASMID_TASKS", `this server runs no tasks for "${store}": start it with --workers`);
   }
@@ -105,12 +102,12 @@ export class ServedTasks {
   join(store: string, node: NodeService, log: ErrorLog): void {
     this.nodeStore = this.#stores.get(store);
     this.#taskNode = new TaskNode(node, log);
-    const host = this.#hosts.get(store);
+    const host = this.hosts.get(store);
     if (host === undefined) return;
-    node.fetcher.receiver.expectsSpace = () => host.scheduler.isComputing;
+    node.fetcher.receiver.expectsSpace = () => host.scheduler.state.usedSlots > 0;
     const parts = { node, store: this.nodeStore, host, code: this.#code!, log };
     this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode);
-    host.placement = this.#cluster;
+    host.join(this.#cluster);
   }
 
   /** Enables recomputing the store's lost results. Call it after `join`. */
@@ -118,12 +115,7 @@ export class ServedTasks {
     const write = (event: string, details?: Record<string, unknown>) => log.write(event, details);
     const file = lineageFileOf(store, directory);
     const parts = { node, store: this.#stores.get(store), log: write, file, maxBytes: lineageMemory };
-    this.#lineage = new Lineage(parts, this.#hosts.get(store), this.#code);
-  }
-
-  /** Undefined outside a cluster. */
-  get lineage(): Lineage | undefined {
-    return this.#lineage;
+    this.lineage = new Lineage(parts, this.hosts.get(store), this.#code);
   }
 
   /** Why the other nodes of the cluster cannot work with this one. */
@@ -183,24 +175,24 @@ export class ServedTasks {
 
   /** The number of unfinished tasks, or 1 if there is none but a report to another node is still under way. */
   get remaining(): number {
-    const count = this.#hosts.values().reduce((sum, { scheduler }) => sum + scheduler.count, 0);
+    const count = this.hosts.values().reduce((sum, { scheduler }) => sum + scheduler.count, 0);
     return Math.max(count, Number(this.#cluster?.isQuiet === false));
   }
 
   get actors(): EndingActor[] {
-    const actors = [...this.#hosts.values()].flatMap(host => host.actors);
+    const actors = [...this.hosts.values()].flatMap(host => host.actors);
     return actors.map(({ id, type, name, isDetached }) => ({ id, type, name, isDetached }));
   }
 
   /** Like `drain`, but also cancels queued tasks, and waits up to `ms` for running ones. */
   async stop(ms: number): Promise<void> {
     const end = now() + ms;
-    this.#lineage?.stopRecomputing();
+    this.lineage?.stopRecomputing();
     this.drain();
-    await Promise.all([...this.#hosts.values()].map(host => host.stop(ms)));
+    await Promise.all([...this.hosts.values()].map(host => host.stop(ms)));
     this.#taskNode?.stop();
     await this.#cluster?.close(end);
-    this.#lineage?.stop();
+    this.lineage?.stop();
     for (const outbox of this.#outboxes) outbox.flush();
     this.#ending.abort();
   }

@@ -225,7 +225,8 @@ export class Actor<C extends ActorType> {
   }
 }
 
-const actors = keptAcrossReloads("actors", () => new Definitions<Actor<ActorType>>());
+/** @internal */
+export const definedActors: Definitions<Actor<ActorType>> = keptAcrossReloads("actors", () => new Definitions());
 
 /**
  * Defines an actor class. Actor processes import the module, so define it at the top level.
@@ -256,13 +257,13 @@ export function actor<C extends ActorType>(
       `write actor(import.meta, "Name", class { … }), or pass module in CommonJS${module ? "" : `. ${BUNDLED_META}`}`,
     );
   }
-  return actors.add(meta, name, type, identity => new Actor<ActorType>(module, identity, type)) as unknown as Actor<C>;
+  return definedActors.add(meta, name, type, identity => new Actor(module, identity, type)) as Actor<C>;
 }
 
 /** @internal Deserializes an actor definition. Encoded data refers to this function by name. */
 export function sentActor(sent: string, key: string): Actor<ActorType> {
   const module = localPathOf(sent);
-  const known = actors.find(module, key);
+  const known = definedActors.find(module, key);
   if (known !== undefined) return known;
   const fail = (): never => {
     const what = `the class of actor "${withoutFingerprints(key)}" is not defined in this process`;
@@ -277,13 +278,4 @@ export function sentActor(sent: string, key: string): Actor<ActorType> {
       }
     },
   );
-}
-
-export function findActorType(module: string, key: string): ActorType | undefined {
-  return actors.find(module, key)?.type;
-}
-
-/** See `Definitions.conflictOf`. */
-export function actorConflictOf(module: string, key: string): string | undefined {
-  return actors.conflictOf(module, key);
 }

@@ -45,3 +45,11 @@ async function countedTurn(): Promise<void> {
   waitingCalls--;
   uncaptured.clear();
 }
+
+export type AnyIterator = AsyncIterator<unknown> | Iterator<unknown>;
+
+/** Whether a value is an iterator, such as a generator. Arrays and Maps have no `next`, so they are plain values. */
+export function isIterator(value: unknown): value is AnyIterator {
+  if (typeof value !== "object" || value === null || typeof (value as AnyIterator).next !== "function") return false;
+  return Symbol.asyncIterator in value || Symbol.iterator in value;
+}

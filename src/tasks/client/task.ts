@@ -278,7 +278,8 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
   }
 }
 
-const tasks = keptAcrossReloads("tasks", () => new Definitions<Task>());
+/** @internal */
+export const definedTasks: Definitions<Task> = keptAcrossReloads("tasks", () => new Definitions());
 
 /** The task functions defined in the current event loop turn, to detect duplicate names. */
 const definedThisTurn = new Map<string, unknown>();
@@ -346,13 +347,13 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
   // A task with the `code` option is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });
   const key = `${module}\n${name}`;
-  if (tasks.isReload(meta, name)) reportReload(meta);
+  if (definedTasks.isReload(meta, name)) reportReload(meta);
   // A duplicate name is an error only within one event loop turn, because a factory may redefine a task later.
   else if (definedThisTurn.has(key) && definedThisTurn.get(key) !== run)
     throw new InvalidArgumentError(`two tasks are named "${name}" in ${module}`, {}, "use a unique name for each");
   if (definedThisTurn.size === 0) startTimeout(() => definedThisTurn.clear(), 0);
   definedThisTurn.set(key, run);
-  return tasks.add(meta, name, run, create);
+  return definedTasks.add(meta, name, run, create);
 }
 
 const DEFAULT_RETRIES = 3;
@@ -378,7 +379,7 @@ export function sentTask({ module: sent, name, options, run, isStream = false }:
   const module = localPathOf(sent);
   if (run !== undefined) return new Task(module, { key: name }, run, options);
   const missing = missingFunction(module, withoutFingerprints(name), isStream);
-  return findTask(module, name) ?? new Task(module, { key: name }, missing, options);
+  return definedTasks.find(module, name) ?? new Task(module, { key: name }, missing, options);
 }
 
 /** Returns a function that throws, for a task whose module is not imported. It is a generator if the task is one. */
@@ -396,18 +397,4 @@ function missingFunction(module: string, name: string, isStream: boolean): () =>
 export function isGenerator(run: unknown): boolean {
   const tag = (run as { [Symbol.toStringTag]?: unknown } | undefined)?.[Symbol.toStringTag];
   return tag === "GeneratorFunction" || tag === "AsyncGeneratorFunction";
-}
-
-/** See `Definitions.loadCount`. */
-export function taskLoadCount(): number {
-  return tasks.loadCount;
-}
-
-export function findTask(module: string, key: string): Task | undefined {
-  return tasks.find(module, key);
-}
-
-/** See `Definitions.conflictOf`. */
-export function taskConflictOf(module: string, key: string): string | undefined {
-  return tasks.conflictOf(module, key);
 }

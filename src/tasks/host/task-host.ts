@@ -18,8 +18,6 @@ import {
   type ActorAddress,
   type ActorInfo,
   type ActorRequest,
-  type ActorRules,
-  type ActorSource,
   type ClientRequests,
   type FromClient,
   type RefWords,
@@ -131,7 +129,8 @@ export class TaskHost {
   readonly #gate: LockGate<Store>;
   readonly #served: ServedCode | undefined;
   readonly scheduler: Scheduler;
-  #placement: Placement | undefined;
+  /** Undefined outside a cluster. */
+  placement: Placement | undefined;
   readonly #actors: Actors;
   readonly clients = new Clients(() => this.scheduler.jobs);
   /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
@@ -190,26 +189,21 @@ export class TaskHost {
       versions: served && {
         code: served,
         setVersion: (call, version) => this.setVersion(call, version),
-        onLacksCode: job => this.#placement!.onLacksCode(job),
+        onLacksCode: job => this.placement!.onLacksCode(job),
       },
     });
     served?.listeners.add(() => this.scheduler.replaceWorkers());
   }
 
-  /** Undefined outside a cluster. */
-  get placement(): Placement | undefined {
-    return this.#placement;
-  }
-
-  set placement(placement: Placement) {
-    this.#placement = placement;
+  /** Routes calls through a cluster from now on. */
+  join(placement: Placement) {
+    this.placement = placement;
     this.#actors.others = placement;
     // Reserve the names of existing actors, because a server accepts clients shortly before it joins its cluster.
-    for (const { name } of this.#actors.reports) if (name !== undefined) void this.#reserveLate(placement, name);
-  }
-
-  async #reserveLate(placement: Placement, name: string): Promise<void> {
-    if (!(await placement.reserveName(name).catch(() => false))) this.loseActorName(name);
+    const reserve = async (name: string) => {
+      if (!(await placement.reserveName(name).catch(() => false))) this.loseActorName(name);
+    };
+    for (const { name } of this.#actors.reports) if (name !== undefined) void reserve(name);
   }
 
   get progress(): Progress {
@@ -258,7 +252,7 @@ export class TaskHost {
       state: reportedStateOf(job),
       pid: scheduler.pidOf(job.worker),
       ageMs: job.queuedAt === undefined ? null : Math.round(time - job.queuedAt),
-      ...(job.node !== undefined && { node: this.#placement!.nameOf(job.node) }),
+      ...(job.node !== undefined && { node: this.placement!.nameOf(job.node) }),
     });
     const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
     for (const job of scheduler.jobs.values()) if (isAssigned(job)) yield reportOf(job);
@@ -277,7 +271,7 @@ export class TaskHost {
       this.clients.delete(owner);
       this.scheduler.cancelAll(owner);
       void this.#actors.endAllOf(owner);
-      this.#placement?.onDisconnect(owner);
+      this.placement?.onDisconnect(owner);
     });
   }
 
@@ -292,15 +286,9 @@ export class TaskHost {
     if (!this.scheduler.cancel(store, result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
   }
 
-  /** Starts an actor with the stored constructor arguments `args`. @throws (rejects) TaskError, InvalidArgumentError */
-  async createActor(
-    store: Store,
-    source: ActorSource,
-    rules: ActorRules,
-    args: ObjectRef,
-    owner: number,
-  ): Promise<ActorId> {
-    return this.#withNode(await this.#actors.create(store, source, rules, args, owner));
+  /** See `Actors.create`. */
+  async createActor(...request: Parameters<Actors["create"]>): Promise<ActorId> {
+    return this.#withNode(await this.#actors.create(...request));
   }
 
   async findActor(name: string): Promise<FoundActor | undefined> {
@@ -352,7 +340,7 @@ export class TaskHost {
 
   async close(): Promise<void> {
     // The dispose methods of actors may still run tasks.
-    this.scheduler.clear();
+    this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
     await this.#actors.endAll(() => this.scheduler.close());
   }
@@ -367,7 +355,7 @@ export class TaskHost {
     submit: ({ submit, hasNewCode }, store, sender) => {
       if (hasNewCode) this.#served?.expire();
       for (; sender.taken < submit.length; sender.taken++) this.#accept(store, submit[sender.taken]!, sender);
-      const otherWorkers = this.#placement?.otherWorkers;
+      const otherWorkers = this.placement?.otherWorkers;
       sender.client.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
       this.clients.watch();
     },
@@ -379,8 +367,8 @@ export class TaskHost {
       );
       client.send({ taken: 1 });
     },
-    createActor: ({ createActor }, store, { owner, bundle }) =>
-      this.#answer(store, createActor.answer, store => this.#createFor(store, createActor, owner, bundle)),
+    createActor: ({ createActor }, store, sender) =>
+      this.#answer(store, createActor.answer, store => this.#createFor(store, createActor, sender)),
     trace: ({ answer }, store) => this.#answer(store, answer, () => this.scheduler.history.trace),
     findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
     listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
@@ -472,12 +460,8 @@ export class TaskHost {
     else this.scheduler.add(call, owner, parent, true);
   }
 
-  async #createFor(
-    store: Store,
-    { module, type, rules, args, parent }: ActorRequest,
-    owner: number,
-    bundle?: string,
-  ): Promise<ActorId> {
+  async #createFor(store: Store, request: ActorRequest, { owner, bundle }: Sender): Promise<ActorId> {
+    const { module, type, rules, args, parent } = request;
     const job = this.scheduler.jobs.get(parent ?? 0);
     // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
     const file = job?.call.file ?? bundle;
@@ -550,7 +534,7 @@ export class TaskHost {
   #ended(job: Job): void {
     this.onEnd();
     this.#draining?.set(this.scheduler.count);
-    this.#placement?.onEnd(job, job.hasLeftResults && !this.#willBeResubmitted(job));
+    this.placement?.onEnd(job, job.hasLeftResults && !this.#willBeResubmitted(job));
     if (!job.call.isGuest) this.observer?.onEnd(job);
     this.clients.ended(job);
     if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);

@@ -7,7 +7,7 @@ import type { ActorId } from "../client/actor-proxy.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentJob } from "../client/context.ts";
 import { checkRef } from "../client/submit-options.ts";
-import { taskLoadCount } from "../client/task.ts";
+import { definedTasks } from "../client/task.ts";
 import {
   type ActorAddress,
   type ActorInfo,
@@ -40,7 +40,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   #welcome: Welcome;
   readonly #send: (message: FromClient) => void;
   #submitted: SubmitMessage[] = [];
-  /** The `taskLoadCount` when calls were last sent. */
+  /** The `Definitions.loadCount` when calls were last sent. */
   #loadCount = 0;
   /** Retains the arguments and results of calls until the host acknowledges them. */
   readonly #unacknowledged: Request[] = [];
@@ -203,8 +203,8 @@ export class LinkedPool extends PoolClient implements ActorPool {
     const submitted = this.#submitted;
     this.#submitted = [];
     for (let at = 0; at < submitted.length; at += MAX_CALLS) {
-      const hasNewCode = this.#loadCount !== taskLoadCount() || undefined;
-      this.#loadCount = taskLoadCount();
+      const hasNewCode = this.#loadCount !== definedTasks.loadCount || undefined;
+      this.#loadCount = definedTasks.loadCount;
       const isUnhurried = (submitted.length === 1 && this.#hasAmpleQueue) || undefined;
       this.#send({ submit: submitted.slice(at, at + MAX_CALLS), hasNewCode, isUnhurried });
     }

@@ -6,7 +6,7 @@ import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { Cancellation, taskContext } from "../client/context.ts";
 import type { TaskFunction } from "../client/sent-functions.ts";
 import { hasStopHooks, runStopHooks } from "../client/stop-hooks.ts";
-import { findTask, taskConflictOf } from "../client/task.ts";
+import { definedTasks } from "../client/task.ts";
 import { Failure, rejectResults } from "../protocol/failure.ts";
 import { type TaskCall } from "../protocol/task-call.ts";
 import type { Inspection, Outcome } from "../state-machine/events.ts";
@@ -129,9 +129,9 @@ export class InlineWorker implements Executor {
 
   async #call(job: Job, attempt: Attempt): Promise<Outcome> {
     const { module, task, code, each, args, results } = job.call;
-    const defined = code ? undefined : (findTask(module, task) ?? (await importTask(job.call)));
+    const defined = code ? undefined : (definedTasks.find(module, task) ?? (await importTask(job.call)));
     if (defined === undefined && !code) {
-      const message = `the module ${module} ${taskConflictOf(module, task) ?? `does not define task "${task}"`}`;
+      const message = `the module ${module} ${definedTasks.conflictOf(module, task) ?? `does not define task "${task}"`}`;
       rejectResults(this.#store, results, new Failure({ kind: "unknown", message, task, pid: this.pid }));
       return "failed";
     }
@@ -178,7 +178,7 @@ export class InlineWorker implements Executor {
 async function importTask(call: TaskCall): Promise<TaskFunction | undefined> {
   // bun-ignore TS100064: a compiled program has already imported its tasks.
   await import(call.module).catch(() => undefined);
-  return findTask(call.module, call.task);
+  return definedTasks.find(call.module, call.task);
 }
 
 /**

@@ -149,7 +149,7 @@ export class Scheduler {
    */
   add(call: TaskCall, owner: number, parent?: number, isReceived = false): void {
     if (this.#inline !== undefined) this.#addInline(call, owner, isReceived);
-    else if (this.state.canRun(call.options)) this.#submit(call, owner, parent);
+    else if (this.state.canRun(call.options)) this.submit(call, owner, parent);
     else {
       this.#dropArguments(call, false);
       throw shortageError(this.state, call);
@@ -228,11 +228,6 @@ export class Scheduler {
     this.emit({ type: "replace", rests: true });
   }
 
-  /** Cancels all tasks like `close`, but still runs later ones. */
-  clear(): void {
-    this.emit({ type: "clear" });
-  }
-
   /** Cancels all jobs and stops the workers. */
   async close(): Promise<void> {
     this.emit({ type: "close" });
@@ -246,27 +241,12 @@ export class Scheduler {
     return this.#planner;
   }
 
-  // What the cluster needs to move jobs between nodes, besides `queue` and `emit`.
+  // What the cluster needs to move jobs between nodes, besides `queue`, `submit` and `emit`.
 
   /** Lets the jobs that need a lost object wait outside the byte budget, which its recomputation may need. */
   awaitLostInputs(isLost: (ref: ObjectRef) => boolean): void {
     const { throttled, bytes } = this.state;
     for (const job of [...throttled.plainJobs(), ...bytes.holders]) this.#inputs.checkForLosses(job, isLost);
-  }
-
-  /** Whether any task is computing, rather than waiting. */
-  get isComputing(): boolean {
-    return this.state.usedSlots > 0;
-  }
-
-  /** Creates a job for which the cluster chooses a node. */
-  addAway(call: TaskCall, owner: number, parent?: number): Job {
-    return this.#submit(call, owner, parent, true);
-  }
-
-  /** Queues a call from another node. */
-  addGuest(call: TaskCall, owner: number): Job {
-    return this.#submit(call, owner);
   }
 
   /** Takes back a job that may have started on another node. Returns true if the caller should place it again. */
@@ -283,10 +263,11 @@ export class Scheduler {
     }
     const parent = isFromActor ? undefined : this.#inline!.caller;
     const isNested = isFromActor || taskContext() !== undefined;
-    this.#submit(inlineCallOf(this.state, call, isNested, parent), owner, parent?.number);
+    this.submit(inlineCallOf(this.state, call, isNested, parent), owner, parent?.number);
   }
 
-  #submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
+  /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
+  submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
     if (job.state !== "new" && !isFinal(job.state)) this.#index(job);

@@ -3,8 +3,9 @@ import { inEmptyContext } from "../../engine/empty-context.ts";
 import { refAt } from "../../object/ref.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { actorConflictOf, actorProcess, findActorType } from "../client/actor.ts";
+import { actorProcess, definedActors } from "../client/actor.ts";
 import { Cancellation } from "../client/context.ts";
+import { isIterator } from "../client/returned.ts";
 import { resolveArguments } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
@@ -13,7 +14,6 @@ import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { importModule } from "./import-module.ts";
 import { outsideReplay } from "./replay.ts";
 import { runCall } from "./run-call.ts";
-import { isIterator } from "./send-stream.ts";
 
 /** Maximum number of finished calls batched into one report. */
 const MAX_UNREPORTED = 256;
@@ -103,16 +103,17 @@ export class ActorRunner {
   async #construct(): Promise<void> {
     const { module, type, file, args, made, isRestart } = this.#message;
     try {
-      if (findActorType(module, type) === undefined) {
+      if (definedActors.find(module, type) === undefined) {
         actorProcess.isImporting = true;
         await importModule(file ?? module).finally(() => (actorProcess.isImporting = false));
       }
-      const Type = findActorType(module, type);
-      if (Type === undefined)
-        throw new Error(
-          `the module ${module} ${actorConflictOf(module, type) ?? `does not define the actor "${type}"`}`,
-        );
-      const object = new Type(...(await this.#resolve(args))) as Instance;
+      const Type = definedActors.find(module, type)?.type;
+      if (Type === undefined) {
+        const why = definedActors.conflictOf(module, type) ?? `does not define the actor "${type}"`;
+        throw new Error(`the module ${module} ${why}`);
+      }
+      const values = await resolveArguments(this.#store, (await this.#store.get(refAt(args))) as unknown[]);
+      const object = new Type(...values) as Instance;
       if (isRestart && typeof object.onRestart === "function") await object.onRestart();
       this.#object = object;
       const traits: ActorTraits = {
@@ -189,9 +190,5 @@ export class ActorRunner {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#send({ called: this.#done.splice(0) });
-  }
-
-  async #resolve(args: CallMessage["args"]): Promise<never[]> {
-    return await resolveArguments(this.#store, (await this.#store.get(refAt(args))) as unknown[]);
   }
 }

@@ -6,7 +6,7 @@ import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
-import { ownTurn, whenReturned } from "../client/returned.ts";
+import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
 import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
@@ -14,7 +14,7 @@ import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
-import { isIterator, sendStream } from "./send-stream.ts";
+import { sendStream } from "./send-stream.ts";
 
 /** A call that a worker, an actor or the host itself runs. */
 export interface RunnableCall {

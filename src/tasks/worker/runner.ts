@@ -5,7 +5,7 @@ import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { Cancellation } from "../client/context.ts";
-import { findTask, type Task, taskConflictOf } from "../client/task.ts";
+import { definedTasks, type Task } from "../client/task.ts";
 import { isPending } from "../protocol/arguments.ts";
 import { setRelocation } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, Failure, rejectResults } from "../protocol/failure.ts";
@@ -294,7 +294,7 @@ export class Runner {
     if (call.isAlone) this.#isAlone = true;
     let outcome: Outcome = "failed";
     const isUnverified = !code && this.#unverified.size > 0 && this.#unverified.has(module);
-    const known = isUnverified ? undefined : findTask(module, task);
+    const known = isUnverified ? undefined : definedTasks.find(module, task);
     const found = code ? undefined : (known ?? (await this.#import(number)));
     setRelocation(relocation);
     // Without a ticket, the host cannot take the call back.
@@ -467,9 +467,9 @@ export class Runner {
     this.#importing.splice(this.#importing.indexOf(number), 1);
     this.#state.importing = this.#importing.at(-1);
     const { pid } = process;
-    const reason = (why === NOT_DEFINED && taskConflictOf(module, task)) || why;
+    const reason = (why === NOT_DEFINED && definedTasks.conflictOf(module, task)) || why;
     const message = `task "${task}" is unknown in process ${pid}: the module ${module} ${reason}`;
-    const found = findTask(module, task);
+    const found = definedTasks.find(module, task);
     if (found !== undefined && why !== NOT_DEFINED) this.#importErrors.set(module, why);
     return found ?? new Failure({ kind: "unknown", message, task, pid });
   }

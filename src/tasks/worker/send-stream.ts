@@ -2,7 +2,7 @@ import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { ownTurn, whenReturned } from "../client/returned.ts";
+import { type AnyIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { MAX_GROUP_LENGTH, type StreamCell } from "../client/stream.ts";
 import { failureOf, rejectResults } from "../protocol/failure.ts";
 import type { Outcome } from "../state-machine/events.ts";
@@ -13,14 +13,6 @@ const GROUP_SHARE = 1 / 32;
 
 /** The smallest possible store capacity. */
 const MIN_CAPACITY = 2 ** 20;
-
-type AnyIterator = AsyncIterator<unknown> | Iterator<unknown>;
-
-/** Whether a value is an iterator, such as a generator. Arrays and Maps have no `next`, so they are plain values. */
-export function isIterator(value: unknown): value is AnyIterator {
-  if (typeof value !== "object" || value === null || typeof (value as AnyIterator).next !== "function") return false;
-  return Symbol.asyncIterator in value || Symbol.iterator in value;
-}
 
 /**
  * Stores a generator's values as a linked list of cells, pausing at gates until the reader catches up. `results` holds
