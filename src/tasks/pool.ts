@@ -28,7 +28,7 @@ import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
 import type { TaskCall } from "./protocol/task-call.ts";
-import { type TraceEvent } from "./protocol/trace.ts";
+import type { TraceEvent } from "./protocol/trace.ts";
 import { stopReplay } from "./worker/replay.ts";
 
 const MAX_WORKERS = 1000;

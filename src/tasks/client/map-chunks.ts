@@ -1,10 +1,10 @@
 import { isTypedArray } from "node:util/types";
 import { isThenable, whenAborted } from "../../base/race.ts";
 import { payloadBytes } from "../../object/item.ts";
-import { type ObjectRef } from "../../object/ref.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import { isImmutable, type Preserved, Snapshot } from "../../object/snapshot.ts";
 import { valuesOf } from "../../store/access.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */

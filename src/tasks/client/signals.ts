@@ -1,7 +1,7 @@
 import { startTimeout } from "../../base/clock.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { pendingOf } from "../../store/access.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { type RefWords, wordsOf } from "../protocol/messages.ts";
 import { ABORT_GRACE_MS } from "../timeouts.ts";
 

@@ -9,7 +9,7 @@ import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ActorOptions } from "../client/actor.ts";
 import type { ActorId } from "../client/actor-proxy.ts";

@@ -10,7 +10,7 @@ import { launchOf } from "../../runtime/launch.ts";
 import { isExecutable, sleepSync } from "../../runtime/process.ts";
 import { type Subprocess, spawnWithIpc } from "../../runtime/subprocess.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
 import {
   type FromWorker,

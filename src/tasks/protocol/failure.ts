@@ -12,11 +12,11 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import { encodableError } from "../../codec/encodable-error.ts";
 import { storedError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
-import { type ObjectRef } from "../../object/ref.ts";
-import { type Snapshot } from "../../object/snapshot.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import type { Snapshot } from "../../object/snapshot.ts";
 import { inspect } from "../../runtime/values.ts";
 import { type GatedStore, gateOf, pendingOf, valuesOf } from "../../store/access.ts";
-import { type Store } from "../../store/store.ts";
+import type { Store } from "../../store/store.ts";
 import { FAILURE_RETRY_MS, FAILURE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import { withoutFingerprints } from "./definitions.ts";
 import {

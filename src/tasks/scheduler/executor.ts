@@ -1,9 +1,9 @@
-import { type ObjectRef } from "../../object/ref.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import type { ErrorText } from "../protocol/failure.ts";
 import type { FinishedTask } from "../protocol/trace.ts";
 import type { Event, Inspection } from "../state-machine/events.ts";
 import type { Job } from "../state-machine/job.ts";
-import { type State } from "../state-machine/state.ts";
+import type { State } from "../state-machine/state.ts";
 
 /**
  * Runs jobs for the scheduler: in a process, in the host's own thread, or anywhere else. It reports through its

@@ -3,10 +3,10 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledMessage } from "../protocol/failure.ts";
-import { type TaskCall } from "../protocol/task-call.ts";
+import type { TaskCall } from "../protocol/task-call.ts";
 import type { Cause, JobFailure } from "../state-machine/events.ts";
 import type { Job } from "../state-machine/job.ts";
-import { type State } from "../state-machine/state.ts";
+import type { State } from "../state-machine/state.ts";
 import type { Executor } from "./executor.ts";
 
 /** A warning lists at most this many task names in each group. */

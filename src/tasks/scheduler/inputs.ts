@@ -5,7 +5,7 @@ import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
 import { wordsOf } from "../protocol/messages.ts";
 import { type Input, isOnWorker, type Job, NO_INPUTS } from "../state-machine/job.ts";
-import { type SchedulerView } from "./executor.ts";
+import type { SchedulerView } from "./executor.ts";
 
 /** The part of the store that the inputs of admitted jobs may take. Their results need the rest. */
 const INPUT_SHARE = 1 / 2;

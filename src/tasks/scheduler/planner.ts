@@ -3,7 +3,7 @@
 import { backoffDelay } from "../../base/backoff.ts";
 import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { type GatedStore } from "../../store/access.ts";
+import type { GatedStore } from "../../store/access.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
 import {
@@ -14,7 +14,7 @@ import {
   PLAN_STALL_MS,
   REMOTE_SIZE_INTERVAL_MS,
 } from "../timeouts.ts";
-import { type SchedulerView } from "./executor.ts";
+import type { SchedulerView } from "./executor.ts";
 import { Plan, Step } from "./plan.ts";
 import { StoredResults } from "./stored-results.ts";
 

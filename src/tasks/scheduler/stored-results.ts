@@ -3,7 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { attachmentOf, type GatedStore, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
-import { type Synchronous } from "../../store/wait/lock-gate.ts";
+import type { Synchronous } from "../../store/wait/lock-gate.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
 import { PLAN_POLL_MS } from "../timeouts.ts";
 import { Step } from "./plan.ts";

@@ -1,6 +1,6 @@
 import { Ring } from "../../base/ring.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
-import { type FinishedTask, type TraceEvent } from "../protocol/trace.ts";
+import type { FinishedTask, TraceEvent } from "../protocol/trace.ts";
 import type { Job } from "../state-machine/job.ts";
 import type { TaskJournal } from "./task-journal.ts";
 

@@ -1,4 +1,4 @@
-import { type ObjectRef } from "../../object/ref.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /**
