@@ -26,9 +26,9 @@ export class StuckLock {
   readonly #owner: number;
   #isStuck = false;
 
-  constructor(store: Store) {
-    const file = readdirSync(directory).find(name => decodeURIComponent(name).startsWith(store.name))!;
-    this.#word = new Int32Array(Bun.mmap(join(directory, file), { size: 4096 }).buffer, LOCK_AT, PROGRESS + 1);
+  constructor(store: Store, storeDirectory = directory) {
+    const file = readdirSync(storeDirectory).find(name => decodeURIComponent(name).startsWith(store.name))!;
+    this.#word = new Int32Array(Bun.mmap(join(storeDirectory, file), { size: 4096 }).buffer, LOCK_AT, PROGRESS + 1);
     this.#owner = store.internals.structures.clientId();
   }
 

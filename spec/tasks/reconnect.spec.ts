@@ -7,6 +7,7 @@ import { Store } from "../../src/index.ts";
 import type { HostReport } from "../../src/tasks/host/task-host.ts";
 import { ActorDiedError, type ConnectOptions, Pool, TaskCancelledError, task } from "../../src/tasks/index.ts";
 import { reportOf, TestCluster } from "../cluster/cluster.ts";
+import { patiently, StuckLock } from "../paused/injector.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { longOnly } from "../support/long-only.ts";
@@ -49,6 +50,19 @@ async function connect(options: ConnectOptions = {}) {
 
 const errorOf = (work: Promise<unknown>) => work.catch(error => error) as Promise<Error>;
 const runsIn = (log: string) => (existsSync(log) ? readFileSync(log, "utf8").length : 0);
+
+test("an idempotent task also runs again if the store's lock is stuck when its server dies", async () => {
+  await using app = await connect({ lockTimeoutMs: 200 });
+  const running = tasks.gatedAgain.submit(app.gate, "first");
+  await app.has(1);
+  const lock = new StuckLock(app.pool.store, app.directory);
+  lock.pause();
+  await app.kill();
+  lock.resume();
+  writeFileSync(app.gate, "");
+  await app.start();
+  expect(await patiently(() => app.pool.get(running, { timeoutMs: 20_000 }))).toBe("first");
+}, 60_000);
 
 test("after kill -9, idempotent tasks run again, the others fail, and new calls wait", async () => {
   await using app = await connect();
