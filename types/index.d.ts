@@ -45,7 +45,7 @@ export declare class AbortedError extends StoreError {
  */
 export declare class AlreadySealedError extends StoreError {
   readonly code: "ERR_PLASMID_ALREADY_SEALED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -61,7 +61,7 @@ export declare class BadNameError extends StoreError {
 /** The file is not a valid store, or its owner, mode or directory is unsafe. Remove it if it does not belong there. */
 export declare class BadSegmentError extends StoreError {
   readonly code: "ERR_PLASMID_BAD_SEGMENT";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -87,7 +87,7 @@ export interface CheckOptions {
 /** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */
 export declare class ClientsFullError extends StoreError {
   readonly code: "ERR_PLASMID_CLIENTS_FULL";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** The store's tables or object payloads are damaged. Run `plasmid fsck`, and put the `damaged` objects again. */
@@ -250,7 +250,7 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
  */
 export declare class DraftBusyError extends StoreError {
   readonly code: "ERR_PLASMID_DRAFT_BUSY";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -343,7 +343,7 @@ export declare class Follower<T = unknown> implements AsyncIterableIterator<T>, 
 /** A forked child used the store of its parent. Open the store again in the child. */
 export declare class ForkedError extends StoreError {
   readonly code: "ERR_PLASMID_FORKED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -357,7 +357,7 @@ export declare class ForkedError extends StoreError {
  */
 export declare class FreedError extends StoreError {
   readonly code: "ERR_PLASMID_FREED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** Reports events that were dropped because the subscriber was too slow. */
@@ -463,7 +463,7 @@ export declare class Lease<T = unknown> implements Disposable {
  */
 export declare class LockTimeoutError extends StoreError {
   readonly code: "ERR_PLASMID_LOCK_TIMEOUT";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -507,7 +507,7 @@ export declare class NodeUnavailableError extends StoreError {
  */
 export declare class NotDraftError extends StoreError {
   readonly code: "ERR_PLASMID_NOT_DRAFT";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -517,7 +517,7 @@ export declare class NotDraftError extends StoreError {
  */
 export declare class NotPinnedError extends StoreError {
   readonly code: "ERR_PLASMID_NOT_PINNED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -531,7 +531,7 @@ export declare class NotPinnedError extends StoreError {
  */
 export declare class NotSealedError extends StoreError {
   readonly code: "ERR_PLASMID_NOT_SEALED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -641,7 +641,7 @@ export declare class ObjectLostError extends StoreError {
  */
 export declare class ObjectNotFoundError extends StoreError {
   readonly code: "ERR_PLASMID_NOT_FOUND";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -922,7 +922,7 @@ export type ReadyCurrent<T = unknown> = Current<T> & {
  */
 export declare class RetiredError extends StoreError {
   readonly code: "ERR_PLASMID_RETIRED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** A size in bytes, or a string such as `"64MiB"`, `"1.5GB"` or `"4096"`. */
@@ -931,7 +931,7 @@ export type Size = number | string;
 /** An object could not be written to disk or read back. No object is lost: check the disk, then retry. */
 export declare class SpillError extends StoreError {
   readonly code: "ERR_PLASMID_SPILL";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** Where a full store spills objects to disk. */
@@ -960,7 +960,7 @@ export interface SpillOptions {
  */
 export declare class SpillOptionsError extends StoreError {
   readonly code: "ERR_PLASMID_SPILL_OPTIONS";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -1375,7 +1375,7 @@ export declare class Store implements Disposable {
  */
 export declare class StoreClosedError extends StoreError {
   readonly code: "ERR_PLASMID_CLOSED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /**
@@ -1390,7 +1390,7 @@ export declare class StoreClosedError extends StoreError {
  */
 export declare class StoreDestroyedError extends StoreError {
   readonly code: "ERR_PLASMID_DESTROYED";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** Base class of errors from store operations. */
@@ -1443,7 +1443,7 @@ export declare class StoreFullError extends StoreError {
  */
 export declare class StoreNotFoundError extends StoreError {
   readonly code: "ERR_PLASMID_NO_STORE";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes. */
@@ -1587,7 +1587,7 @@ export declare class Subscription implements AsyncIterableIterator<StoreEvent>, 
 /** This `Store` has reached its limit of 1,024 subscriptions. Close some, or let readers share one. */
 export declare class SubscriptionsFullError extends StoreError {
   readonly code: "ERR_PLASMID_SUBSCRIPTIONS_FULL";
-  constructor(what: string, context?: FailureContext);
+  constructor(what: string, context?: FailureContext, advice?: string);
 }
 
 /** A system call failed. The message names the call and the reason. */

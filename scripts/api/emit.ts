@@ -66,6 +66,7 @@ function read(directory: string, entries: readonly Entry[]): Declarations {
   const pathOf = (source: string) => join(directory, source.replace(/\.ts$/, ".d.ts"));
   const options: ts.CompilerOptions = { noLib: true, types: [], target: ts.ScriptTarget.ESNext };
   const host = ts.createCompilerHost(options, true);
+  host.readFile = path => expandErrorClasses(readFileSync(path, "utf8"));
   host.resolveModuleNameLiterals = (names, importer) =>
     names.map(({ text }) => {
       if (!text.startsWith(".")) return { resolvedModule: undefined };
@@ -86,4 +87,13 @@ function read(directory: string, entries: readonly Entry[]): Declarations {
       return path.startsWith("..") ? undefined : path.replace(/\.d\.ts$/, ".ts");
     },
   };
+}
+
+/** Declares the errors that extend `withCode(…)` as plain classes, which read better in editors and in the reference. */
+function expandErrorClasses(declarations: string): string {
+  return declarations.replaceAll(/class (\w+) extends \1_base \{/g, (whole, name) => {
+    const code = new RegExp(`const ${name}_base: CodedErrorClass<("\\w+")>`).exec(declarations)?.[1];
+    const members = `readonly code: ${code};\nconstructor(what: string, context?: FailureContext, advice?: string);`;
+    return code === undefined ? whole : `class ${name} extends StoreError {\n${members}`;
+  });
 }

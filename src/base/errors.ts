@@ -81,6 +81,23 @@ export abstract class StoreError extends PlasmidError {
   }
 }
 
+type CodedErrorClass<Code extends string> = new (
+  what: string,
+  context?: FailureContext,
+  advice?: string,
+) => StoreError & { readonly code: Code };
+
+/** Returns the base for a class of errors that have only a code and a message. */
+function withCode<Code extends string>(code: Code, defaultAdvice?: string): CodedErrorClass<Code> {
+  return class extends StoreError {
+    declare readonly code: Code;
+
+    constructor(what: string, context?: FailureContext, advice = defaultAdvice) {
+      super(code, what, context, advice);
+    }
+  };
+}
+
 /** Adds the store and object to a message. The phrase "the store" is replaced with the store's name. */
 function withLocation(what: string, { store, object }: FailureContext): string {
   if (object !== undefined) return `${what} (object ${object}${store === undefined ? "" : ` in store "${store}"`})`;
@@ -103,56 +120,31 @@ function toSentence(text: string): string {
  *
  * @example `Store.open("models", { capacity: "much" }); // throws an InvalidArgumentError`
  */
-export class InvalidArgumentError extends StoreError {
-  declare readonly code: "ERR_PLASMID_INVALID";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_INVALID", what, context, advice);
-  }
-}
+export class InvalidArgumentError extends withCode("ERR_PLASMID_INVALID") {}
 
 /**
  * No object is bound to the name. Put one first, or wait for it with `get`.
  *
  * @example `store.pin("nothing"); // throws an ObjectNotFoundError`
  */
-export class ObjectNotFoundError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NOT_FOUND";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NOT_FOUND", what, context, ADVICE.ERR_PLASMID_NOT_FOUND.api);
-  }
-}
+export class ObjectNotFoundError extends withCode("ERR_PLASMID_NOT_FOUND", ADVICE.ERR_PLASMID_NOT_FOUND.api) {}
 
 /**
  * The call took longer than its timeout. Use a longer one, or check that the producer is still running.
  *
  * @example `await store.get("nothing", { timeoutMs: 10 }); // throws a TimedOutError`
  */
-export class TimedOutError extends StoreError {
-  declare readonly code: "ERR_PLASMID_TIMED_OUT";
-
-  constructor(
-    what: string,
-    context?: FailureContext,
-    advice = "Use a longer timeoutMs, or check that the producer is still running.",
-  ) {
-    super("ERR_PLASMID_TIMED_OUT", what, context, advice);
-  }
-}
+export class TimedOutError extends withCode(
+  "ERR_PLASMID_TIMED_OUT",
+  "Use a longer timeoutMs, or check that the producer is still running.",
+) {}
 
 /**
  * The call was aborted by its AbortSignal; `cause` is the signal's reason.
  *
  * @example `await store.get("nothing", { signal: AbortSignal.timeout(10) }); // throws an AbortedError`
  */
-export class AbortedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_ABORTED";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_ABORTED", what, context, advice);
-  }
-}
+export class AbortedError extends withCode("ERR_PLASMID_ABORTED") {}
 
 /**
  * The name is bound to another object. Pass `replace: true`, or free that object.
@@ -163,13 +155,7 @@ export class AbortedError extends StoreError {
  * store.put(2, { name: "one" }); // throws a NameTakenError
  * ```
  */
-export class NameTakenError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NAME_TAKEN";
-
-  constructor(what: string, context?: FailureContext, advice: string = ADVICE.ERR_PLASMID_NAME_TAKEN.api) {
-    super("ERR_PLASMID_NAME_TAKEN", what, context, advice);
-  }
-}
+export class NameTakenError extends withCode("ERR_PLASMID_NAME_TAKEN", ADVICE.ERR_PLASMID_NAME_TAKEN.api) {}
 
 /**
  * The object was created, but it is not sealed yet. `get` waits for the seal.
@@ -180,13 +166,7 @@ export class NameTakenError extends StoreError {
  * store.pin(draft.ref); // throws a NotSealedError
  * ```
  */
-export class NotSealedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NOT_SEALED";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NOT_SEALED", what, context, ADVICE.ERR_PLASMID_NOT_SEALED.api);
-  }
-}
+export class NotSealedError extends withCode("ERR_PLASMID_NOT_SEALED", ADVICE.ERR_PLASMID_NOT_SEALED.api) {}
 
 /**
  * The draft is already sealed.
@@ -198,13 +178,10 @@ export class NotSealedError extends StoreError {
  * draft.seal(); // throws an AlreadySealedError
  * ```
  */
-export class AlreadySealedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_ALREADY_SEALED";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_ALREADY_SEALED", what, context, "Sealed objects are immutable: allocate another draft.");
-  }
-}
+export class AlreadySealedError extends withCode(
+  "ERR_PLASMID_ALREADY_SEALED",
+  "Sealed objects are immutable: allocate another draft.",
+) {}
 
 /**
  * The draft's view is in use: its buffer was transferred, or I/O on it is still pending. The draft is unchanged.
@@ -216,18 +193,10 @@ export class AlreadySealedError extends StoreError {
  * draft.seal(); // throws a DraftBusyError
  * ```
  */
-export class DraftBusyError extends StoreError {
-  declare readonly code: "ERR_PLASMID_DRAFT_BUSY";
-
-  constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_DRAFT_BUSY",
-      what,
-      context,
-      "Await pending I/O on the view and do not transfer its buffer, then seal the draft again.",
-    );
-  }
-}
+export class DraftBusyError extends withCode(
+  "ERR_PLASMID_DRAFT_BUSY",
+  "Await pending I/O on the view and do not transfer its buffer, then seal the draft again.",
+) {}
 
 /**
  * The object was freed.
@@ -238,13 +207,7 @@ export class DraftBusyError extends StoreError {
  * store.peek(ref); // throws a FreedError
  * ```
  */
-export class FreedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_FREED";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_FREED", what, context, ADVICE.ERR_PLASMID_FREED.api);
-  }
-}
+export class FreedError extends withCode("ERR_PLASMID_FREED", ADVICE.ERR_PLASMID_FREED.api) {}
 
 /**
  * The object is not in the store: it was evicted or aborted, or it never existed. Put it again, and retain it with a
@@ -258,17 +221,10 @@ export class FreedError extends StoreError {
  * await store.get(ref); // throws an ObjectLostError
  * ```
  */
-export class ObjectLostError extends StoreError {
-  declare readonly code: "ERR_PLASMID_LOST";
-
-  constructor(
-    what: string,
-    context?: FailureContext,
-    advice = "Put the object again. A ref, a pin or a container keeps it in the store.",
-  ) {
-    super("ERR_PLASMID_LOST", what, context, advice);
-  }
-}
+export class ObjectLostError extends withCode(
+  "ERR_PLASMID_LOST",
+  "Put the object again. A ref, a pin or a container keeps it in the store.",
+) {}
 
 /**
  * The object does not fit, even after eviction, spilling and garbage collection. Release refs and views, unpin or free
@@ -357,76 +313,46 @@ function describeHolders(holders: readonly HolderSummary[]): string {
 }
 
 /** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */
-export class ClientsFullError extends StoreError {
-  declare readonly code: "ERR_PLASMID_CLIENTS_FULL";
-
-  constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_CLIENTS_FULL",
-      what,
-      context,
-      "Close the store in another process, or create it with a larger maxClients.",
-    );
-  }
-}
+export class ClientsFullError extends withCode(
+  "ERR_PLASMID_CLIENTS_FULL",
+  "Close the store in another process, or create it with a larger maxClients.",
+) {}
 
 /**
  * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`. Resume or kill that
  * process, then retry.
  */
-export class LockTimeoutError extends StoreError {
-  declare readonly code: "ERR_PLASMID_LOCK_TIMEOUT";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_LOCK_TIMEOUT", what, context, "Resume or kill that process, then retry.");
-  }
-}
+export class LockTimeoutError extends withCode(
+  "ERR_PLASMID_LOCK_TIMEOUT",
+  "Resume or kill that process, then retry.",
+) {}
 
 /**
  * A collection, Tensor or Arrow table was used after the option `retireAfter` had released its version. Read the latest
  * version, or allow more time.
  */
-export class RetiredError extends StoreError {
-  declare readonly code: "ERR_PLASMID_RETIRED";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_RETIRED", what, context, "Read the latest version, or use a longer retireAfter.");
-  }
-}
+export class RetiredError extends withCode(
+  "ERR_PLASMID_RETIRED",
+  "Read the latest version, or use a longer retireAfter.",
+) {}
 
 /** The caller would wait for itself: it requested a lock that it holds, or a value that it is computing. */
-export class DeadlockError extends StoreError {
-  declare readonly code: "ERR_PLASMID_DEADLOCK";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_DEADLOCK", what, context, advice);
-  }
-}
+export class DeadlockError extends withCode("ERR_PLASMID_DEADLOCK") {}
 
 /** The file is not a valid store, or its owner, mode or directory is unsafe. Remove it if it does not belong there. */
-export class BadSegmentError extends StoreError {
-  declare readonly code: "ERR_PLASMID_BAD_SEGMENT";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_BAD_SEGMENT", what, context, "Check the file, and remove it if it does not belong there.");
-  }
-}
+export class BadSegmentError extends withCode(
+  "ERR_PLASMID_BAD_SEGMENT",
+  "Check the file, and remove it if it does not belong there.",
+) {}
 
 /**
  * An incompatible version of Plasmid created the store or a record in it, has the store open, or runs at the other end
  * of a task pool connection. Use the same version everywhere.
  */
-export class VersionError extends StoreError {
-  declare readonly code: "ERR_PLASMID_VERSION";
-
-  constructor(
-    what: string,
-    context?: FailureContext,
-    advice: string = "Use the same version of plasmid everywhere. A newer version converts the store once no older one has it open.",
-  ) {
-    super("ERR_PLASMID_VERSION", what, context, advice);
-  }
-}
+export class VersionError extends withCode(
+  "ERR_PLASMID_VERSION",
+  "Use the same version of plasmid everywhere. A newer version converts the store once no older one has it open.",
+) {}
 
 /**
  * The store was destroyed, or its file was removed or truncated, for example by systemd's `RemoveIPC`. Close it and
@@ -438,18 +364,10 @@ export class VersionError extends StoreError {
  * store.put(1); // throws a StoreDestroyedError
  * ```
  */
-export class StoreDestroyedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_DESTROYED";
-
-  constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_DESTROYED",
-      what,
-      context,
-      `${ADVICE.ERR_PLASMID_DESTROYED.api} If no client destroyed it, systemd may have removed its file at logout (RemoveIPC); loginctl enable-linger prevents that.`,
-    );
-  }
-}
+export class StoreDestroyedError extends withCode(
+  "ERR_PLASMID_DESTROYED",
+  `${ADVICE.ERR_PLASMID_DESTROYED.api} If no client destroyed it, systemd may have removed its file at logout (RemoveIPC); loginctl enable-linger prevents that.`,
+) {}
 
 /**
  * The store was closed in this process.
@@ -460,52 +378,25 @@ export class StoreDestroyedError extends StoreError {
  * store.peek("features"); // throws a StoreClosedError
  * ```
  */
-export class StoreClosedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_CLOSED";
-
-  constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_CLOSED",
-      what,
-      context,
-      "Open it again with Store.open(). At the top level of a module, `using` closes a store once the module has run: use `const` there.",
-    );
-  }
-}
+export class StoreClosedError extends withCode(
+  "ERR_PLASMID_CLOSED",
+  "Open it again with Store.open(). At the top level of a module, `using` closes a store once the module has run: use `const` there.",
+) {}
 
 /**
  * The platform does not support the call, the native library is missing, or the store was created on a system with
  * smaller memory pages.
  */
-export class PlatformError extends StoreError {
-  declare readonly code: "ERR_PLASMID_PLATFORM";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_PLATFORM", what, context, advice);
-  }
-}
+export class PlatformError extends withCode("ERR_PLASMID_PLATFORM") {}
 
 /** The store's file system is full. Use a smaller capacity, or enlarge `/dev/shm` (in Docker, with `--shm-size`). */
-export class NoSpaceError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NO_SPACE";
-
-  constructor(
-    what: string,
-    context?: FailureContext,
-    advice = "Free space there, use a smaller capacity, or mount a larger file system (a container's /dev/shm is often only 64 MB: see --shm-size).",
-  ) {
-    super("ERR_PLASMID_NO_SPACE", what, context, advice);
-  }
-}
+export class NoSpaceError extends withCode(
+  "ERR_PLASMID_NO_SPACE",
+  "Free space there, use a smaller capacity, or mount a larger file system (a container's /dev/shm is often only 64 MB: see --shm-size).",
+) {}
 
 /** A system call failed. The message names the call and the reason. */
-export class SystemError extends StoreError {
-  declare readonly code: "ERR_PLASMID_SYSTEM";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_SYSTEM", what, context, advice);
-  }
-}
+export class SystemError extends withCode("ERR_PLASMID_SYSTEM") {}
 
 /**
  * A different capacity was already chosen for the store, or `Store.resize` cannot provide the requested one. Open it
@@ -513,13 +404,7 @@ export class SystemError extends StoreError {
  *
  * @example `Store.open(store.name, { capacity: "2GiB" }); // throws a CapacityError`
  */
-export class CapacityError extends StoreError {
-  declare readonly code: "ERR_PLASMID_CAPACITY";
-
-  constructor(what: string, context?: FailureContext, advice: string = ADVICE.ERR_PLASMID_CAPACITY.api) {
-    super("ERR_PLASMID_CAPACITY", what, context, advice);
-  }
-}
+export class CapacityError extends withCode("ERR_PLASMID_CAPACITY", ADVICE.ERR_PLASMID_CAPACITY.api) {}
 
 /**
  * The store already spills, with different directories or limits. Open it without `spill` to accept them.
@@ -530,105 +415,54 @@ export class CapacityError extends StoreError {
  * Store.open("media", { spill: "/mnt/spill" }); // throws a SpillOptionsError
  * ```
  */
-export class SpillOptionsError extends StoreError {
-  declare readonly code: "ERR_PLASMID_SPILL_OPTIONS";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_SPILL_OPTIONS", what, context, "Open it without `spill` to accept the existing settings.");
-  }
-}
+export class SpillOptionsError extends withCode(
+  "ERR_PLASMID_SPILL_OPTIONS",
+  "Open it without `spill` to accept the existing settings.",
+) {}
 
 /** An object could not be written to disk or read back. No object is lost: check the disk, then retry. */
-export class SpillError extends StoreError {
-  declare readonly code: "ERR_PLASMID_SPILL";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_SPILL", what, context, "Check the disk that holds the spill directory.");
-  }
-}
+export class SpillError extends withCode("ERR_PLASMID_SPILL", "Check the disk that holds the spill directory.") {}
 
 /** This `Store` has reached its limit of 1,024 subscriptions. Close some, or let readers share one. */
-export class SubscriptionsFullError extends StoreError {
-  declare readonly code: "ERR_PLASMID_SUBSCRIPTIONS_FULL";
-
-  constructor(what: string, context?: FailureContext) {
-    super(
-      "ERR_PLASMID_SUBSCRIPTIONS_FULL",
-      what,
-      context,
-      "Close some subscriptions: break out of their loops, or call return().",
-    );
-  }
-}
+export class SubscriptionsFullError extends withCode(
+  "ERR_PLASMID_SUBSCRIPTIONS_FULL",
+  "Close some subscriptions: break out of their loops, or call return().",
+) {}
 
 /**
  * The cluster node that holds the object is unreachable, or this store's server is not running. Check `plasmid serve`
  * on both machines, then retry.
  */
-export class NodeUnavailableError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NODE_UNAVAILABLE";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super(
-      "ERR_PLASMID_NODE_UNAVAILABLE",
-      what,
-      context,
-      advice ?? "Check that plasmid serve is running on both machines, then retry.",
-    );
-  }
-}
+export class NodeUnavailableError extends withCode(
+  "ERR_PLASMID_NODE_UNAVAILABLE",
+  "Check that plasmid serve is running on both machines, then retry.",
+) {}
 
 /**
  * The cluster directory, which tracks nodes and published names, is unreachable. Check the Redis or Valkey server, then
  * retry.
  */
-export class DirectoryUnavailableError extends StoreError {
-  declare readonly code: "ERR_PLASMID_DIRECTORY_UNAVAILABLE";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super(
-      "ERR_PLASMID_DIRECTORY_UNAVAILABLE",
-      what,
-      context,
-      advice ?? "Check the Redis or Valkey server that the nodes share, then retry.",
-    );
-  }
-}
+export class DirectoryUnavailableError extends withCode(
+  "ERR_PLASMID_DIRECTORY_UNAVAILABLE",
+  "Check the Redis or Valkey server that the nodes share, then retry.",
+) {}
 
 /**
  * The store does not exist.
  *
  * @example `Store.open("nothing", { mustExist: true }); // throws a StoreNotFoundError`
  */
-export class StoreNotFoundError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NO_STORE";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NO_STORE", what, context, ADVICE.ERR_PLASMID_NO_STORE.api);
-  }
-}
+export class StoreNotFoundError extends withCode("ERR_PLASMID_NO_STORE", ADVICE.ERR_PLASMID_NO_STORE.api) {}
 
 /**
  * A store or object name is invalid.
  *
  * @example `store.put(1, { name: "" }); // throws a BadNameError`
  */
-export class BadNameError extends StoreError {
-  declare readonly code: "ERR_PLASMID_BAD_NAME";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_BAD_NAME", what, context, advice);
-  }
-}
+export class BadNameError extends withCode("ERR_PLASMID_BAD_NAME") {}
 
 /** A forked child used the store of its parent. Open the store again in the child. */
-export class ForkedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_FORKED";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_FORKED", what, context, "Open the store again in the child.");
-  }
-}
+export class ForkedError extends withCode("ERR_PLASMID_FORKED", "Open the store again in the child.") {}
 
 /** An object whose bytes changed in memory after it was sealed. */
 export interface DamagedObject {
@@ -665,26 +499,14 @@ function repairAdvice(damaged: readonly DamagedObject[]): string {
 }
 
 /** This process is out of memory. */
-export class OutOfMemoryError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NO_MEMORY";
-
-  constructor(what: string, context?: FailureContext, advice?: string) {
-    super("ERR_PLASMID_NO_MEMORY", what, context, advice);
-  }
-}
+export class OutOfMemoryError extends withCode("ERR_PLASMID_NO_MEMORY") {}
 
 /**
  * The object has no pin to remove.
  *
  * @example `store.unpin(store.put(1)); // throws a NotPinnedError`
  */
-export class NotPinnedError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NOT_PINNED";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NOT_PINNED", what, context, ADVICE.ERR_PLASMID_NOT_PINNED.api);
-  }
-}
+export class NotPinnedError extends withCode("ERR_PLASMID_NOT_PINNED", ADVICE.ERR_PLASMID_NOT_PINNED.api) {}
 
 /**
  * The draft was aborted, or its store was closed.
@@ -696,13 +518,7 @@ export class NotPinnedError extends StoreError {
  * draft.seal(); // throws a NotDraftError
  * ```
  */
-export class NotDraftError extends StoreError {
-  declare readonly code: "ERR_PLASMID_NOT_DRAFT";
-
-  constructor(what: string, context?: FailureContext) {
-    super("ERR_PLASMID_NOT_DRAFT", what, context, "Allocate another draft.");
-  }
-}
+export class NotDraftError extends withCode("ERR_PLASMID_NOT_DRAFT", "Allocate another draft.") {}
 
 nameErrors(exported);
 
