@@ -208,8 +208,7 @@ export const NODE_ROUTES: readonly ServerRoute[] = [
   {
     ...POST,
     path: TUNNEL_PATH,
-    about:
-      "Opens a tunnel that carries another node's signed messages and their replies, until either side closes it.",
+    about: "Opens a tunnel that carries another node's signed messages and their replies, until either side closes it.",
     answers: {
       101: "signed frames follow, after `Upgrade: plasmid-rpc`",
       200: "signed frames in the body, without Upgrade",
