@@ -1,4 +1,4 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ObjectRef, Store } from "../../src/index.ts";
@@ -76,6 +76,16 @@ test("each of thousands of waiting tasks can be cancelled, and the others still 
   expect(await pool.store.get(others)).toEqual(refs.flatMap((_, i) => (cancelled.has(i) ? [] : [i + 1])));
   await expect(pool.get(failing)).rejects.toThrow("late");
   expect(await pool.get(add.submit(1, 2))).toBe(3);
+}, 60_000);
+
+test("tasks that need the results of thousands of waiting ones do not each wait in the store", async () => {
+  await using pool = await open("dependents");
+  using wait = spyOn(pool.store, "wait");
+  const first = Array.from({ length: COUNT }, (_, i) => add.submit(i, 1));
+  // With a priority, the host waits for the arguments of a call.
+  const second = first.map(ref => add.with({ priority: 0 }).submit(ref, 1));
+  expect(wait.mock.calls.length).toBe(0);
+  expect(await pool.get(second.at(-1)!)).toBe(COUNT + 1);
 }, 60_000);
 
 test("the death of a worker loses no waiting task", async () => {

@@ -8,7 +8,7 @@ import { taskContext } from "../client/context.ts";
 import type { WorkerSettings } from "../process/child.ts";
 import { type SpawnedWorker, spawnWorker } from "../process/spawn-worker.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { freeArguments, isSpent, isUnusable } from "../protocol/arguments.ts";
+import { freeArguments, isPending, isSpent, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { Failure, rejectResults } from "../protocol/failure.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
@@ -269,6 +269,7 @@ export class Scheduler {
   /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
+    if (call.needs !== undefined && this.state.leaders.size > 0) this.#unpackProducers(job);
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
     if (job.state !== "new" && !isFinal(job.state)) this.#index(job);
     if (job.state === "ready") job.queuedAt = this.state.now;
@@ -284,6 +285,13 @@ export class Scheduler {
   #unpack(result: ObjectRef): void {
     const leader = this.state.leaders.values().find(({ pack }) => pack!.has(result));
     if (leader !== undefined) this.emit({ type: "unpack", job: leader });
+  }
+
+  // `Inputs` can only wait cheaply for producers that are jobs. Searching the packs for each would take quadratic time.
+  #unpackProducers({ call, owner, parent }: Job): void {
+    const mayBePacked = (ref: ObjectRef) => this.producerOf(ref) === undefined && isPending(this.#store, ref);
+    if (parent !== undefined || !call.needs!.some(mayBePacked)) return;
+    for (const job of this.state.leaders) if (job.owner === owner) this.emit({ type: "unpack", job });
   }
 
   /** The unfinished job with this result, whose ref must have its slot in this store. */
