@@ -148,7 +148,7 @@ export class ObjectCodec {
    * for `plasmid_put_small`, and its length in bytes is returned. Any other value is returned as an `EncodedValue`.
    */
   encodeSmall(value: unknown, target = this.#segment.data, identity?: boolean): number | EncodedValue {
-    if (value instanceof Encoded) return smallOrWhole(value, target);
+    if (value instanceof Encoded) return value instanceof Snapshot ? smallOrWhole(value, target) : value;
     const encoder = this.#encoderWith(identity);
     this.busy = true;
     try {
@@ -462,7 +462,7 @@ export class ObjectCodec {
 }
 
 /** Copies a snapshot to `target` and returns its length. If it has buffers or refs, or won't fit, returns it as is. */
-function smallOrWhole(snapshot: Encoded, target: Uint8Array): number | EncodedValue {
+function smallOrWhole(snapshot: Snapshot, target: Uint8Array): number | EncodedValue {
   const { inband, buffers, references } = snapshot;
   if (buffers.length > 0 || references.length > 0 || inband.length > target.length) return snapshot;
   target.set(inband);
