@@ -6,7 +6,7 @@ import * as arrow from "apache-arrow";
 import { useArrow } from "../../src/arrow/index.ts";
 import { loadArrow } from "../../src/formats/arrow.ts";
 import { Store } from "../../src/index.ts";
-import { type Body, bodyOf } from "../../src/server/http/forms.ts";
+import { type Body, bodyOf } from "../../src/server/http/response-formats.ts";
 import { compressed, fileOf } from "../arrow/support.ts";
 import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";

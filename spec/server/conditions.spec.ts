@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { tableFromArrays, tableToIPC } from "@uwdata/flechette";
 import { Store } from "../../src/index.ts";
 import { idText } from "../../src/object/ref.ts";
-import { type Body, bodyOf } from "../../src/server/http/forms.ts";
+import { type Body, bodyOf } from "../../src/server/http/response-formats.ts";
 import { etagOf } from "../../src/server/routes/object-tags.ts";
 import { Refs } from "../../src/store/refs.ts";
 import { SpaceReclaimer } from "../../src/store/wait/space-reclaimer.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { FORM_TYPES } from "../../src/server/http/forms.ts";
+import { FORM_TYPES } from "../../src/server/http/response-formats.ts";
 
 const page = readFileSync(join(root, "docs/reference/http.md"), "utf8");
 

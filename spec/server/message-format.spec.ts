@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { decode } from "../../src/codec/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
-import { bodyOf } from "../../src/server/http/forms.ts";
+import { bodyOf } from "../../src/server/http/response-formats.ts";
 
 // A Set keeps the value from being sent as JSON.
 const value = new Set(Array.from({ length: 20 }, (_, id) => ({ id, kind: "a repeated string".repeat(8) })));

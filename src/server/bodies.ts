@@ -1,5 +1,5 @@
 import { Budget, type Release } from "../base/budget.ts";
-import type { Body } from "./http/forms.ts";
+import type { Body } from "./http/response-formats.ts";
 
 /** Limit on the total bytes that responses in progress have copied out of the stores. */
 const MAX_COPIED_BYTES = 128 * 2 ** 20;

@@ -11,10 +11,10 @@ import { refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";
 import type { ServerCall } from "../context.ts";
-import { formatOfType, parseBody, typeOf } from "../http/forms.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { isConditional } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
+import { formatOfType, parseBody, typeOf } from "../http/response-formats.ts";
 import { requestSignal } from "./call.ts";
 import { checkPreconditions } from "./object-tags.ts";
 

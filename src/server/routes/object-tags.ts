@@ -4,8 +4,8 @@ import { idText, type ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
-import type { Body, Offer } from "../http/forms.ts";
 import { evaluatePreconditions, type Validators } from "../http/preconditions.ts";
+import type { Body, Offer } from "../http/response-formats.ts";
 
 /** Resolves a name or ref string to a ref, without protecting the object from eviction. @throws ObjectNotFoundError */
 export function lookUp(store: Store, text: string): ObjectRef {

@@ -12,11 +12,11 @@ import {
   stillBoundTo,
 } from "../../store/write/put-condition.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
-import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/forms.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
 import { flag, seconds } from "../http/query.ts";
+import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { PAGING, requestSignal, sendListing, storeOf } from "./call.ts";

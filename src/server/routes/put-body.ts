@@ -15,8 +15,8 @@ import { NPY_PREFIX_BYTES, type NpyLayout, npyHeaderEnd, npyLayout, tensorOf } f
 import type { Tensor } from "../../tensor/tensor.ts";
 import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, copyChunk, forEachChunk, lengthOf, readBody } from "../http/body.ts";
-import { ARROW, ARROW_FILE, asBodyOf, NPY, OCTETS, parseBody, typeOf } from "../http/forms.ts";
 import { badBody, HttpError } from "../http/http-error.ts";
+import { ARROW, ARROW_FILE, asBodyOf, NPY, OCTETS, parseBody, typeOf } from "../http/response-formats.ts";
 import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 
