@@ -21,9 +21,9 @@ function storeWith(state: number, homeOf = () => "self"): Store {
 
 const lost = storeWith(Code.LOST);
 
-/** An object that another node needs, and that the store reports as lost from now on. */
-function lostExport(): ExportedObjects {
-  const exported = new ExportedObjects(lost);
+/** An object that another node needs. It has this `state` at first, and has changed since. */
+function lostExport(state = 0): ExportedObjects {
+  const exported = new ExportedObjects(storeWith(state));
   exported.add("other", 1, WORDS);
   exported.tracked.slotChanged(REF.slot);
   return exported;
@@ -31,6 +31,11 @@ function lostExport(): ExportedObjects {
 
 test("a pinned object that has left the store is reported as freed", () => {
   expect(lostExport().takeFreed(lost)).toEqual(new Map([["other", WORDS]]));
+});
+
+test("a pending object whose producer has died is not reported as freed", () => {
+  const exported = lostExport(Code.NOT_SEALED);
+  expect([exported.takeFreed(lost).size, exported.size]).toEqual([0, 0]);
 });
 
 test("an object found damaged during restore is not reported as freed", async () => {

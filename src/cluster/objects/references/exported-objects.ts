@@ -25,6 +25,8 @@ interface Exported {
   /** Whether the store reports the object's removal. */
   isTracked: boolean;
   isPinned: boolean;
+  /** Whether it was sealed when it was last seen in the store. */
+  isSealed: boolean;
   /** Whether it is a version of a collection, or an object that such a version contains. */
   isVersion?: true;
 }
@@ -177,13 +179,15 @@ export class ExportedObjects {
         // The object is being restored from disk, and that may have failed. Decide once it is over.
         this.tracked.recheck(object);
       } else if (state === Code.FREED || state === Code.LOST) {
-        // Notify peers of a free, but not of an eviction, which leaves their copies valid. Pinned objects are never
-        // evicted, so a pinned object that is gone was freed.
-        const notices = state === Code.FREED || object.isPinned ? freed : object.isVersion && this.#ended;
+        // Notify peers of a free, but not of an eviction, which leaves their copies valid. The store remembers only
+        // recent frees, but it never evicts a pinned object. A pending one is lost with its producer, pinned or not.
+        const wasFreed = state === Code.FREED || (object.isPinned && object.isSealed);
+        const notices = wasFreed ? freed : object.isVersion && this.#ended;
         if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.ref);
         this.#remove(object);
       } else {
         // The object may have been lost and promised again, which gives it a new entry without a pin.
+        object.isSealed = state === 0;
         this.#untrack(object);
         this.#unsynced.add(object);
       }
@@ -194,6 +198,9 @@ export class ExportedObjects {
 
   #syncPins(): void {
     gateOf(this.#store).run(store => {
+      const unsealed = [...this.#unsynced].filter(({ isSealed }) => !isSealed);
+      const states = nodeAccessOf(store).states(unsealed.map(({ ref }) => ref));
+      for (const [i, object] of unsealed.entries()) object.isSealed = states[i] === 0;
       for (const object of this.#unsynced) {
         const isNeeded = this.#inherited.has(object) || isNeededByPeer(store, object);
         if (!object.isTracked || isNeeded !== object.isPinned) this.#pin(store, object, isNeeded);
@@ -224,7 +231,7 @@ export class ExportedObjects {
   }
 
   #create(key: string, ref: ObjectRef): Exported {
-    const object = { key, ref, interests: [], isTracked: false, isPinned: false };
+    const object = { key, ref, interests: [], isTracked: false, isPinned: false, isSealed: false };
     this.#objects.set(key, object);
     return object;
   }
