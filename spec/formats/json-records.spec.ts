@@ -59,7 +59,8 @@ test("records and their lines don't depend on the layout, encoding, line endings
 });
 
 test("an array on or beside the path is accepted exactly if it is valid JSON", async () => {
-  const parts = fc.array(fc.constantFrom(...'[]{},:"\\ \n1', '"a"', "{}"), { maxLength: 8 });
+  // The parts cannot spell a path again: it must occur once in a value, and may recur in a concatenated one.
+  const parts = fc.array(fc.constantFrom(...'[]{},:"\\ \n1', '"c"', "{}"), { maxLength: 8 });
   await fc.assert(
     fc.asyncProperty(parts, async parts => {
       const text = `{"a":[${parts.join("")}]}`;
