@@ -82,8 +82,9 @@ test("a store that is opened only for other processes outlives its abandoned Sto
 }, 60_000);
 
 test("repeated open, put, get and close leak no memory", async () => {
+  const limitMiB = 10;
   const child = startProcess(
-    async ({ plasmid, say }, directory, name, measured) => {
+    async ({ plasmid, say }, directory, name, measured, limitMiB) => {
       const { readFileSync } = await import("node:fs");
       const sizes = () => {
         const status = readFileSync("/proc/self/status", "utf8");
@@ -104,14 +105,20 @@ test("repeated open, put, get and close leak no memory", async () => {
       // The engine itself grows until it has compiled everything.
       await cycles(1000);
       const before = sizes();
-      await cycles(measured);
-      say(sizes().map((size, i) => size - before[i]!));
+      // A leak grows with each round. The 20 MiB of a late compilation are returned by the next.
+      let grownMiB = Number.POSITIVE_INFINITY;
+      for (let round = 0; round < 4 && grownMiB >= limitMiB; round++) {
+        await cycles(measured);
+        grownMiB = Math.max(...sizes().map((size, i) => size - before[i]!));
+      }
+      say(grownMiB);
     },
     directory,
     freshName(),
     scaled(500, 3000),
+    limitMiB,
   );
-  for (const grownMiB of await child.json<number[]>()) expect(grownMiB).toBeLessThan(10);
+  expect(await child.json<number>()).toBeLessThan(limitMiB);
 }, 60_000);
 
 test("reloads by bun --hot leak no Store", async () => {
