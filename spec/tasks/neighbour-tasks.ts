@@ -74,11 +74,16 @@ export const gpuParent = task(
   },
 );
 /** Returns when it began and ended, and the sum of the first bytes of its arguments. */
-export const readAll = task(import.meta, "readAll", async (...parts: Uint8Array[]) => {
+async function readDuring(pause: () => unknown, parts: Uint8Array[]) {
   const from = performance.timeOrigin + performance.now();
-  await Bun.sleep(10);
+  await pause();
   return { from, to: performance.timeOrigin + performance.now(), sum: parts.reduce((sum, part) => sum + part[0]!, 0) };
-});
+}
+export const readAll = task(import.meta, "readAll", (...parts: Uint8Array[]) => readDuring(() => Bun.sleep(10), parts));
+/** Blocks its worker's timers for longer than the host takes to check on it. */
+export const readAllSync = task(import.meta, "readAllSync", (...parts: Uint8Array[]) =>
+  readDuring(() => Bun.sleepSync(150), parts),
+);
 export const scatter = task(
   import.meta,
   "scatter",

@@ -140,7 +140,9 @@ test("tasks whose spilled arguments do not fit into memory together run one afte
     [1, 2, 3].map(i => pool.store.put(new Uint8Array(2_000_000).fill(group + i))),
   );
   await pool.store.get([1, 2].map(() => meet.submit({ file: join(folder.path, "pids"), count: 2 })));
-  const results = await pool.store.get(groups.map(refs => tasks.readAll.submit(...refs)));
-  expect(results.map(({ sum }) => sum)).toEqual([6, 9, 12, 15]);
-  expect(overlaps(results.map(({ from, to }) => [from, to]))).toBe(false);
+  for (const read of [tasks.readAll, tasks.readAllSync]) {
+    const results = await pool.store.get(groups.map(refs => read.submit(...refs)));
+    expect(results.map(({ sum }) => sum)).toEqual([6, 9, 12, 15]);
+    expect(overlaps(results.map(({ from, to }) => [from, to]))).toBe(false);
+  }
 });

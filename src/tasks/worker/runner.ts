@@ -243,6 +243,8 @@ export class Runner {
   }
 
   #begin({ job, ticket, isLight }: QueuedCall): boolean {
+    // The task may have waited for its arguments, and may now keep the timer from firing.
+    if (this.#blocked > 0) this.#countBlocked();
     if (this.#hasEnded || !this.#state.begin(ticket)) return false;
     if (!isLight && this.#running.has(job)) this.#begun.add(job);
     this.#watch();
