@@ -61,7 +61,10 @@ function canReleaseBytes(state: State): boolean {
     if (job.state === "fetching") return true;
     const worker = state.workers.get(job.worker)!;
     // A job that has not started counts as blocked in its worker while its inputs are restored.
-    return isUnconfirmed(job.state) ? !worker.isThreadBlocked : job.cpus > 0 && worker.slots > 0;
+    if (isUnconfirmed(job.state)) return !worker.isThreadBlocked;
+    // Its start is read from shared memory, and can overtake the report that this wait has ended.
+    const isReportDue = worker.isVacant && !worker.isFull && !worker.isThreadBlocked;
+    return job.cpus > 0 && (worker.slots > 0 || isReportDue);
   });
 }
 

@@ -77,8 +77,10 @@ export class Admission extends Property {
     const { roster, scenario } = this.world;
     return this.#readers.values().some(job => {
       if (job.worker === 0) return job.state === "fetching" || roster.freeSlots < scenario.config.slots;
-      const isLoading = job.state === "assigned" || job.state === "importing";
-      return isLoading ? !roster.of(job).isThreadBlocked : job.cpus > 0 && roster.of(job).load > 0;
+      const { isThreadBlocked, isVacant, isFull, load } = roster.of(job);
+      if (job.state === "assigned" || job.state === "importing") return !isThreadBlocked;
+      // A worker that has reported only waits for arguments or brief ones for space will report again.
+      return job.cpus > 0 && (load > 0 || (isVacant && !isFull && !isThreadBlocked));
     });
   }
 }
