@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import { NameTakenError } from "../../../src/base/errors.ts";
+import { DirectoryUnavailableError, NameTakenError } from "../../../src/base/errors.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
 import { join, joinAndWatch, joinFromProcess, PATIENT_MS, someNode } from "./join.ts";
@@ -59,6 +59,22 @@ describe.skipIf(withoutDirectory).concurrent("the states of a node", () => {
     await using after = await join(server.url, { node: { ...crashed.node, epoch: NEXT_EPOCH } });
     expect([...after.adoptedNames]).toEqual([["name", "ref"]]);
     expect(await after.nodeOfActor("actor")).toBeUndefined();
+  });
+
+  test("the next server does not adopt a name whose publication has timed out", async () => {
+    await using server = await startDirectory();
+    const node = someNode();
+    const before = await join(server.url, { node, timeoutMs: PATIENT_MS });
+    await before.publish("kept", "ref");
+    server.freeze();
+    await expect(before.publish("late", "ref")).rejects.toThrow(DirectoryUnavailableError);
+    // On an open connection, the removal would follow the publication.
+    await until(() => !before.isAvailable);
+    await before.close({ restartGraceMs: PATIENT_MS });
+    server.resume();
+    const passedOn = { names: before.publishedNames, history: before.nameHistory };
+    await using after = await join(server.url, { node: { ...node, epoch: NEXT_EPOCH }, ...passedOn });
+    expect([[...after.adoptedNames.keys()], await after.lookUp("late")]).toEqual([["kept"], undefined]);
   });
 
   test("a node that does not return within its grace period loses its names", async () => {

@@ -171,7 +171,8 @@ export class Directory {
   }
 
   get nameHistory(): NameHistory {
-    return { withdrawn: this.#entries.withdrawn, version: this.#registration.version };
+    const { withdrawn, unsettled } = this.#entries;
+    return { withdrawn, version: this.#registration.version, unsettled };
   }
 
   /** Updates this node's record. A change of `state` or `tasks` is published at once, others with a later renewal. */

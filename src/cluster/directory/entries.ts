@@ -24,6 +24,8 @@ export interface NameHistory {
   readonly withdrawn: readonly (readonly [field: string, version: number])[];
   /** The highest version that it has seen. A name with a version up to this one has ended unless it is passed on. */
   readonly version: number;
+  /** The name fields that it had yet to correct. A publication that timed out may still reach the directory. */
+  readonly unsettled?: readonly string[];
 }
 
 /** Prefixes of name fields in a node's hash. They differ so that an object and an actor can share a name. */
@@ -57,6 +59,8 @@ export class Entries {
   readonly #withdrawn: Map<string, number>;
   /** Only later names are adopted from the directory. The previous server has passed on the others that still exist. */
   readonly #passedOnVersion: number;
+  /** These names are not adopted either, whatever their version. */
+  readonly #passedOnUnsettled: ReadonlySet<string>;
   /** Number of `publish` calls in progress for each name. `settle` does not write these names meanwhile. */
   readonly #busy = new Map<string, number>();
   /** Fields whose state in the directory may differ from the local state. */
@@ -73,6 +77,7 @@ export class Entries {
     for (const { name, ref, version } of names ?? []) this.#names.set(objectField(name), { ref, version });
     this.#withdrawn = new Map(history?.withdrawn);
     this.#passedOnVersion = history?.version ?? (names === undefined ? 0 : Number.POSITIVE_INFINITY);
+    this.#passedOnUnsettled = new Set(history?.unsettled);
     this.#onLost = onLost;
   }
 
@@ -82,6 +87,11 @@ export class Entries {
 
   get withdrawn(): NameHistory["withdrawn"] {
     return [...this.#withdrawn];
+  }
+
+  /** Excludes the names that are being published, because that may still succeed. */
+  get unsettled(): string[] {
+    return [...this.#dirty].filter(field => field.startsWith(OBJECT) && !this.#busy.has(field));
   }
 
   get objectNames(): PublishedName[] {
@@ -119,7 +129,7 @@ export class Entries {
     for (let from = 0; from < names.length; from += BATCH) {
       const found = (await send(READ, names.slice(from, from + BATCH))) as [string, number, string][];
       for (const [name, version, ref] of found) {
-        if (version > this.#passedOnVersion) this.#set(name, { ref, version });
+        if (version > this.#passedOnVersion && !this.#passedOnUnsettled.has(name)) this.#set(name, { ref, version });
         if (this.#names.get(name)?.version === version) this.#dirty.delete(name);
       }
     }

@@ -9,9 +9,9 @@ function isPublishedName(value: unknown): value is PublishedName {
 }
 
 function isHistory(value: unknown): value is NameHistory {
-  const { withdrawn, version } = Object(value) as Partial<NameHistory>;
+  const { withdrawn, version, unsettled = [] } = Object(value) as Partial<NameHistory>;
   const isWithdrawal = (item: unknown) => Array.isArray(item) && typeof item[0] === "string" && isCount(item[1]);
-  return isCount(version) && Array.isArray(withdrawn) && withdrawn.every(isWithdrawal);
+  return isCount(version) && Array.isArray(withdrawn) && withdrawn.every(isWithdrawal) && Array.isArray(unsettled);
 }
 
 /**
@@ -31,7 +31,7 @@ export class SavedNames {
 
   /** Keeps the names for at least `ttlMs`. */
   save(names: readonly PublishedName[], history: NameHistory, ttlMs: number): void {
-    if (names.length + history.withdrawn.length === 0) return;
+    if (names.length + history.withdrawn.length + (history.unsettled?.length ?? 0) === 0) return;
     // The history shares the array with the names, because a 0.3 server skips any item that is not a name.
     const text = JSON.stringify([history, ...names]);
     this.#use("saving", store => store.put(text, { name: this.#name, replace: true }).export({ ttlMs }));
