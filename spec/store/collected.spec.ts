@@ -105,7 +105,7 @@ test("repeated open, put, get and close leak no memory", async () => {
       // The engine itself grows until it has compiled everything.
       await cycles(1000);
       const before = sizes();
-      // A leak grows with each round. The 20 MiB of a late compilation are returned by the next.
+      // A leak grows with each round. On a busy machine, memory can also rise by 20 MiB for just one round.
       let grownMiB = Number.POSITIVE_INFINITY;
       for (let round = 0; round < 4 && grownMiB >= limitMiB; round++) {
         await cycles(measured);

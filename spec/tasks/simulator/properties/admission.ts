@@ -79,7 +79,7 @@ export class Admission extends Property {
       if (job.worker === 0) return job.state === "fetching" || roster.freeSlots < scenario.config.slots;
       const { isThreadBlocked, isVacant, isFull, load } = roster.of(job);
       if (job.state === "assigned" || job.state === "importing") return !isThreadBlocked;
-      // A worker that has reported only waits for arguments or brief ones for space will report again.
+      // A vacant worker will report again: either the function has started, or its result is waiting for space.
       return job.cpus > 0 && (load > 0 || (isVacant && !isFull && !isThreadBlocked));
     });
   }
