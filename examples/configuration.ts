@@ -23,13 +23,16 @@ export async function serve(name: string, id: string): Promise<void> {
 
 if (import.meta.main) {
   using store = Store.open("configuration", { capacity: "16MiB", lifetime: "last-close" });
-  const publish = async (next: Configuration) => {
-    store.put(next, { name: "configuration", replace: true, pin: "name" });
-    for (const line of await store.get([`${next.theme}/1`, `${next.theme}/2`])) console.log(line);
+  const publish = (next: Configuration) => store.put(next, { name: "configuration", replace: true, pin: "name" });
+  const printReports = async (theme: string) => {
+    for (const line of await store.get([`${theme}/1`, `${theme}/2`])) console.log(line);
   };
+  // Publish first: a server that finds the name unbound ends its loop at once.
+  publish({ theme: "blue", maxUsers: 100 });
   const servers = ["1", "2"].map(id => startPart(store, import.meta, serve, id));
-  await publish({ theme: "blue", maxUsers: 100 });
-  await publish({ theme: "green", maxUsers: 250 });
+  await printReports("blue");
+  publish({ theme: "green", maxUsers: 250 });
+  await printReports("green");
   store.free("configuration"); // ends the servers' loops
   await Promise.all(servers);
 }
