@@ -1,4 +1,5 @@
 import { root } from "./paths.ts";
+import { describeProcesses, killProcesses } from "./support/processes.ts";
 
 export interface CommandResult {
   code: number;
@@ -14,6 +15,8 @@ interface RunOptions {
   env?: Record<string, string>;
   /** Kills the process and its descendants after this time. */
   timeoutMs?: number;
+  /** Whenever standard output has been silent for this time, adds the processes that are alive to the output. */
+  silenceMs?: number;
   /**
    * Kills the child when aborted. A caller that passes a signal must handle Ctrl-C itself; by default, Ctrl-C exits.
    */
@@ -23,7 +26,7 @@ interface RunOptions {
 /** Runs a command to completion, without a terminal or stdin. */
 export async function run(
   command: string[],
-  { cwd = root, env = {}, timeoutMs, signal }: RunOptions = {},
+  { cwd = root, env = {}, timeoutMs, silenceMs, signal }: RunOptions = {},
 ): Promise<CommandResult> {
   const child = Bun.spawn(command, {
     cwd,
@@ -34,13 +37,7 @@ export async function run(
     // Use a new process group, so that one signal kills all descendants.
     detached: true,
   });
-  const killGroup = () => {
-    try {
-      process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // The whole group has already exited.
-    }
-  };
+  const killGroup = () => killProcesses(child.pid);
   const interrupted = (name: NodeJS.Signals) => process.exit(name === "SIGINT" ? 130 : 143);
   process.prependOnceListener("exit", killGroup);
   if (signal === undefined) process.once("SIGINT", interrupted).once("SIGTERM", interrupted);
@@ -48,28 +45,35 @@ export async function run(
     signal.addEventListener("abort", killGroup, { once: true });
     if (signal.aborted) killGroup();
   }
-  let timedOut = false;
-  const timer = setTimeout(
-    () => {
-      timedOut = true;
-      killGroup();
-    },
-    timeoutMs ?? 2 ** 31 - 1,
-  );
+  let stdout = "";
+  let timeoutReport: string | undefined;
+  const timer = startTimer(timeoutMs, seconds => {
+    timeoutReport = `did not end within ${seconds} s; ${describeProcesses(child.pid)}`;
+    killGroup();
+  });
+  const silence = startTimer(silenceMs, seconds => {
+    stdout += `no output for ${seconds} s; ${describeProcesses(child.pid)}`;
+  });
+  const readStdout = async (): Promise<void> => {
+    for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
+      stdout += text;
+      silence?.refresh();
+    }
+  };
 
-  const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
-  const code = await child.exited;
+  const [stderr, code] = await Promise.all([child.stderr.text(), child.exited, readStdout()]);
   clearTimeout(timer);
+  clearTimeout(silence);
   process.off("SIGINT", interrupted).off("SIGTERM", interrupted).off("exit", killGroup);
   signal?.removeEventListener("abort", killGroup);
   const cpuS = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
-  return { code, cpuS, output: stdout + stderr + killReason(child.signalCode, timedOut ? timeoutMs : undefined) };
+  // The process's own output does not show why it was killed.
+  const reason = timeoutReport ?? (child.signalCode ? `ended by ${child.signalCode}\n` : "");
+  return { code, cpuS, output: stdout + stderr + reason };
 }
 
-/** Describes why a process was killed, which its own output does not show. */
-function killReason(signal: NodeJS.Signals | number | null, timeoutMs: number | undefined): string {
-  if (timeoutMs !== undefined) return `did not end within ${timeoutMs / 1000} s\n`;
-  return signal ? `ended by ${signal}\n` : "";
+function startTimer(ms: number | undefined, onTime: (seconds: number) => void): NodeJS.Timeout | undefined {
+  return ms === undefined ? undefined : setTimeout(() => onTime(ms / 1000), ms);
 }
 
 /** Runs a script in the foreground and returns its exit code. */

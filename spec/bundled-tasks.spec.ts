@@ -6,6 +6,7 @@ import { root } from "../scripts/paths.ts";
 import { installHostBun, NEWER_BUN } from "../scripts/platforms/bun.ts";
 import { TestCluster } from "./cluster/cluster.ts";
 import { ServeProcess, TestFolder } from "./server/serve.ts";
+import { outputOf } from "./support/child-output.ts";
 import { withoutDirectory } from "./support/directory.ts";
 import { pack } from "./support/package.ts";
 import { temporaryFolder } from "./support/program.ts";
@@ -132,8 +133,9 @@ async function run({ command }: Built, args: string[] = [], variables = {}): Pro
   };
   renameSync(modules, `${modules}.hidden`);
   try {
-    const child = Bun.spawn([...command, ...args], { cwd: "/", env, stderr: "pipe", timeout: 60_000 });
-    return await Promise.all([child.stdout.text(), child.stderr.text()]);
+    const child = Bun.spawn([...command, ...args], { cwd: "/", env, stderr: "pipe" });
+    const { stdout, stderr } = await outputOf(child, 60_000);
+    return [stdout, stderr];
   } finally {
     renameSync(`${modules}.hidden`, modules);
   }

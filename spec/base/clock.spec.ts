@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { nextTurn, now, sleep, startInterval, startTimeout, timeoutSignal, useClock } from "../../src/base/clock.ts";
+import { outputOf } from "../support/child-output.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 
 const HOUR = 3_600_000;
@@ -44,5 +45,7 @@ test("an unreferenced interval lets the process exit after it has fired", async 
     const { startInterval, startTimeout } = require(${JSON.stringify(require.resolve("../../src/base/clock.ts"))});
     startInterval(() => {}, 1).unref();
     startTimeout(() => {}, 20);`;
-  expect(await Bun.spawn([process.execPath, "-e", program], { timeout: 20_000 }).exited).toBe(0);
+  const child = Bun.spawn([process.execPath, "-e", program]);
+  await outputOf(child, 20_000);
+  expect(child.exitCode).toBe(0);
 });

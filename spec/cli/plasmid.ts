@@ -5,6 +5,7 @@ import { root } from "../../scripts/paths.ts";
 import { writeTo } from "../../scripts/support/child-input.ts";
 import { libraryPaths } from "../../src/native/library.ts";
 import { directory } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 export interface Ran {
@@ -58,7 +59,7 @@ export async function run(args: readonly string[], input: string | Uint8Array = 
   const child = start(args);
   writeTo(child.stdin, input);
   child.stdin.end();
-  const [out, err] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+  const { stdout: out, stderr: err } = await outputOf(child);
   return { code: await child.exited, out, err };
 }
 

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
 
 // Each file runs in a process of its own, because objects and garbage of other tests would count. A child process does not
@@ -20,11 +21,9 @@ for (const file of readdirSync(join(root, FOLDER))) {
         stdin: "ignore",
         stdout: "ignore",
         stderr: "pipe",
-        timeout: TIMEOUT_MS,
-        killSignal: "SIGKILL",
       });
-      const said = await child.stderr.text();
-      expect([await child.exited, said]).toEqual([0, expect.stringContaining(" 0 fail")]);
+      const { stderr } = await outputOf(child, TIMEOUT_MS);
+      expect([child.exitCode, stderr]).toEqual([0, expect.stringContaining(" 0 fail")]);
     },
     TIMEOUT_MS + 10_000,
   );

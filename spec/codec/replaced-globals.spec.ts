@@ -1,5 +1,6 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { outputOf } from "../support/child-output.ts";
 import { runProgram, well } from "../support/program.ts";
 
 const RIGHT = [
@@ -27,8 +28,8 @@ for (const [program, what] of [
 for (const when of ["before", "after"]) {
   test(`the codec works when globals are replaced ${when} it loads`, async () => {
     const command = [process.execPath, join(import.meta.dir, "replaced/round.ts"), when];
-    const child = Bun.spawn(command, { stdio: ["ignore", "pipe", "pipe"], timeout: 60_000 });
-    const [out, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+    const child = Bun.spawn(command, { stdio: ["ignore", "pipe", "pipe"] });
+    const { stdout: out, stderr: errors } = await outputOf(child);
     expect(errors).toBe("");
     expect(
       out

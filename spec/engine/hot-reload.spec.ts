@@ -5,6 +5,7 @@ import { expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { outputOf } from "../support/child-output.ts";
 
 test("a hot reload keeps globalThis but recreates classes, even those of unchanged modules", async () => {
   const directory = mkdtempSync(join(tmpdir(), "plasmid-hot-"));
@@ -32,8 +33,8 @@ test("a hot reload keeps globalThis but recreates classes, even those of unchang
   );
   try {
     const command = [process.execPath, "--hot", "--no-clear-screen", "main.ts"];
-    const child = Bun.spawn(command, { cwd: directory, stderr: "inherit", timeout: 20_000 });
-    expect(await child.stdout.text()).toBe("[false,true,false]\n");
+    const child = Bun.spawn(command, { cwd: directory, stderr: "inherit" });
+    expect((await outputOf(child, 20_000)).stdout).toBe("[false,true,false]\n");
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
@@ -56,8 +57,8 @@ test("a hot reload empties require.cache, which has the entry point only after i
   );
   try {
     const command = [process.execPath, "--hot", "--no-clear-screen", "main.ts"];
-    const child = Bun.spawn(command, { cwd: directory, stderr: "ignore", timeout: 20_000 });
-    expect([await child.stdout.text(), await child.exited]).toEqual(["false\ntrue true\n", 0]);
+    const child = Bun.spawn(command, { cwd: directory, stderr: "pipe" });
+    expect([(await outputOf(child, 20_000)).stdout, await child.exited]).toEqual(["false\ntrue true\n", 0]);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -4,6 +4,7 @@ import { root } from "../../scripts/paths.ts";
 import { findArrowPython, findPython } from "../../scripts/tools/python.ts";
 import { directory } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
+import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
 
 /** The interpreter; undefined if none has numpy. */
@@ -62,8 +63,7 @@ export async function endPython(program: string, ...given: Given) {
   const [words, env] = command(program, given);
   const input = given.find(one => typeof one !== "string")?.stdin;
   const stdin = input === undefined ? "ignore" : Buffer.from(input);
-  const child = Bun.spawn(words, { env, stdin, stdout: "pipe", stderr: "pipe", timeout: scaled(60_000, 600_000) });
-  const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
-  await child.exited;
+  const child = Bun.spawn(words, { env, stdin, stdout: "pipe", stderr: "pipe" });
+  const { stdout, stderr } = await outputOf(child, scaled(undefined, 600_000));
   return { code: child.exitCode, signal: child.signalCode, stdout: stdout.trim(), stderr };
 }

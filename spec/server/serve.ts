@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { testRoot } from "../../scripts/support/leftovers.ts";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
+import { waitForChild } from "../support/child-output.ts";
 
 /** A folder for the stores of a test, which is removed with all that is in it. */
 export class TestFolder implements Disposable {
@@ -62,7 +63,7 @@ export class ServeProcess implements AsyncDisposable {
   /** Waits until the log has this text, or the server has ended. */
   async logged(text: string): Promise<void> {
     while (!this.#log.includes(text)) {
-      const { value, done } = await this.#lines.next();
+      const { value, done } = await waitForChild(this.child, this.#lines.next(), () => this.#log);
       if (done) return;
       this.#log += value;
     }

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
+import { outputOf } from "./child-output.ts";
 
 export interface Ended {
   code: number | null;
@@ -14,9 +15,6 @@ export interface Ended {
 
 /** The result of a program that succeeded, without its output. */
 export const well = { code: 0, stderr: "", left: [] as string[] };
-
-/** The time limit of a program: much more than it needs, so that only a hang fails. */
-const timeoutMs = 60_000;
 
 let programs = 0;
 
@@ -39,12 +37,8 @@ export async function runProgram(
     stdin: "ignore",
     stdout: "pipe",
     stderr: "pipe",
-    timeout: timeoutMs,
-    killSignal: "SIGKILL",
   });
-  const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
-  await child.exited;
-  await beside?.[Symbol.asyncDispose]();
+  const { stdout, stderr } = await outputOf(child).finally(() => beside?.[Symbol.asyncDispose]());
   return { code: child.exitCode, stdout, stderr, left: await shared.left() };
 }
 

@@ -3,14 +3,14 @@ import { dirname, join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
+import { killProcesses } from "../../scripts/support/processes.ts";
 import { findArrowPython, findPython } from "../../scripts/tools/python.ts";
+import { waitForChild } from "./child-output.ts";
 import { freePort, startDirectory, withoutDirectory } from "./directory.ts";
 import { NodeServer } from "./node.ts";
 import { isSuite, preloadIn, temporaryFolder } from "./program.ts";
 import { commandsOf, type Example, outputOf, type Snippet } from "./snippets.ts";
 
-/** Much more than any command needs, so that only a hang fails. */
-const TIMEOUT_MS = 60_000;
 const PORT = /(?<=localhost:|127\.0\.0\.1:|PORT=|\bport: )\d{4}\b/g;
 const DEFAULT_DIRECTORY = "/dev/shm/plasmid-$(id -u)";
 
@@ -197,32 +197,34 @@ class Job implements AsyncDisposable {
 
   /** Waits for a successful exit, and checks the output. */
   async finish(expected: readonly string[]): Promise<void> {
-    await this.#exit();
+    await this.#waitFor(this.#drained);
     if (this.#child.exitCode !== 0) throw this.failure(`exited with ${this.#child.exitCode ?? this.#child.signalCode}`);
-    const missing = this.#firstMissing(expected);
-    if (missing !== undefined) throw this.failure(`did not print "${missing}"`);
+    this.#expectOutput(expected);
   }
 
   /** Waits until a command that keeps running has printed these lines. */
   async waitFor(expected: readonly string[]): Promise<void> {
     if (expected.length === 0) throw this.failure("needs a line of output that shows when it is ready");
-    for (const deadline = performance.now() + TIMEOUT_MS; ; await Bun.sleep(10)) {
-      const missing = this.#firstMissing(expected);
-      if (missing === undefined) return;
-      if (this.#hasExited || performance.now() > deadline) throw this.failure(`did not print "${missing}"`);
-    }
+    const poll = async (): Promise<void> => {
+      while (!this.#hasExited && this.#firstMissing(expected) !== undefined) await Bun.sleep(10);
+    };
+    await this.#waitFor(poll());
+    this.#expectOutput(expected);
   }
 
   async terminate(): Promise<void> {
     this.#child.kill("SIGTERM");
-    await this.#exit();
+    await this.#waitFor(this.#drained);
     if (this.#child.exitCode !== 0 && this.#child.signalCode !== "SIGTERM") throw this.failure("did not stop cleanly");
   }
 
-  async #exit(): Promise<void> {
-    const timer = setTimeout(() => this.#killGroup(), TIMEOUT_MS);
-    await this.#drained;
-    clearTimeout(timer);
+  #waitFor(work: Promise<unknown>): Promise<unknown> {
+    return waitForChild(this.#child, work, () => `${this.#title}\n${this.#output}`);
+  }
+
+  #expectOutput(expected: readonly string[]): void {
+    const missing = this.#firstMissing(expected);
+    if (missing !== undefined) throw this.failure(`did not print "${missing}"`);
   }
 
   #firstMissing(expected: readonly string[]): string | undefined {
@@ -240,16 +242,8 @@ class Job implements AsyncDisposable {
     return new Error(`${this.#title} ${what}\n${this.#output}`);
   }
 
-  #killGroup(): void {
-    try {
-      process.kill(-this.#child.pid, "SIGKILL");
-    } catch {
-      // The whole group has exited.
-    }
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#killGroup();
+    killProcesses(this.#child.pid);
     await this.#child.exited;
   }
 }

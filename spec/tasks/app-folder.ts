@@ -2,6 +2,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { TestFolder } from "../server/serve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { preloadIn, temporaryFolder } from "../support/program.ts";
 
 const MARK = "result: ";
@@ -31,7 +32,8 @@ export class AppFolder implements Disposable {
       cwd: this.path,
       env: { ...process.env, NODE_ENV: undefined, PLASMID_DIRECTORY: this.stores.path, ...env },
       stdio: ["ignore", "pipe", "pipe"],
-      timeout: 50_000,
+      // For tests that read the streams themselves. It is later than the timeout of `outputOf`, which explains a hang.
+      timeout: 58_000,
       killSignal: "SIGKILL",
     });
   }
@@ -40,7 +42,7 @@ export class AppFolder implements Disposable {
   // biome-ignore lint/suspicious/noExplicitAny: parsed JSON
   async run(args: readonly string[], env: Record<string, string> = {}): Promise<{ result: any; stderr: string }> {
     const child = this.spawn([process.execPath, ...args], env);
-    const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+    const { stdout, stderr } = await outputOf(child);
     const lines = stdout.split("\n").filter(line => line.startsWith(MARK));
     if ((await child.exited) !== 0 || lines.length !== 1) throw new Error(`the program failed:\n${stdout}${stderr}`);
     return { result: JSON.parse(lines[0]!.slice(MARK.length)), stderr };
