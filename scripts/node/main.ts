@@ -1,10 +1,12 @@
 /** `bun run verify:node [VERSION] [FILTER…]`: the specs whose paths contain a filter, on one version of Node.js. */
 import { runCommand } from "../test/steps.ts";
 import { OLDEST_NODE } from "./install.ts";
-import { nodeSpecs, nodeSteps } from "./specs.ts";
+import { nodeSpecs, runSpecsOnNode } from "./specs.ts";
 
 const filters = process.argv.slice(2);
 const version = /^\d+\.\d+\.\d+$/.test(filters[0] ?? "") ? filters.shift()! : OLDEST_NODE;
 const specs = nodeSpecs().filter(spec => filters.length === 0 || filters.some(filter => spec.includes(filter)));
 
-await runCommand("node", ["redis-server"], report => nodeSteps(report, [version], specs));
+await runCommand("node", ["redis-server"], report =>
+  report.step(`node: specs on ${version}`, () => runSpecsOnNode(version, specs)),
+);

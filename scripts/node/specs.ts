@@ -5,7 +5,7 @@ import { run } from "../command.ts";
 import { root } from "../paths.ts";
 import type { Environment } from "../test/environment.ts";
 import { patternsOf } from "../test/exceptions.ts";
-import type { Report } from "../test/report.ts";
+import type { Outcome } from "../test/report.ts";
 import { runSpecs } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
 import { variantForNode } from "./bundle.ts";
@@ -55,14 +55,13 @@ export function nodeSpecs(): string[] {
   return [...specsOf("verify").filter(applies), ...OTHER_SPECS];
 }
 
-export async function nodeSteps(report: Report, versions: readonly string[], specs = nodeSpecs()): Promise<void> {
-  const environment = nodeEnvironment(join(root, "build", "node-code"));
-  const runOn = async (version: string) => {
-    const node = await installNode(version);
-    const env = { ...(await environment), PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
-    await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
-    const bun = [node, join(import.meta.dir, "test", "run.ts")];
-    return runSpecs(specs, { bun, env, isUnbundled: true, only: patternsOf(...testsFor(version)) });
-  };
-  await Promise.all(versions.map(version => report.step(`node: specs on ${version}`, () => runOn(version))));
+let environment: Promise<Environment> | undefined;
+
+export async function runSpecsOnNode(version: string, specs: readonly string[]): Promise<Outcome> {
+  environment ??= nodeEnvironment(join(root, "build", "node-code"));
+  const [node, variables] = await Promise.all([installNode(version), environment]);
+  const env = { ...variables, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
+  await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
+  const bun = [node, join(import.meta.dir, "test", "run.ts")];
+  return runSpecs(specs, { bun, env, isUnbundled: true, only: patternsOf(...testsFor(version)) });
 }

@@ -1,15 +1,13 @@
 import { existsSync } from "node:fs";
 import { isAbsolute, join } from "node:path";
 import { run, tail } from "../command.ts";
-import { installDebianPackages } from "../tools/debian.ts";
-import { MissingError } from "./missing.ts";
+import { MissingError, requirePackages } from "./missing.ts";
 
 const LOADER = "/lib/ld-musl-x86_64.so.1";
 
 /** Installs Debian's musl loader if it is missing. */
 export async function findMuslLoader(): Promise<void> {
-  if (!existsSync(LOADER)) await installDebianPackages(["musl"]);
-  if (!existsSync(LOADER)) throw new MissingError(`${LOADER} is missing: install musl`);
+  await requirePackages(["musl"], [LOADER]);
 }
 
 /** Builds the shared libstdc++ that Bun's musl build needs. */

@@ -3,8 +3,7 @@ import { join } from "node:path";
 import { run } from "../command.ts";
 import { root } from "../paths.ts";
 import { installFromConda } from "../tools/conda.ts";
-import { installDebianPackages } from "../tools/debian.ts";
-import { MissingError } from "./missing.ts";
+import { MissingError, requirePackages } from "./missing.ts";
 
 /**
  * The conda package of the QEMU that runs Bun; it includes an arm64 C library. Bun needs QEMU 8 or newer, because older
@@ -29,11 +28,8 @@ const CROSS_ROOT = "/usr/aarch64-linux-gnu";
 
 /** Installs the libraries that Node.js needs under emulation. Returns the variables with which QEMU finds them. */
 export async function findNodeLibraries(): Promise<Record<string, string>> {
-  const packages = ["libstdc++6-arm64-cross", "libatomic1-arm64-cross"];
-  const isInstalled = () =>
-    ["libstdc++.so.6", "libatomic.so.1"].every(name => existsSync(join(CROSS_ROOT, "lib", name)));
-  if (!isInstalled()) await installDebianPackages(packages);
-  if (!isInstalled()) throw new MissingError(`libraries for arm64 are missing: install ${packages.join(" ")}`);
+  const libraries = ["libstdc++.so.6", "libatomic.so.1"].map(name => join(CROSS_ROOT, "lib", name));
+  await requirePackages(["libstdc++6-arm64-cross", "libatomic1-arm64-cross"], libraries);
   return { QEMU_LD_PREFIX: CROSS_ROOT };
 }
 
@@ -43,8 +39,7 @@ export async function findEmulator(): Promise<Emulator> {
     const failure = await installFromConda(PACKAGE, PREFIX);
     if (failure !== undefined) throw new MissingError(`QEMU for arm64 is missing: ${failure}`);
   }
-  if (!existsSync(QEMU_FOR_CORE)) await installDebianPackages(["qemu-user-static"]);
-  if (!existsSync(QEMU_FOR_CORE)) throw new MissingError(`${QEMU_FOR_CORE} is missing: install qemu-user-static`);
+  await requirePackages(["qemu-user-static"], [QEMU_FOR_CORE]);
   const start = (qemu: string) => ["unshare", "-Urm", "sh", join(import.meta.dir, "emulate.sh"), qemu];
   const { code, output } = await run([...start(QEMU_FOR_BUN), "true"]);
   if (code !== 0) throw new MissingError(`programs for arm64 cannot be started in a user namespace:\n${output}`);

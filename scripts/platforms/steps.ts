@@ -15,10 +15,10 @@ export interface PlatformTests {
 
 function skipIfMissing(error: unknown): Outcome {
   if (!(error instanceof MissingError)) throw error;
-  return { passed: 0, failures: [], skipped: 1, note: `not run: ${error.message}` };
+  return { passed: 0, failures: [], leftOut: ["all tests"], note: `not run: ${error.message}` };
 }
 
-/** Runs tests on a platform. If its tools are missing, reports a single skipped step that names them. */
+/** Runs tests on a platform. If its tools are missing, reports a single step that names them. */
 export async function platformSteps(report: Report, name: TargetName, tests: PlatformTests = {}): Promise<void> {
   let platform: Platform | undefined;
   await report.step(`${name}: core`, async () => {

@@ -55,7 +55,7 @@ export function runCTest(
   selection: readonly string[],
   env: Environment,
 ): Promise<Outcome> {
-  return runInTime(ALL_CORES, () => build().then(() => ctest(tree, selection, env)));
+  return runInTime("the C tests", ALL_CORES, () => build().then(() => ctest(tree, selection, env)));
 }
 
 async function ctest(tree: readonly string[], selection: readonly string[], env: Environment): Promise<Outcome> {

@@ -4,6 +4,9 @@ import { builtLibrary } from "../paths.ts";
 
 export type Environment = Record<string, string>;
 
+/** In CI, tests that cannot run are failures. */
+export const isCI = !["", "0", "false"].includes(process.env.CI ?? "");
+
 /** Makes tests run fewer repetitions. Used for the C tests and on slow platforms. */
 export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
 

@@ -1,10 +1,11 @@
-/** Optional external programs. Tests that need a missing one are skipped. */
+/** Optional external programs. Tests that need a missing one are skipped, but CI fails without a Debian package. */
 import { existsSync } from "node:fs";
-import { installDebianPackages } from "../tools/debian.ts";
+import { installDebianPackages, missingInCI } from "../tools/debian.ts";
 import { findPython, installArrowPython } from "../tools/python.ts";
 import { directoryProgram } from "../tools/redis.ts";
 import { findZig } from "../tools/zig.ts";
-import { done, type Outcome } from "./report.ts";
+import { isCI } from "./environment.ts";
+import { done, failed, type Outcome } from "./report.ts";
 
 interface Requirement {
   /** The Debian package. If undefined, `isAvailable` installs the program itself. */
@@ -52,15 +53,20 @@ export const FEATURE_PROGRAMS: readonly Program[] = [
   "fish",
 ];
 
-/** Installs missing programs where possible. Never fails; the outcome's note lists any that are still missing. */
+/** Installs missing programs where possible. The outcome's note lists any that are still missing. */
 export async function installPrograms(programs: readonly Program[]): Promise<Outcome> {
   const absent = await missingOf([...new Set(programs)]);
-  await installDebianPackages(absent.flatMap(program => (PROGRAMS[program] as Requirement).debian ?? []));
+  const aptOutput = await installDebianPackages(packagesOf(absent));
   const missing = await missingOf(absent);
+  if (isCI && packagesOf(missing).length > 0) return failed(missingInCI(packagesOf(missing), aptOutput));
   const notes = missing.map(
     program => `${program} is missing, so some tests of ${PROGRAMS[program].purpose} are skipped`,
   );
   return { ...done, skipped: missing.length, note: notes.join("\n") };
+}
+
+function packagesOf(programs: readonly Program[]): string[] {
+  return programs.flatMap(program => (PROGRAMS[program] as Requirement).debian ?? []);
 }
 
 async function missingOf(programs: readonly Program[]): Promise<Program[]> {

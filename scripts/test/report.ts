@@ -1,3 +1,5 @@
+import { basename, dirname } from "node:path";
+
 /** A failed test, or the failure of a step that runs no tests, such as a linter. */
 export interface Failure {
   name: string;
@@ -15,8 +17,8 @@ export interface Outcome {
   deferred?: number;
   /** Tests that do not apply to the step's platform. */
   excluded?: number;
-  /** Files or groups of tests that did not start within the time limit. */
-  unsampled?: number;
+  /** Files or groups of tests that did not start within the time limit, or whose emulator is missing. */
+  leftOut?: string[];
   failures: Failure[];
   /** A note that is printed even on success, such as which tests did not run and why. */
   note?: string;
@@ -28,14 +30,14 @@ export const done: Outcome = { passed: 1, failures: [] };
 export const failed = (output: string): Outcome => ({ passed: 0, failures: [{ name: "", output }] });
 
 export function sumOf(outcomes: readonly Outcome[]): Outcome {
-  const sum = (count: "passed" | "skipped" | "deferred" | "excluded" | "unsampled"): number =>
+  const sum = (count: "passed" | "skipped" | "deferred" | "excluded"): number =>
     outcomes.reduce((total, outcome) => total + (outcome[count] ?? 0), 0);
   return {
     passed: sum("passed"),
     skipped: sum("skipped"),
     deferred: sum("deferred"),
     excluded: sum("excluded"),
-    unsampled: sum("unsampled"),
+    leftOut: outcomes.flatMap(({ leftOut = [] }) => leftOut),
     failures: outcomes.flatMap(({ failures }) => failures),
     note: outcomes.flatMap(({ note }) => note || []).join("\n"),
   };
@@ -52,10 +54,18 @@ interface Row {
 export class Report {
   readonly #rows: Row[] = [];
   readonly #startMs = performance.now();
+  readonly #isCI: boolean;
+
+  /** In CI, a step fails if it has run no test, unless the summary lists its tests as left out. */
+  constructor(isCI = false) {
+    this.#isCI = isCI;
+  }
 
   /** Runs a step, prints its result, and returns whether it succeeded. */
   async step(name: string, work: () => Promise<Outcome>): Promise<boolean> {
-    const outcome = await work().catch(error => failed(String(error?.message ?? error)));
+    let outcome = await work().catch(error => failed(String(error?.message ?? error)));
+    if (this.#isCI && outcome.passed + outcome.failures.length + (outcome.leftOut?.length ?? 0) === 0)
+      outcome = { ...outcome, ...failed(`No test has run, which is an error in CI.\n${outcome.note ?? ""}`) };
     const row = { name, endS: (performance.now() - this.#startMs) / 1000, outcome };
     this.#rows.push(row);
     console.log(`▸ ${name}: ${tally(outcome)}, at ${row.endS.toFixed(1)} s`);
@@ -68,8 +78,8 @@ export class Report {
   }
 
   /**
-   * Formats each failure's output, the table of steps, and the totals. Failure names come last, to survive log
-   * truncation.
+   * Formats each failure's output, what was left out, the table of steps, and the totals. Failure names come
+   * last, to survive log truncation.
    */
   summary(): string {
     const failures = this.#rows.flatMap(({ name: step, outcome }) =>
@@ -79,6 +89,9 @@ export class Report {
     const { passed } = sumOf(this.#rows.map(row => row.outcome));
     return [
       ...failures.map(({ name, output }) => `✗ ${name}\n${indented(output)}\n`),
+      ...this.#rows.flatMap(({ name, outcome: { leftOut = [] } }) =>
+        leftOut.length === 0 ? [] : `left out of "${name}":\n${indented(byDirectory(leftOut))}\n`,
+      ),
       `${"step".padEnd(width)}  ended at`,
       ...this.#rows.map(
         row => `${row.name.padEnd(width)}  ${row.endS.toFixed(1).padStart(6)} s  ${tally(row.outcome)}`,
@@ -92,13 +105,23 @@ export class Report {
 
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
 
+/** Lists files compactly, with one line such as `spec/cache: compute, tags` for each directory. */
+function byDirectory(paths: readonly string[]): string {
+  const groups = Map.groupBy(paths.toSorted(), path => dirname(path));
+  const lines = [...groups].map(([directory, files]) => {
+    const names = files.map(file => basename(file, ".spec.ts")).join(", ");
+    return directory === "." ? names : `${directory}: ${names}`;
+  });
+  return lines.join("\n");
+}
+
 /** Formats an outcome's counts, such as `3 passed, 1 FAILED`. */
-export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 0, unsampled = 0 }: Outcome): string {
+export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 0, leftOut = [] }: Outcome): string {
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
   if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
   if (skipped > 0) parts.push(`${skipped} lacking a program or other prerequisite`);
   if (excluded > 0) parts.push(`${excluded} not for this platform`);
-  if (unsampled > 0) parts.push(`${unsampled} files or groups beyond the time limit`);
+  if (leftOut.length > 0) parts.push(`${leftOut.length} files or groups left out`);
   return parts.join(", ");
 }

@@ -11,10 +11,9 @@ const MAX_OVERLOAD = 1.5;
 export class Slots {
   readonly #capacity: number;
   readonly #wasIdle: () => boolean;
-  readonly #waiting: { load: number; start: () => void }[] = [];
+  readonly #waiting: { load: number; isOptional: boolean; start: () => void }[] = [];
   readonly #running = new Set<{ load: number }>();
   #timer: Timer | undefined;
-  #isShuffled = false;
 
   /** `wasIdle` returns whether the running jobs have left CPU time unused since its last call. */
   constructor(capacity: number, wasIdle: () => boolean = () => false) {
@@ -22,17 +21,15 @@ export class Slots {
     this.#wasIdle = wasIdle;
   }
 
-  /** From now on, admits jobs in random order. */
-  shuffle(): void {
-    this.#isShuffled = true;
-  }
-
-  /** Runs `work` when there is room for it. A job with more load than the capacity runs alone. */
-  async run<T>(load: number, work: () => Promise<T>): Promise<T> {
+  /**
+   * Runs `work` when there is room for it. A job with more load than the capacity runs alone. Optional jobs wait behind
+   * all others, in random order.
+   */
+  async run<T>(load: number, work: () => Promise<T>, isOptional = false): Promise<T> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    const job = { load, start: resolve };
-    const { length } = this.#waiting;
-    this.#waiting.splice(this.#isShuffled ? randomInt(length + 1) : length, 0, job);
+    const job = { load, isOptional, start: resolve };
+    const required = this.#waiting.findLastIndex(other => !other.isOptional) + 1;
+    this.#waiting.splice(isOptional ? randomInt(required, this.#waiting.length + 1) : required, 0, job);
     this.#admit();
     await promise;
     try {

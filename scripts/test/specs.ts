@@ -62,7 +62,7 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
-  return sumOf(await Promise.all(ordered.map(spec => runInTime(loadOf(spec), () => runOne(spec)))));
+  return sumOf(await Promise.all(ordered.map(spec => runInTime(spec, loadOf(spec), () => runOne(spec)))));
 }
 
 /** For a file that has never run here. The slow ones start servers, workers or other programs. */

@@ -1,9 +1,9 @@
 /** The stages of `verify:full`. They are independent, and run concurrently as CPU slots allow. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { NODE_VERSIONS } from "../node/install.ts";
-import { nodeSteps } from "../node/specs.ts";
-import { root } from "../paths.ts";
+import { NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
+import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
+import { type Preset, root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
 import { inProcessSteps } from "../platforms/in-process.ts";
 import { platformSteps } from "../platforms/steps.ts";
@@ -13,35 +13,41 @@ import { FEATURE_PROGRAMS, type Program } from "./programs.ts";
 import type { Outcome, Report } from "./report.ts";
 import { runSpecs } from "./specs.ts";
 import { specsOf, type Tier } from "./tiers.ts";
+import { Sample } from "./time-limit.ts";
 
-interface Stage {
+type Steps = (report: Report) => Promise<unknown>;
+
+export interface Stage {
   name: string;
   about: string;
   programs: readonly Program[];
-  /** Whether it repeats what `verify` tests, with more cases or in another configuration. A time limit samples it. */
-  isRepetition?: true;
-  run: (report: Report) => Promise<unknown>;
+  /** The steps that always run. */
+  required?: Steps;
+  /** Steps that repeat other tests, or test what rarely changes. A time limit samples them. */
+  sampled?: Steps;
 }
 
 /** Runs specs with all their repetitions. The timeouts are longer, because some files then take minutes. */
 const runLong = (specs: readonly string[]): Promise<Outcome> => runSpecs(specs, { env: long, slowness: 3 });
 
-/** Creates a stage that builds the CMake `targets`, then runs the specs that tiers.ts assigns to `name`. */
-function specStage(name: Tier, about: string, programs: readonly Program[], targets: readonly string[] = []): Stage {
-  const work = async (): Promise<Outcome> => {
-    if (targets.length > 0) await buildTargets("release", targets);
-    return runLong(specsOf(name));
-  };
-  return { name, about, programs, run: report => report.step(name, work) };
+/** Creates a step that builds the CMake `targets`, then runs the specs that tiers.ts assigns to the stage `name`. */
+function specStep(name: Tier, targets: readonly string[] = []): Steps {
+  return report =>
+    report.step(name, async () => {
+      if (targets.length > 0) await buildTargets("release", targets);
+      return runLong(specsOf(name));
+    });
 }
 
-function core(report: Report): Promise<unknown> {
+/** No `quick` environment is passed, because the sanitizer presets already select fewer repetitions. */
+function presetStep(report: Report, preset: Preset): Promise<unknown> {
+  return report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"]));
+}
+
+function coreRepetitions(report: Report): Promise<unknown> {
   return Promise.all([
     report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["core_tests"])),
-    // No `quick` environment is passed here, because the sanitizer presets already select fewer repetitions.
-    ...(["debug", "asan", "tsan"] as const).map(preset =>
-      report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"])),
-    ),
+    presetStep(report, "debug"),
     report.step("core: specs, checked library", async () => {
       await buildTargets("debug", []);
       return runSpecs(
@@ -49,6 +55,17 @@ function core(report: Report): Promise<unknown> {
         { env: checkedLibrary },
       );
     }),
+  ]);
+}
+
+/** The features that every run tests on Node.js. */
+const isMainFeature = (spec: string): boolean => /^spec\/(store|collections|cache|channel|sync|snapshot)\//.test(spec);
+
+function nodeRepetitions(report: Report): Promise<unknown> {
+  const others = nodeSpecs().filter(spec => !isMainFeature(spec));
+  return Promise.all([
+    report.step(`node: other specs on ${OLDEST_NODE}`, () => runSpecsOnNode(OLDEST_NODE, others)),
+    report.step(`node: specs on ${NEWEST_NODE}`, () => runSpecsOnNode(NEWEST_NODE, nodeSpecs())),
   ]);
 }
 
@@ -74,58 +91,93 @@ const isScaled = (spec: string): boolean => /\/support\/long(-only)?\.ts"/.test(
 export const STAGES: readonly Stage[] = [
   {
     name: "stepper",
-    isRepetition: true,
     about: "kills a process after every instruction of every operation",
     programs: [],
-    run: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"])),
+    required: report => report.step("stepper", () => runCoreGroups("release", ["stepper_tests"])),
   },
   {
     name: "core",
-    isRepetition: true,
-    about: "the C tests with all repetitions and with sanitizers; the store's specs with the checked library",
+    about: "the C tests with sanitizers and with all repetitions; the store's specs with the checked library",
     programs: [],
-    run: core,
-  },
-  specStage("models", "model checks of the store's protocol and of memory order", ["spin", "relacy"]),
-  {
-    name: "long",
-    isRepetition: true,
-    about: "the specs of verify that have more repetitions or larger sizes",
-    programs: [...FEATURE_PROGRAMS, "zig"],
-    run: report => report.step("long", () => runLong(specsOf("verify").filter(isScaled))),
-  },
-  specStage("operations", "large jobs of a cluster, during restarts, drains and failures", ["redis-server"]),
-  {
-    name: "bun",
-    isRepetition: true,
-    about: `the specs of verify on Bun ${NEWER_BUN}`,
-    programs: FEATURE_PROGRAMS,
-    run: report => report.step(`bun: specs on ${NEWER_BUN}`, () => runSpecsOnBun(NEWER_BUN, specsOf("verify"))),
+    required: report => Promise.all([presetStep(report, "asan"), presetStep(report, "tsan")]),
+    sampled: coreRepetitions,
   },
   {
     name: "node",
-    isRepetition: true,
-    about: `the library's specs on Node.js ${NODE_VERSIONS.join(" and ")}`,
+    about: `the library's specs on Node.js ${OLDEST_NODE} and ${NEWEST_NODE}`,
     programs: ["redis-server"],
-    run: report => nodeSteps(report, NODE_VERSIONS),
+    required: report =>
+      report.step(`node: main features on ${OLDEST_NODE}`, () =>
+        runSpecsOnNode(OLDEST_NODE, nodeSpecs().filter(isMainFeature)),
+      ),
+    sampled: nodeRepetitions,
+  },
+  {
+    name: "operations",
+    about: "large jobs of a cluster, during restarts, drains and failures",
+    programs: ["redis-server"],
+    required: specStep("operations"),
   },
   {
     name: "platforms",
     about: "in-process stores; emulated containers; a sample on musl and arm64",
     programs: ["zig", "redis-server"],
-    run: platforms,
+    required: platforms,
   },
-  specStage("packaging", "the tarball, its types and cores, bundles, compiled programs, a git install, containers", [
-    "zig",
-    "redis-server",
-    "ip",
-  ]),
-  { name: "soaks", about: "short runs of random operations and kills", programs: ["redis-server", "ip"], run: soaks },
-  specStage(
-    "browser",
-    "the server's page, also behind nginx, and the dashboard",
-    ["chromium", "nginx", "redis-server"],
-    ["perf_tools"],
-  ),
-  specStage("harness", "the tests of bun perf", ["valgrind", "redis-server", "numpy"], ["perf_tools"]),
+  {
+    name: "packaging",
+    about: "the tarball, its types and cores, bundles, compiled programs, a git install, containers",
+    programs: ["zig", "redis-server", "ip"],
+    required: specStep("packaging"),
+  },
+  {
+    name: "soaks",
+    about: "short runs of random operations and kills",
+    programs: ["redis-server", "ip"],
+    required: soaks,
+  },
+  {
+    name: "models",
+    about: "model checks of the store's protocol and of memory order",
+    programs: ["spin", "relacy"],
+    sampled: specStep("models"),
+  },
+  {
+    name: "long",
+    about: "the specs of verify that have more repetitions or larger sizes",
+    programs: [...FEATURE_PROGRAMS, "zig"],
+    sampled: report => report.step("long", () => runLong(specsOf("verify").filter(isScaled))),
+  },
+  {
+    name: "bun",
+    about: `the specs of verify on Bun ${NEWER_BUN}`,
+    programs: FEATURE_PROGRAMS,
+    sampled: report => report.step(`bun: specs on ${NEWER_BUN}`, () => runSpecsOnBun(NEWER_BUN, specsOf("verify"))),
+  },
+  {
+    name: "browser",
+    about: "the server's page, also behind nginx, and the dashboard",
+    programs: ["chromium", "nginx", "redis-server"],
+    sampled: specStep("browser", ["perf_tools"]),
+  },
+  {
+    name: "harness",
+    about: "the tests of bun perf",
+    programs: ["valgrind", "redis-server", "numpy"],
+    sampled: specStep("harness", ["perf_tools"]),
+  },
 ];
+
+/**
+ * Runs the required steps of the stages, then a sample of the others until this process has run for `limitS`. Every
+ * stage runs at least one test.
+ */
+export async function runStages(report: Report, stages: readonly Stage[], limitS?: number): Promise<void> {
+  const requiredSteps = Promise.all(stages.map(({ required }) => required?.(report)));
+  if (limitS !== undefined) await requiredSteps;
+  const sampledSteps = stages.map(({ required, sampled }) => {
+    if (sampled === undefined || limitS === undefined) return sampled?.(report);
+    return new Sample(limitS, required === undefined).of(() => sampled(report));
+  });
+  await Promise.all([requiredSteps, ...sampledSteps]);
+}

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setUp } from "../build/setup.ts";
 import { linters } from "../lint/main.ts";
 import { SharedDirectory } from "../support/leftovers.ts";
+import { isCI } from "./environment.ts";
 import { installPrograms, type Program } from "./programs.ts";
 import { done, failed, Report } from "./report.ts";
 import { machine } from "./slots.ts";
@@ -19,7 +20,7 @@ export async function runCommand(
   programs: readonly Program[],
   steps: (report: Report) => Promise<unknown>,
 ): Promise<never> {
-  const report = new Report();
+  const report = new Report(isCI);
   await Promise.all([
     report.step("set-up", () => setUp().then(() => done)),
     programs.length > 0 && report.step("optional programs", () => installPrograms(programs)),

@@ -1,11 +1,9 @@
 /**
  * `bun run verify:full [--minutes=N] [stage…]`: the tests that are too slow for `verify`. Without a stage, all of them
- * run. With a time limit, the stages that repeat tests come last, and run a random sample until the time is over.
+ * run. With a time limit, the required steps run first and in full, then a random sample of the others.
  */
-import type { Report } from "./report.ts";
-import { STAGES } from "./stages.ts";
+import { runStages, STAGES } from "./stages.ts";
 import { runCommand } from "./steps.ts";
-import { limitTime } from "./time-limit.ts";
 
 const LIMIT = /^--minutes=(-?\d+)$/;
 
@@ -22,17 +20,9 @@ if (unknown.length > 0) {
 }
 
 const stages = STAGES.filter(({ name }) => requested.length === 0 || requested.includes(name));
-// In random order, because the first job starts before the others are queued.
-const sampled = stages.filter(stage => stage.isRepetition && minutes !== undefined).sort(() => Math.random() - 0.5);
-
-async function runStages(report: Report): Promise<void> {
-  await Promise.all(stages.filter(stage => !sampled.includes(stage)).map(stage => stage.run(report)));
-  if (minutes !== undefined) limitTime(60 * Number(minutes));
-  await Promise.all(sampled.map(stage => stage.run(report)));
-}
 
 await runCommand(
   "full",
   stages.flatMap(stage => stage.programs),
-  runStages,
+  report => runStages(report, stages, minutes === undefined ? undefined : 60 * Number(minutes)),
 );

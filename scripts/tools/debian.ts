@@ -1,18 +1,24 @@
-import { run } from "../command.ts";
+import { run, tail } from "../command.ts";
 
 /** The most recent install. Each new one waits for it, because apt cannot run concurrently. */
-let previous: Promise<unknown> = Promise.resolve();
+let previous: Promise<string> = Promise.resolve("");
 
 /** The time limit for each apt command, so that an unresponsive mirror cannot block the tests forever. */
 const APT_TIMEOUT_MS = 600_000;
 
-/** Installs packages if apt is available and the user is root. The caller must check whether it worked. */
-export async function installDebianPackages(names: readonly string[]): Promise<void> {
-  if (names.length === 0 || process.getuid?.() !== 0 || Bun.which("apt-get") === null) return;
+/** Installs packages if possible, and returns the end of apt's output. The caller must check whether it worked. */
+export async function installDebianPackages(names: readonly string[]): Promise<string> {
+  if (names.length === 0) return "";
+  if (process.getuid?.() !== 0 || Bun.which("apt-get") === null) return "Only root can install them, with apt-get.";
   const options = { env: { DEBIAN_FRONTEND: "noninteractive" }, timeoutMs: APT_TIMEOUT_MS };
   previous = previous.then(async () => {
     await run(["apt-get", "update", "-qq"], options);
-    await run(["apt-get", "install", "-y", "-qq", "--no-install-recommends", ...names], options);
+    const { output } = await run(["apt-get", "install", "-y", "-qq", "--no-install-recommends", ...names], options);
+    return tail(output, 20);
   });
-  await previous;
+  return await previous;
+}
+
+export function missingInCI(names: readonly string[], aptOutput: string): string {
+  return `CI needs these Debian packages, which are missing: ${names.join(" ")}\n${aptOutput}`;
 }

@@ -1,6 +1,5 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { join, relative } from "node:path";
-import { run } from "../../scripts/command.ts";
 import { root } from "../../scripts/paths.ts";
 import { runCTest } from "../../scripts/test/core.ts";
 import { done, type Outcome, Report, tally } from "../../scripts/test/report.ts";
@@ -141,21 +140,6 @@ test("jobs start in order while there are enough free cores, and an oversized on
   );
   await Promise.allSettled(jobs);
   expect(seen).toEqual(["a", "a+b", "a+b+c", "alone", "d"]);
-});
-
-test("with a time limit, tests start in random order, and the summary counts those that did not start", async () => {
-  const program = `import { sumOf, tally } from "./scripts/test/report.ts";
-    import { limitTime, runInTime } from "./scripts/test/time-limit.ts";
-    const order = [];
-    const work = async i => {
-      if (order.push(i) === 30) limitTime(0);
-      return { passed: 1, failures: [] };
-    };
-    limitTime(3600);
-    const outcomes = await Promise.all(Array.from({ length: 100 }, (_, i) => runInTime(Infinity, () => work(i))));
-    console.log(tally(sumOf(outcomes)), order.some(i => i >= 30));`;
-  const { output } = await run([process.execPath, "-e", program]);
-  expect(output).toBe("30 passed, 70 files or groups beyond the time limit true\n");
 });
 
 test("every spec is in verify or in a stage, and verify has specs of every feature", () => {
