@@ -50,7 +50,7 @@ async function clangFormat(write: boolean): Promise<CommandResult> {
   const shipped = modules(`clang-format/bin/linux_${process.arch}/clang-format`);
   const bin = existsSync(shipped) ? shipped : Bun.which("clang-format");
   if (!bin) return { code: 1, output: "clang-format is missing: apt-get install clang-format\n" };
-  const files = [...new Bun.Glob("{csrc,spec,perf}/**/*.{c,h}").scanSync(root)].sort();
+  const files = [...new Bun.Glob("{csrc,spec,perf,scripts}/**/*.{c,h}").scanSync(root)].sort();
   if (files.length === 0) return { code: 0, output: "" };
   return run([bin, ...(write ? ["-i"] : ["--dry-run", "-Werror"]), ...files]);
 }

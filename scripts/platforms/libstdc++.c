@@ -59,8 +59,7 @@ static int visit(struct dl_phdr_info *object, size_t size, void *argument) {
 	if (!contains)
 		return 0;
 	if (eh_frame != 0) {
-		*search->found =
-				(struct dl_find_object){.start = (void *)start, .end = (void *)end, .eh_frame = (void *)eh_frame};
+		*search->found = (struct dl_find_object){.start = (void *)start, .end = (void *)end, .eh_frame = (void *)eh_frame};
 		search->result = 0;
 	}
 	return 1;

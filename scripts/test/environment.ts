@@ -25,6 +25,9 @@ export const checkedLibrary: Environment = { PLASMID_LIBRARY: builtLibrary("debu
 /** Sets the seed for randomized specs. The runner picks it, so that it can report the seed even if a spec crashes. */
 export const seeded: Environment = { PLASMID_TEST_SEED: process.env.PLASMID_TEST_SEED ?? String(randomInt(2 ** 31)) };
 
+/** Delays the processes of specs at random, if the command was asked to (see delays.ts). */
+export const delayed: Environment = process.env.PLASMID_TEST_DELAYS ? { PLASMID_TEST_DELAYS: "1" } : {};
+
 /** A command line with its variables, quoted for a shell. */
 export function shellLine(env: Environment, command: readonly string[]): string {
   const variables = Object.entries(env).map(([name, value]) => `${name}=${quoted(value)}`);

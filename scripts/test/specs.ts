@@ -1,11 +1,12 @@
 /** Runs each spec file in its own process, so that a crash or leftover native state cannot affect other files. */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { excerpt, run } from "../command.ts";
 import { root } from "../paths.ts";
 import { splitByTest, type TestResult } from "./bun-output.ts";
 import { childCode } from "./child-code.ts";
-import { type Environment, LONG_GROUP, seeded, shellLine } from "./environment.ts";
+import { delaysFor } from "./delays.ts";
+import { delayed, type Environment, LONG_GROUP, seeded, shellLine } from "./environment.ts";
 import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
 import { type Outcome, sumOf, tally } from "./report.ts";
 import { runInTime } from "./time-limit.ts";
@@ -32,6 +33,8 @@ export interface SpecOptions {
 const SPEC_TIMEOUT_MS = 300_000;
 /** The timeout per test. It is long because some tests run hundreds of garbage collections, even on a busy machine. */
 const TEST_TIMEOUT_MS = 60_000;
+/** Bun kills a test's children when it times out, so the processes of a test that takes this long are listed earlier. */
+const SLOW_TEST_MS = 15_000;
 
 /** The command that runs a spec file. */
 export function specCommand(
@@ -58,7 +61,8 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     // Print failures immediately too, because an interrupted run has no summary.
     for (const { name, output } of outcome.failures) console.log(`✗ ${name}\n${output}`);
     // Other variants, such as long ones, would mislead `check`.
-    if (outcome.failures.length === 0 && options.env === undefined) recordTimes({ [spec]: outcome.time });
+    if (outcome.failures.length === 0 && Object.keys({ ...delayed, ...options.env }).length === 0)
+      recordTimes({ [spec]: outcome.time });
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
@@ -85,13 +89,13 @@ const runsTools = (spec: string): boolean => /^spec\/(perf\/|scripts\/|prebuild\
 
 /** Runs one spec file without waiting for a slot. Each failure includes its output and a command that reproduces it. */
 export async function runSpec(spec: string, options: SpecOptions = {}): Promise<Outcome & { time: Time }> {
-  const env = { ...seeded, ...options.env };
+  const env = { ...seeded, ...delayed, ...options.env };
+  const delays = await delaysFor(spec, env);
   const [bun = process.execPath] = options.bun ?? [];
   const isBundled = !options.isUnbundled && !runsTools(spec);
-  const childEnv = { ...env, ...(isBundled ? await childCode(bun) : { PLASMID_TEST_CODE: "" }) };
+  const childEnv = { ...env, ...delays, ...(isBundled ? await childCode(bun) : { PLASMID_TEST_CODE: "" }) };
   const start = performance.now();
-  const timeoutMs = SPEC_TIMEOUT_MS * (options.slowness ?? 1);
-  const { code, output, cases, cpuS = 0 } = await bunTest(specCommand(spec, options), childEnv, timeoutMs);
+  const { code, output, cases, cpuS = 0 } = await bunTest(specCommand(spec, options), childEnv, options.slowness);
   const time: Time = [(performance.now() - start) / 1000, cpuS];
   const { results, otherOutput } = splitByTest(output);
   const failed = results.filter(({ status }) => status === "fail");
@@ -103,7 +107,9 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
   }
   // Only the runner builds the bundle, but it takes no name pattern.
   const needsRunner = isBundled && options.only?.(spec) === undefined;
-  const rerun = shellLine(env, needsRunner ? [bun, "scripts/test/verify.ts", spec] : specCommand(spec, options));
+  const rerun = needsRunner
+    ? shellLine(env, [bun, "scripts/test/verify.ts", spec])
+    : shellLine({ ...env, ...delays }, specCommand(spec, options));
   const notRun = results.filter(({ status }) => status === "skip");
   const skipped = notRun.filter(({ name }) => env.PLASMID_TEST_LONG || !name.split(" > ").includes(LONG_GROUP));
   return {
@@ -128,17 +134,21 @@ async function firstUnfinished(
   results: readonly TestResult[],
 ): Promise<string | undefined> {
   const command = specCommand(spec, { ...options, only: () => "^\\b$" });
-  const { cases = [] } = await bunTest(command, options.env ?? {}, TEST_TIMEOUT_MS);
+  const { cases = [] } = await bunTest(command, options.env ?? {});
   const selected = new RegExp(options.only?.(spec) ?? "");
   const finished = new Set(results.map(({ name }) => name));
   return cases.find(({ name }) => !finished.has(name) && selected.test(name.replaceAll(" > ", " ")))?.name;
 }
 
-function bunTest(command: readonly string[], env: Environment, timeoutMs: number): Promise<JUnitResult> {
+function bunTest(command: readonly string[], env: Environment, slowness = 1): Promise<JUnitResult> {
   // Merge stderr into stdout to keep each test's output next to its result. Turn off FORCE_COLOR and AGENT, which would
   // change the format of the result lines.
   const shell = ["sh", "-c", 'unset FORCE_COLOR; export AGENT=0; exec "$@" 2>&1', "sh"];
   return withJUnitReport(file =>
-    run([...shell, ...command, "--reporter=junit", `--reporter-outfile=${file}`], { env, timeoutMs }),
+    run([...shell, ...command, "--reporter=junit", `--reporter-outfile=${file}`], {
+      env: { ...env, PLASMID_TEST_DELAY_COUNTER: join(dirname(file), "processes") },
+      timeoutMs: SPEC_TIMEOUT_MS * slowness,
+      silenceMs: SLOW_TEST_MS * Math.min(slowness, 1),
+    }),
   );
 }

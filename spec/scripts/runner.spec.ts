@@ -1,12 +1,15 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { join, relative } from "node:path";
 import { root } from "../../scripts/paths.ts";
+import { describeProcesses, processesOf } from "../../scripts/support/processes.ts";
 import { runCTest } from "../../scripts/test/core.ts";
+import { delaysFor } from "../../scripts/test/delays.ts";
 import { done, type Outcome, Report, tally } from "../../scripts/test/report.ts";
 import { Slots } from "../../scripts/test/slots.ts";
 import { progress, runSpec } from "../../scripts/test/specs.ts";
 import { STAGES } from "../../scripts/test/stages.ts";
 import { specsOf, tierOf } from "../../scripts/test/tiers.ts";
+import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
 import { temporaryTree } from "./tree.ts";
@@ -55,6 +58,22 @@ describe("a failing test is reported with its name, seed and output", () => {
     expect(outcome.failures[0]!.output).toContain("did not end within 3 s");
   });
 
+  test("with the processes that were alive while it hung", async () => {
+    const { failures } = await outcomeOf(
+      `test("hangs", async () => {
+        Bun.spawnSync(["sh", "-c", "sleep 4711 >/dev/null 2>&1 &"]);
+        const child = Bun.spawn(["sleep", "4712"], { detached: true });
+        await Bun.sleep(500);
+        child.kill();
+        Bun.sleepSync(60_000);
+      });`,
+      0.01,
+    );
+    const [whileSilent, atTimeout] = failures[0]!.output.split("did not end within");
+    expect(whileSilent).toMatch(/no output for 0.15 s; still alive:.*sleep 4712/s);
+    expect(atTimeout).toMatch(/still alive:.*sleep 4711/s);
+  });
+
   test("if its file exits early with code 0", async () => {
     const outcome = await outcomeOf('test("exits", () => process.exit(0)); test("never runs", () => {});');
     expect(namesOf(outcome)).toEqual(["exits"]);
@@ -91,6 +110,30 @@ describe("a failing test is reported with its name, seed and output", () => {
     expect(report.summary()).toStartWith("✗ specs: a test\n  why\n\n✗ build\n  no compiler\n");
     expect(report.summary()).toEndWith("✗ specs: a test\n  SEED=1 again\n✗ build\n3 passed, 2 failed");
   });
+});
+
+test("a child that times out is killed with its descendants, and the error has its output and lists them", async () => {
+  const child = Bun.spawn(["sh", "-c", "echo started; echo stuck >&2; sleep 4713; :"], { stderr: "pipe" });
+  await until(() => describeProcesses(child.pid).includes("): sleep 4713"));
+  const pids = processesOf(child.pid).map(({ pid }) => pid);
+  await expect(outputOf(child, 500)).rejects.toThrow(/timed out.*still alive:.*\): sleep 4713.*started\nstuck/s);
+  await until(() => pids.flatMap(processesOf).length === 0);
+});
+
+test("delays depend on the seed, and interrupt a process while it runs and whenever it starts a child", async () => {
+  const env = await delaysFor("a.spec.ts", { PLASMID_TEST_DELAYS: "1", PLASMID_TEST_SEED: "1" });
+  expect(env).toEqual(await delaysFor("a.spec.ts", { PLASMID_TEST_DELAYS: "1", PLASMID_TEST_SEED: "1" }));
+  expect(env).not.toEqual(await delaysFor("a.spec.ts", { PLASMID_TEST_DELAYS: "1", PLASMID_TEST_SEED: "2" }));
+  // The program counts the signals in place of the handler that pauses.
+  const program = `let pauses = 0;
+    process.on("SIGURG", () => pauses++);
+    while (pauses === 0) await new Promise(setImmediate);
+    const before = pauses;
+    for (let i = 0; i < 5; i++) await Bun.spawn(["true"]).exited;
+    while (pauses < before + 5) await Bun.sleep(1);
+    console.log("paused");`;
+  const child = Bun.spawn([process.execPath, "-e", program], { env: { ...process.env, ...env } });
+  expect((await outputOf(child)).stdout).toBe("paused\n");
 });
 
 test("the summary tells tests that are left to verify:full from those that lack a program", async () => {
