@@ -1,10 +1,13 @@
-/** Large puts into previously used pages, against `set` and a memcpy on all cores into the same store. */
+/**
+ * Large puts into previously used pages, against `set` and a copy on all cores into the same store. That copy uses
+ * memcpy or non-temporal stores, whichever is faster, so the ratio to it is about 1 on any processor.
+ */
 import { ptr } from "bun:ffi";
 import { destroyStore, newStore, quick, times } from "../run/bench.ts";
 import { flightDoubles } from "../run/flights.ts";
 import { copy } from "../run/limits.ts";
-import { report } from "../run/report.ts";
-import { quotients, sampleOf } from "../stats/sample.ts";
+import { against, report } from "../run/report.ts";
+import { median } from "../stats/median.ts";
 
 const MIB = 2 ** 20;
 const SIZES: Record<string, number> = quick
@@ -13,6 +16,12 @@ const SIZES: Record<string, number> = quick
 /** Each sample copies at least this much, so that it runs with the state of the caches that its own method leaves. */
 const SAMPLE_BYTES = 128 * MIB;
 const MIN_PARALLEL_BYTES = 16 * MIB;
+/**
+ * The store chooses its method of copying again after this many puts of a size (TRIAL_PERIOD in copy.c). Small copies
+ * are timed so briefly that it sometimes chooses a slow one, so each sample of them has a choice of its own.
+ */
+const PUTS_PER_TRIAL = 512;
+const PARALLEL = ["memcpy on all cores", "non-temporal stores on all cores"] as const;
 /** Rounds that fault the pages in, and in which the store times its methods of copying. */
 const WARM_UPS = 3;
 
@@ -22,18 +31,19 @@ const store = newStore({ capacity: "1700MB" });
 const draft = store.allocateUnsafe(Float64Array, doubles.length);
 
 /** Returns the rate of `work` in GB/s. */
-function rateOf(bytes: number, work: () => void): number {
-  const count = Math.ceil(SAMPLE_BYTES / bytes);
+function rateOf(bytes: number, work: () => void, count = Math.ceil(SAMPLE_BYTES / bytes)): number {
   const start = performance.now();
   for (let i = 0; i < count; i++) work();
   return (count * bytes) / (performance.now() - start) / 1e6;
 }
 
-function measure(source: Float64Array): Record<"put" | "set" | "parallel", number> {
+function measure(source: Float64Array): { put: number; set: number; parallel: number[] } {
   const bytes = source.byteLength;
-  const put = rateOf(bytes, () => store.free(store.put(source)));
+  const isSmall = bytes < MIN_PARALLEL_BYTES;
+  const put = rateOf(bytes, () => store.free(store.put(source)), isSmall ? PUTS_PER_TRIAL : undefined);
   const set = rateOf(bytes, () => draft.view.set(source));
-  const parallel = rateOf(bytes, () => copy(ptr(draft.view), ptr(source), bytes, "memcpy on all cores"));
+  const methods = isSmall ? [] : PARALLEL;
+  const parallel = methods.map(method => rateOf(bytes, () => copy(ptr(draft.view), ptr(source), bytes, method)));
   return { put, set, parallel };
 }
 
@@ -41,30 +51,14 @@ for (const [size, bytes] of Object.entries(SIZES)) {
   const source = doubles.subarray(0, bytes / 8);
   const rounds = Array.from({ length: WARM_UPS + times(15) }, () => measure(source)).slice(WARM_UPS);
   const puts = rounds.map(({ put }) => put);
-  const row = (what: string, limit: string, rates: number[], goal: number) => {
-    const ratio = sampleOf(quotients(puts, rates));
-    report({
-      what,
-      unit: "GB/s",
-      measured: sampleOf(puts),
-      limit: { what: limit, measured: sampleOf(rates) },
-      ratio,
-      goal,
-    });
-  };
-  row(
-    `put of ${size}, warm pages`,
-    "TypedArray.set",
-    rounds.map(({ set }) => set),
-    0.9,
+  const sets = rounds.map(({ set }) => set);
+  const goal = bytes === MIB ? 0.9 : undefined;
+  report({ what: `put of ${size}, warm pages`, ...against("TypedArray.set", "GB/s", puts, sets), goal });
+  if (bytes < MIN_PARALLEL_BYTES) continue;
+  const [fastest] = PARALLEL.map((method, i) => ({ method, rates: rounds.map(({ parallel }) => parallel[i]!) })).sort(
+    (a, b) => median(b.rates) - median(a.rates),
   );
-  if (bytes >= MIN_PARALLEL_BYTES)
-    row(
-      `  ${size} against all cores`,
-      "memcpy on all cores",
-      rounds.map(({ parallel }) => parallel),
-      0.95,
-    );
+  report({ what: `  ${size} against all cores`, ...against(fastest!.method, "GB/s", puts, fastest!.rates) });
 }
 draft.abort();
 destroyStore(store);

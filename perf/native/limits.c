@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -24,6 +25,7 @@ typedef struct span {
 	uint8_t *to;
 	const uint8_t *from;
 	uint64_t bytes;
+	bool is_streamed;
 } span;
 
 /* Copies with non-temporal stores if both pointers are 16-byte aligned; memcpy copies whatever remains. */
@@ -49,22 +51,25 @@ static void stream(uint8_t *to, const uint8_t *from, uint64_t bytes) {
 
 static void *copy_part(void *argument) {
 	span *part = argument;
-	memcpy(part->to, part->from, part->bytes);
+	if (part->is_streamed)
+		stream(part->to, part->from, part->bytes);
+	else
+		memcpy(part->to, part->from, part->bytes);
 	return NULL;
 }
 
-static void copy_on_all_cores(uint8_t *to, const uint8_t *from, uint64_t bytes) {
+static void copy_on_all_cores(uint8_t *to, const uint8_t *from, uint64_t bytes, bool is_streamed) {
 	cpu_set_t allowed;
 	int cores = sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1, started = 0;
 	const uint64_t share = bytes / (uint64_t)cores & ~63ull;
 	pthread_t threads[CPU_SETSIZE];
 	span parts[CPU_SETSIZE];
 	for (; started < cores - 1; started++, to += share, from += share, bytes -= share) {
-		parts[started] = (span){to, from, share};
+		parts[started] = (span){to, from, share, is_streamed};
 		if (pthread_create(&threads[started], NULL, copy_part, &parts[started]) != 0)
 			break;
 	}
-	memcpy(to, from, bytes);
+	copy_part(&(span){to, from, bytes, is_streamed});
 	while (started > 0)
 		pthread_join(threads[--started], NULL);
 }
@@ -72,7 +77,8 @@ static void copy_on_all_cores(uint8_t *to, const uint8_t *from, uint64_t bytes) 
 enum copy {
 	COPY_MEMCPY,
 	COPY_STREAM,
-	COPY_ALL_CORES
+	COPY_ALL_CORES,
+	COPY_STREAM_ALL_CORES
 };
 
 API void limits_copy(void *to, const void *from, uint64_t bytes, int32_t method) {
@@ -81,7 +87,7 @@ API void limits_copy(void *to, const void *from, uint64_t bytes, int32_t method)
 	else if (method == COPY_STREAM)
 		stream(to, from, bytes);
 	else
-		copy_on_all_cores(to, from, bytes);
+		copy_on_all_cores(to, from, bytes, method == COPY_STREAM_ALL_CORES);
 }
 
 /* ---- fresh pages ------------------------------------------------------------------------------------ */

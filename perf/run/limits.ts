@@ -18,7 +18,12 @@ const { symbols } = dlopen(join(buildDirectory, "libperf_limits.so"), {
 export const nothing = symbols.limits_nothing;
 
 /** The copy methods, with their enum values in limits.c. */
-export const copies = { memcpy: 0, "non-temporal stores": 1, "memcpy on all cores": 2 } as const;
+export const copies = {
+  memcpy: 0,
+  "non-temporal stores": 1,
+  "memcpy on all cores": 2,
+  "non-temporal stores on all cores": 3,
+} as const;
 
 /** Nanoseconds on a clock shared by all processes; Bun's own clock counts from process start. */
 export const nowNs = symbols.limits_now;
