@@ -69,7 +69,6 @@ async function reportSmall(): Promise<void> {
       measured: sampleOf(halves.flatMap(ns => ns[beside])),
       limit: { what: "without a server", measured: sampleOf(halves.flatMap(ns => ns[alone])) },
       ratio,
-      goal: 0.99,
       note: `95% interval ${low.toFixed(3)} to ${high.toFixed(3)}; the server uses ${formatNumber(share)}% of a core`,
     });
   }

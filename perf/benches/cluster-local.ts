@@ -34,7 +34,6 @@ async function reportGets(): Promise<void> {
     measured: sampleOf(ns.arrived),
     limit: { what: "get of a local object", measured: sampleOf(ns.local) },
     ratio,
-    goal: 0.9,
   });
 }
 
@@ -65,7 +64,6 @@ async function reportPuts(): Promise<void> {
     measured: sampleOf([...first!.node, ...second.other]),
     limit: { what: "without a cluster", measured: sampleOf([...first!.other, ...second.node]) },
     ratio,
-    goal: 0.99,
   });
   report({
     what: "directory commands per second during these puts",

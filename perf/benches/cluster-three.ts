@@ -47,5 +47,4 @@ report({
   measured: sampleOf(rates.pulls),
   limit: { what: "three raw streams", measured: sampleOf(rates.raw) },
   ratio,
-  goal: 0.7,
 });

@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { findPython } from "../../scripts/tools/python.ts";
 import { DATA } from "../codec/data.ts";
-import { GOALS, NPM_GOALS, TREE_GOALS } from "../codec/goals.ts";
+import { GOALS, type Goals, NPM_GOALS, TREE_GOALS } from "../codec/goals.ts";
 import type { Outcome } from "../codec/head-to-head.ts";
 import { COPIES, PEERS, TEXT_PEERS } from "../codec/implementations.ts";
 import { NPM_DATA } from "../codec/npm-data.ts";
@@ -47,7 +47,7 @@ if (data === "typed-arrays") {
   await comparePickle();
 }
 
-async function compare(ours: string, peer: string, goals: readonly number[] = []): Promise<void> {
+async function compare(ours: string, peer: string, goals: Goals = []): Promise<void> {
   const outcomes: Outcome[] = [];
   const isQuick = goals.length === 0 && !(peer in GOALS);
   const variant = ours.slice(PLAIN.length);

@@ -39,7 +39,7 @@ report({
   what: "change and publish 100 of 1,000,000 records, mean of 1,000 updates",
   ...(db === undefined
     ? { unit: "ms", measured: sampleOf(column("ms")) }
-    : { ...against("lmdb", "ms", column("ms"), column("lmdbMs")), goal: 0.5 }),
+    : against("lmdb", "ms", column("ms"), column("lmdbMs"))),
 });
 report({ what: "  growth per update", unit: "bytes", better: "less", measured: sampleOf(column("growth")) });
 report({
@@ -117,6 +117,6 @@ async function lookUp(): Promise<void> {
         for (let i = 0; i < count; i++) do_not_optimize(read(map, keys[next++ & (LOOKUPS - 1)]!));
       };
     const ns = await inRounds({ updated: batchOf(maps.updated), fresh: batchOf(maps.fresh) });
-    report({ what: `  ${what} afterwards`, ...against("a fresh SharedMap", "ns", ns.updated, ns.fresh), goal: 0.67 });
+    report({ what: `  ${what} afterwards`, ...against("a fresh SharedMap", "ns", ns.updated, ns.fresh) });
   }
 }

@@ -28,7 +28,7 @@ if (data === DATA_SETS.products) await privateMemory();
 destroyStore(store);
 
 /** Reports the SharedMap's result against the best of `peers`. `goal` is the ratio to reach. */
-function compare(what: string, unit: string, results: Results, peers: TableName[], goal: number): void {
+function compare(what: string, unit: string, results: Results, peers: TableName[], goal?: number): void {
   const median = (name: TableName) => sampleOf(results[name]!).median;
   const peer = peers.filter(name => name in results).sort((a, b) => median(a) - median(b))[0];
   const ratio = peer && sampleOf(quotients(results[peer]!, results.sharedMap!));
@@ -68,7 +68,7 @@ async function build(): Promise<string[]> {
   }
   names.push(...(Object.keys(ms) as TableName[]));
   compare("build and publish", "ms", ms, ["lmdb"], 2);
-  compare("size", "MB", mb, ["lmdb"], 1);
+  compare("size", "MB", mb, ["lmdb"]);
   const random = randomFrom(2);
   // Copies, because a server's keys come from requests and are not the table's own strings.
   return JSON.parse(
@@ -90,10 +90,10 @@ async function lookUp(): Promise<void> {
       };
     return inRounds(Object.fromEntries(names.map((name, i) => [name, batchOf(readers[i]![method])])));
   };
-  compare("one record", "ns", await measure("record"), ["lmdb", "sqlite"], 2.5);
+  compare("one record", "ns", await measure("record"), ["lmdb", "sqlite"]);
   const ns = await measure("field");
   compare("one field", "ns", ns, ["lmdb", "sqlite"], 5);
-  compare("one field, against the heap", "ns", ns, ["heapMap"], 0.77);
+  compare("one field, against the heap", "ns", ns, ["heapMap"]);
 
   const firstLookUp = (name: TableName) =>
     Array.from({ length: times(200) }, (_, i) => {
@@ -102,7 +102,7 @@ async function lookUp(): Promise<void> {
       return (performance.now() - start) * 1000;
     });
   const us = { sharedMap: firstLookUp("sharedMap"), sqlite: firstLookUp("sqlite") };
-  compare("get and first lookup", "µs", us, ["sqlite"], 1);
+  compare("get and first lookup", "µs", us, ["sqlite"]);
 }
 
 async function privateMemory(): Promise<void> {

@@ -24,6 +24,5 @@ report({
   measured,
   limit: { what: "a bare await", measured: sampleOf(perSecond(bare)) },
   ratio: sampleOf(quotients(bare, get)),
-  goal: 0.091,
 });
 destroyStore(store);

@@ -63,7 +63,6 @@ for (const name of Object.keys(SIZES)) {
     unit: "µs",
     measured,
     limit: { what: "an FFI ArrayBuffer over it", measured: bare },
-    goal: 0.04,
     note: `p99 ${formatNumber(quantile(sorted, 0.99))} µs, worst ${formatNumber(sorted.at(-1)!)} µs; collector ${formatNumber(share * 100)} % of the time`,
   });
   report({

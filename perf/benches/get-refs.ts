@@ -60,9 +60,9 @@ const { get, getScattered, objects } = await inRounds({
   },
 });
 const limit = { what: "10,000 objects of 5 fields", measured: sampleOf(perSecond(objects)) };
-for (const [what, times, goal] of [
-  ["get of a value that holds 10,000 refs", get, 0.125],
-  ["the same, scattered over 1,000,000 objects", getScattered, 0.225],
+for (const [what, times] of [
+  ["get of a value that holds 10,000 refs", get],
+  ["the same, scattered over 1,000,000 objects", getScattered],
 ] as const) {
   const measured = sampleOf(perSecond(times));
   report({
@@ -71,7 +71,6 @@ for (const [what, times, goal] of [
     measured,
     limit,
     ratio: sampleOf(quotients(objects, times)),
-    goal,
   });
 }
 do_not_optimize(lists);

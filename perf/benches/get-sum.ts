@@ -43,7 +43,6 @@ report({
   measured: sampleOf(gets),
   limit: { what: "sum, warm local array", measured: sampleOf(locals) },
   ratio: toLocal,
-  goal: 0.7,
 });
 const toFile = sampleOf(quotients(files, gets));
 report({
@@ -52,5 +51,4 @@ report({
   measured: sampleOf(gets),
   limit: { what: "read into a buffer, then sum", measured: sampleOf(files) },
   ratio: toFile,
-  goal: 5,
 });

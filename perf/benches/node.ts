@@ -31,7 +31,7 @@ async function products(): Promise<void> {
 
   const ns = await resultOf<Record<"sharedMap" | "lmdb", number[]>>("node-lookups", place.store.name, place.path);
   const note = `Node.js ${OLDEST_NODE}`;
-  report({ what: "one record of 1,000,000", ...against("lmdb", "ns", ns.sharedMap, ns.lmdb), goal: 2, note });
+  report({ what: "one record of 1,000,000", ...against("lmdb", "ns", ns.sharedMap, ns.lmdb), note });
 
   const mib = { sharedMap: [] as number[], lmdb: [] as number[], nothing: [] as number[] };
   for (let round = 0; round < times(3, 1); round++) {
@@ -57,7 +57,7 @@ async function cacheHits(): Promise<void> {
   );
   const what = "cache hit";
   if (ns.redis && ns.pipelined) {
-    report({ what, ...against("ioredis, one at a time", "ns", ns.cache, ns.redis), goal: 20 });
+    report({ what, ...against("ioredis, one at a time", "ns", ns.cache, ns.redis) });
     report({ what, ...against("ioredis, pipelines of 100", "ns", ns.cache, ns.pipelined) });
   } else report({ what, unit: "ns", measured: sampleOf(ns.cache), note: "redis-server is not installed" });
 }
@@ -65,5 +65,5 @@ async function cacheHits(): Promise<void> {
 async function handOver(): Promise<void> {
   const ms = await resultOf<Record<"plasmid" | "ipc", number[]>>("node-sender");
   const peer = "child_process, advanced serialization";
-  report({ what: "64 MiB to a process that waits", ...against(peer, "ms", ms.plasmid, ms.ipc), goal: 20 });
+  report({ what: "64 MiB to a process that waits", ...against(peer, "ms", ms.plasmid, ms.ipc) });
 }

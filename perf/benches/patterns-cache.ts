@@ -44,15 +44,15 @@ async function hits(): Promise<number | undefined> {
     ...(redis && { redis: eachAsync(async () => JSON.parse((await redis.get(KEY))!)) }),
   };
   const ns = await inRounds(batches);
-  const row = (what: string, own: number[], peer: string, peers: number[] | undefined, goal?: number) =>
+  const row = (what: string, own: number[], peer: string, peers: number[] | undefined) =>
     report({
       what,
       unit: "/s",
       measured: sampleOf(perSecond(own)),
-      ...(peers && { ...against(peer, "/s", perSecond(own), perSecond(peers)), goal }),
+      ...(peers && against(peer, "/s", perSecond(own), perSecond(peers))),
     });
-  row("hit, shared value", ns.shared!, "lru-cache, one process", ns.lru, 0.13);
-  row("hit, fresh value", ns.fresh!, "Redis, one at a time, and JSON.parse", ns.redis, 41);
+  row("hit, shared value", ns.shared!, "lru-cache, one process", ns.lru);
+  row("hit, fresh value", ns.fresh!, "Redis, one at a time, and JSON.parse", ns.redis);
   row("getOrSet, shared value", ns.getOrSet!, "bentocache, one process", ns.bento);
   redis?.close();
   return ns.redis && sampleOf(ns.redis).median;

@@ -91,7 +91,7 @@ row("channel, 1 KiB, one at a time", single!, "Bun's IPC", ipc!, 2);
 row("channel, 1 KiB, in batches", batches!, "FIFO", pipe!, 1.88);
 row("  to a Worker by postMessage", postMessage!, "Bun's IPC", ipc!);
 const large = await measure(1 << 20, 200);
-row("channel, 1 MiB", large.single!, "Bun's IPC", large.ipc!, 10);
+row("channel, 1 MiB", large.single!, "Bun's IPC", large.ipc!);
 row("channel, 1 MiB, in batches", large.batches!, "FIFO", large.fifo!);
 row("  to a Worker by postMessage", large.postMessage!, "Bun's IPC", large.ipc!);
 

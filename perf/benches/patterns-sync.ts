@@ -90,9 +90,8 @@ async function contended(alone: Sample): Promise<void> {
     unit: "/s",
     measured: sampleOf(totals),
     limit: { what: "one process", measured: alone },
-    goal: 0.11,
   });
-  report({ what: `lock, the slowest of ${PROCESSES}`, ...against("the fastest", "/s", slowest, fastest), goal: 0.8 });
+  report({ what: `lock, the slowest of ${PROCESSES}`, ...against("the fastest", "/s", slowest, fastest) });
 }
 
 async function killed(): Promise<void> {

@@ -64,7 +64,7 @@ async function longestTurns(): Promise<void> {
     report({
       what: `longest turn while following ${what}`,
       ...against("a reader without Plasmid", "ms", longestOf(i + 1), longestOf(0)),
-      goal: 0.83,
+      goal: i === 0 ? undefined : 0.83,
     });
     reportForced(rounds.map(turns => turns[i + 1]!));
   }
@@ -132,7 +132,6 @@ async function idleFollowers(): Promise<void> {
   report({
     what: `CPU per process of ${MANY} idle followers`,
     ...against(`${FEW} followers`, "µs per second", groups[1]!.usPerSecond, groups[0]!.usPerSecond),
-    goal: 0.67,
   });
 }
 

@@ -30,6 +30,5 @@ report({
   measured,
   limit: { what: "a new view on its buffer", measured: sampleOf(perSecond(view)) },
   ratio: sampleOf(quotients(view, peek)),
-  goal: 0.5,
 });
 destroyStore(store);

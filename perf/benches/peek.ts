@@ -30,7 +30,6 @@ for (const [name, value] of Object.entries(VALUES)) {
     measured,
     limit: { what: "an FFI call", measured: sampleOf(perSecond(call)) },
     ratio: sampleOf(quotients(call, peek)),
-    goal: 0.012,
   });
 }
 destroyStore(store);

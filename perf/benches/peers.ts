@@ -37,8 +37,6 @@ const SUCCESSION = { warmUps: 20, rounds: times(20), untimed: 200, timed: 200 };
 const TOTAL =
   SIZES.reduce((sum, { warmUps, rounds }) => sum + warmUps + rounds, 0) +
   (SUCCESSION.warmUps + SUCCESSION.rounds) * (SUCCESSION.untimed + SUCCESSION.timed);
-/** The goal for 1 KiB against Bun's IPC. */
-const SMALL_GOAL = 0.8;
 const NAMES = {
   plasmid: "Plasmid",
   redis: "Redis, Unix socket",
@@ -202,7 +200,6 @@ async function measureSuccession(): Promise<void> {
     what: "messages of 1 KiB in quick succession",
     ...against(NAMES.ipc, "µs", mediansUs(ns.plasmid), mediansUs(ns.ipc)),
     calls: { own: latencyOf(ns.plasmid.flat()), peer: latencyOf(ns.ipc.flat()) },
-    goal: SMALL_GOAL,
   });
 }
 
@@ -233,7 +230,7 @@ async function measure({ bytes: size, warmUps, rounds }: (typeof SIZES)[number])
         ratio: sampleOf(quotients(theirs, mine)),
         calls: { own: latencyOf(mine.map(us => us * 1e3)), peer: latencyOf(theirs.map(us => us * 1e3)) },
       }),
-      goal: size === 1024 && name === "ipc" ? SMALL_GOAL : undefined,
+      goal: size === 1024 && name === "ipc" ? 0.8 : undefined,
     });
   }
 }

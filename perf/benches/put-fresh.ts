@@ -41,7 +41,6 @@ report({
   measured: sampleOf(puts),
   limit: { what: "touching the pages", measured: sampleOf(touches) },
   ratio: sampleOf(quotients(touches, puts)),
-  goal: 0.91,
 });
 report({
   what: "  the same, versus a copy into a fresh mapping",

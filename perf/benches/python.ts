@@ -24,7 +24,7 @@ async function measure(python: string): Promise<Times> {
 }
 
 /** Reports one row for each alternative that the store is compared with. */
-function compare(all: Times, work: string, what: string, goals: Record<string, number> = {}): void {
+function compare(all: Times, work: string, what: string): void {
   const own = all[work]!;
   const measured = sampleOf(own);
   for (const peer of ["shared_memory", "pickle"]) {
@@ -36,7 +36,6 @@ function compare(all: Times, work: string, what: string, goals: Record<string, n
       measured,
       limit: { what: peer === "pickle" ? "pickle 5" : peer, measured: sampleOf(theirs) },
       ratio: sampleOf(quotients(theirs, own)),
-      goal: goals[peer],
     });
   }
 }
@@ -46,7 +45,7 @@ if (python === undefined) {
   console.error("python: not measured, because no python3 with numpy is installed");
 } else {
   const all = await measure(python);
-  compare(all, "get", "get of 200 MB", { shared_memory: 0.067, pickle: 43 });
+  compare(all, "get", "get of 200 MB");
   compare(all, "put", "put of 200 MB");
   compare(all, "small get", "get of a record of 5 fields");
   compare(all, "small put", "put of a record of 5 fields");

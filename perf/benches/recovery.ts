@@ -23,9 +23,9 @@ function measure(
   return { recovery: column(0), rebuild: column(1), reap: column(2), scan: column(3) };
 }
 
-for (const [objects, goals, rounds] of [
-  [10_000, { recovery: 0.0054, reap: 0.011 }, times(20)],
-  [1_000_000, { recovery: 0.0073, reap: 1.45 }, times(4)],
+for (const [objects, reapGoal, rounds] of [
+  [10_000, undefined, times(20)],
+  [1_000_000, 1.45, times(4)],
 ] as const) {
   const { recovery, rebuild, reap, scan } = measure(objects, rounds);
   const limit = { what: "reading all entries once", measured: sampleOf(scan) };
@@ -36,7 +36,6 @@ for (const [objects, goals, rounds] of [
     measured: whole,
     limit,
     ratio: sampleOf(quotients(scan, recovery)),
-    goal: goals.recovery,
     note: `includes up to 4 ms to detect the lock owner's death, and ${formatNumber(sampleOf(rebuild).median)} ms for the rebuild`,
   });
   const swept = sampleOf(reap);
@@ -46,6 +45,6 @@ for (const [objects, goals, rounds] of [
     measured: swept,
     limit,
     ratio: sampleOf(quotients(scan, reap)),
-    goal: goals.reap,
+    goal: reapGoal,
   });
 }

@@ -96,7 +96,6 @@ async function reportSmall(): Promise<void> {
     measured: sampleOf(got),
     limit: { what: "a route that returns a constant", measured: sampleOf(constant) },
     ratio,
-    goal: 0.8,
   });
 }
 
@@ -106,9 +105,9 @@ async function reportLarge(): Promise<void> {
   const close = ["Connection: close"];
   const get = request("GET", `${OBJECT_PATH}/large`, close);
   const put = request("PUT", `${OBJECT_PATH}/put?replace`, [...close, `Content-Length: ${LARGE}`]);
-  for (const [what, body, text, status, rawText, goal] of [
-    ["GET", 0, get, 200, "g", 0.7],
-    ["PUT", LARGE, put, 201, "p", 0.5],
+  for (const [what, body, text, status, rawText] of [
+    ["GET", 0, get, 200, "g"],
+    ["PUT", LARGE, put, 201, "p"],
   ] as const) {
     const own: Transfer[] = [];
     const bare: Transfer[] = [];
@@ -131,7 +130,6 @@ async function reportLarge(): Promise<void> {
       measured: sampleOf(rates),
       limit: { what: "raw TCP", measured: sampleOf(bareRates) },
       ratio,
-      goal,
     });
     report({
       what: `extra memory of the server during that ${what}`,

@@ -56,7 +56,6 @@ report({
   ...returned,
   limit: { what: "a copy by non-temporal stores", measured: sampleOf(ms.copy) },
   ratio: copies,
-  goal: 0.8,
 });
 report({
   ...returned,

@@ -11,6 +11,8 @@ import { quotients, type Sample, sampleOf } from "../stats/sample.ts";
 type Operation = "get" | "put" | "compute";
 
 const WINDOW_MS = 200;
+/** If the CPU-only loop gains less than this, the machine has no second core to spare. */
+const MIN_SPEED_UP = 1.5;
 const store = newStore({ capacity: "64MiB" });
 for (let i = 0; i < 1_000; i++) store.put({ id: i, b: "xyz" }, { name: `small/${i}`, pin: true });
 
@@ -38,10 +40,7 @@ async function measure(what: Operation): Promise<{ one: number[]; both: number[]
 
 const cores = await measure("compute");
 const speedUp = sampleOf(quotients(cores.both, cores.one));
-for (const [what, goal] of [
-  ["get", 1.6],
-  ["put", 1.2],
-] as const) {
+for (const what of ["get", "put"] as const) {
   const { one, both } = await measure(what);
   const times: Sample = sampleOf(quotients(both, one));
   const alone = sampleOf(one);
@@ -51,7 +50,7 @@ for (const [what, goal] of [
     measured: sampleOf(both),
     limit: { what: "one process", measured: alone },
     ratio: times,
-    goal,
+    isInconclusive: speedUp.median < MIN_SPEED_UP,
   });
 }
 report({

@@ -41,7 +41,6 @@ report({
   measured,
   limit: { what: "Promise.all of 1,000 settled promises", measured: sampleOf(perSecond(allSettled)) },
   ratio: sampleOf(quotients(allSettled, allReady)),
-  goal: 0.1,
 });
 report({
   what: "  the same, one sealed meanwhile",

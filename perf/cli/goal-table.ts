@@ -3,9 +3,9 @@ import { textOf } from "../stats/format.ts";
 import { columns } from "./columns.ts";
 import { standingText } from "./floor-text.ts";
 
-/** Lists the rows that have a goal, with their results and floors. */
+/** Lists the rows that have a goal or a floor, with their results. */
 export function goalTable(rows: readonly Row[]): string[] {
-  const judged = rows.filter(row => row.goal !== undefined);
+  const judged = rows.filter(row => row.goal !== undefined || row.floor !== undefined);
   return columns(
     ["goal", "", "reached", "speed-up", "floor"],
     judged.map(row => [
@@ -19,7 +19,8 @@ export function goalTable(rows: readonly Row[]): string[] {
 }
 
 /** Returns whether a row reached its goal, as a label. On a busy machine the result can be inconclusive. */
-function verdictOf({ reached }: Row): string {
+function verdictOf({ goal, reached }: Row): string {
+  if (goal === undefined) return "";
   if (reached === undefined) return "unsure";
   return reached ? "reached" : "missed";
 }

@@ -1,5 +1,13 @@
 import { readFileSync } from "node:fs";
-import { readFloors, rowsNeedingFloors, updatedFloors, withFloor, writeFloors } from "../history/floors.ts";
+import {
+  floorProblems,
+  readFloors,
+  rowsNeedingFloors,
+  updatedFloors,
+  withFloor,
+  writeFloors,
+} from "../history/floors.ts";
+import { publish, publishedRunWith } from "../history/published.ts";
 import { newer, type RecordedRow, type Recording } from "../history/recording.ts";
 import { lastRun, withCurrentNames } from "../history/saved-runs.ts";
 import { textOf } from "../stats/format.ts";
@@ -12,7 +20,8 @@ const HELP = `bun perf floors [RUN.json...] [--update] [--json]
 Lists the rows of finished runs that are below or near their floors, or that lack one, without measuring. The default is
 the last saved run. The exit code is 1 if a row is below its floor.
 
-  --update       derive the floors from these runs, and retain the results of other rows and processors
+  --update       derive the floors from these runs, and retain the results of other rows and processors; also
+                 updates the floors and goals in the documentation, unless --floors is given
   --floors PATH  use this file instead of perf/floors.json
   --json         print the rows as JSON`;
 
@@ -24,7 +33,7 @@ export const floorsCommand: Command = {
   async run({ names, options }) {
     const file = options.floors as string | undefined;
     const runs = names.length === 0 ? [lastSavedRun()] : names.map(readRun);
-    if (options.update) writeFloors(updatedFloors(readFloors(file), runs), file);
+    if (options.update) update(runs, file);
     const floors = readFloors(file);
     const judged = runs.map(run => run.rows.map(row => withFloor(floors, row)));
     const rows = judged.flat();
@@ -36,6 +45,13 @@ export const floorsCommand: Command = {
     return below.length > 0 ? 1 : 0;
   },
 };
+
+function update(runs: readonly Recording[], file: string | undefined): void {
+  const floors = updatedFloors(readFloors(file), runs);
+  writeFloors(floors, file);
+  if (file === undefined) publish(publishedRunWith(floors));
+  for (const problem of floorProblems(floors)) console.error(problem);
+}
 
 function lastSavedRun(): Recording {
   const run = newer(lastRun("full"), lastRun("quick"));

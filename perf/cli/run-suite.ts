@@ -3,17 +3,19 @@ import { collect } from "../dashboard/collect.ts";
 import { currentEnvironment } from "../history/environment.ts";
 import { type Floor, readFloors, withFloor } from "../history/floors.ts";
 import { publish, publishBlocker, publishedRun, withNewBenches } from "../history/published.ts";
-import { mergeRuns, type Recording } from "../history/recording.ts";
+import { mergeRuns, type RecordedRow, type Recording } from "../history/recording.ts";
 import { kindOf, lastRun, saveRun } from "../history/saved-runs.ts";
 import { missingResults, publishedBenches } from "../history/showcase.ts";
 import { installedVersions } from "../peers/versions.ts";
 import { RATIO } from "../run/row.ts";
+import { formatNumber } from "../stats/format.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { contentionText } from "./contention-text.ts";
-import { floorCount } from "./floor-text.ts";
+import { floorCount, repeatsText } from "./floor-text.ts";
 import { Progress } from "./progress.ts";
+import { type BenchResult, repeatMisses } from "./repeat-misses.ts";
 import { rowTable } from "./row-table.ts";
-import { runBench } from "./run-bench.ts";
+import { type BenchOptions, runBench } from "./run-bench.ts";
 import { writeDashboard } from "./run-dashboard.ts";
 import { patternsOf, selectNames } from "./select.ts";
 import { Session } from "./session.ts";
@@ -26,8 +28,9 @@ Runs all benchmarks, or those whose names contain a pattern. An exact name selec
 shown next to a limit or peer measured in the same run. Without a pattern it is a quick run of about 3 minutes, which
 leaves the slowest benchmarks to --full.
 
-The exit code is 1 if a benchmark fails, or a row is below its floor: a ratio that the code is known to reach. Goals are
-only shown.
+The exit code is 1 if a benchmark fails, or a row is below its floor: a ratio that the code is known to reach. A row that
+misses its floor is measured again at the end, up to twice, and fails only if it misses every time. The results always
+are those of the first measurement. Goals are only shown.
 
 The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. \`bun perf dashboard\`
 shows the newer one. Benchmarks that fail or are interrupted keep their rows from the previous run.
@@ -41,7 +44,8 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
               with a pattern, measure benchmarks that the documentation lacks so far, and add their results
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
   --floors F  read the floors from this file instead of perf/floors.json
-  --json      print JSON lines: the environment, then each row and each failed benchmark
+  --json      print JSON lines: the environment, then each row and each failed benchmark; rows that missed their floors
+              come last, with their "repeats"
   --list      list the benchmarks; with --quick or --published, those of that run`;
 
 /** The name of the one benchmark whose results are printed in their own tables instead of the main one. */
@@ -91,7 +95,8 @@ export const suiteCommand: Command = {
     if (hasSummary) console.log(`\n${summaryOf({ recording, before, dashboard: await writeDashboard(collect()) })}`);
     else if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
     const below = recording.rows.filter(({ standing }) => standing === "below");
-    if (!hasSummary) for (const { bench, what } of below) console.error(`below its floor: ${bench}: ${what.trim()}`);
+    if (!hasSummary)
+      for (const row of below) console.error(`below its floor: ${row.bench}: ${row.what.trim()}${repeatsText(row)}`);
     return recording.failed.length > 0 || below.length > 0 ? 1 : 0;
   },
 };
@@ -185,6 +190,7 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
     patternsOf(options.only),
     pattern => `unknown row ${pattern}; choose from ${ROW_NAMES.join(", ")}`,
   );
+  const benchOptions = { directories, quick, signal, args: options.only === undefined ? [] : rowNames };
   const completed = new Set<string>();
   if (options.json) console.log(JSON.stringify({ ...recording, rows: undefined, failed: undefined, ratio: RATIO }));
   for (const [i, bench] of benches.entries()) {
@@ -192,14 +198,11 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
     progress.show(bench, i, benches.length);
     const start = performance.now();
     const why = await runBench(bench, {
-      directories,
-      quick,
-      signal,
-      args: options.only === undefined ? [] : rowNames,
+      ...benchOptions,
       onRow(reported) {
         const row = withFloor(floors, reported);
         recording.rows.push(row);
-        if (options.json) console.log(JSON.stringify(row));
+        if (options.json && row.standing !== "below") console.log(JSON.stringify(row));
       },
     });
     progress.clear();
@@ -213,8 +216,25 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
     const seconds = ((performance.now() - start) / 1000).toFixed(1);
     console.error(`${bench.padEnd(24)} ${seconds} s${why === undefined ? "" : `, failed: ${why}`}`);
   }
+  // The repeats come last, so that whatever disturbed the machine has had time to pass.
+  const rows = await repeatMisses(recording.rows, floors, (bench, misses) => runAgain(bench, misses, benchOptions));
+  if (options.json) for (const row of rows) if (row.repeats !== undefined) console.log(JSON.stringify(row));
   const partial = benches.filter(bench => !completed.has(bench));
-  return { ...recording, ...(partial.length > 0 && { partial }) };
+  return { ...recording, rows, ...(partial.length > 0 && { partial }) };
+}
+
+async function runAgain(
+  bench: string,
+  misses: readonly RecordedRow[],
+  options: Omit<BenchOptions, "onRow">,
+): Promise<BenchResult> {
+  const rows: RecordedRow[] = [];
+  if (options.signal.aborted) return { rows, why: "interrupted" };
+  for (const row of misses) {
+    const result = `${formatNumber(row.ratio!.median)}${repeatsText(row)}, floor ${row.floor}`;
+    console.error(`measuring again: ${bench}: ${row.what.trim()}: ${result}`);
+  }
+  return { rows, why: await runBench(bench, { ...options, onRow: row => rows.push(row) }) };
 }
 
 function show(recording: Recording): void {

@@ -5,7 +5,7 @@ import type { RecordedRow, Recording } from "../history/recording.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
 import { columns } from "./columns.ts";
-import { floorCount } from "./floor-text.ts";
+import { floorCount, repeatsText } from "./floor-text.ts";
 
 const WIDTH = 100;
 /** Line limits for missed floors or goals, and for changed rows, so that the summary and the prompt fit on a 40-line screen. */
@@ -65,7 +65,7 @@ function verdicts(rows: readonly RecordedRow[]): string[] {
     `  ${row.bench}`,
     truncate(row.what.trim(), DESCRIPTION_WIDTH),
     formatNumber(row.ratio!.median),
-    `floor: ${row.floor}`,
+    `floor: ${row.floor}${repeatsText(row)}`,
   ]);
   const names = below.map(({ bench }) => bench);
   return [`${floorCount(rows)}; for details: bun perf floors`, ...limitLines(aligned(cells), names, MAX_MISSED_LINES)];

@@ -1,36 +1,29 @@
-/** The required [encode, decode] speed-up over each competing serializer, by data set. */
-export const GOALS: Readonly<Record<string, Readonly<Record<string, readonly [number, number]>>>> = {
+/** The goals for the speed-ups of encoding and decoding. */
+export type Goals = readonly [encode?: number | undefined, decode?: number];
+
+/** The goals that are still open against each competing serializer, by data set. */
+export const GOALS: Readonly<Record<string, Readonly<Record<string, Goals>>>> = {
   msgpackr: {
-    "small-object": [2, 2],
     records: [2.5, 3],
-    graph: [2.5, 4],
-    map: [1.5, 1.2],
-    doubles: [2.5, 3],
-    "ascii-strings": [2, 3],
-    "unicode-strings": [2, 2.5],
-    manifests: [1.5, 1.2],
-    "table-rows": [2, 3],
+    graph: [2.5],
+    "ascii-strings": [undefined, 3],
+    "unicode-strings": [2],
+    "table-rows": [undefined, 3],
   },
   "bun:jsc": {
-    "small-object": [3, 2],
-    records: [2.5, 3],
-    graph: [2.5, 2],
-    map: [1.5, 1.2],
-    doubles: [2.5, 3],
-    "ascii-strings": [3, 4],
-    "unicode-strings": [2.5, 1.5],
+    map: [undefined, 1.2],
+    "ascii-strings": [undefined, 4],
     manifests: [1.5, 1.2],
-    "table-rows": [3, 4],
+    "table-rows": [undefined, 4],
   },
   JSON: {
-    "small-object": [1, 0.8],
+    "small-object": [1],
     records: [2.5, 3],
     map: [1, 1.2],
-    doubles: [2.5, 3],
-    "ascii-strings": [0.8, 3],
-    "unicode-strings": [0.8, 3],
-    manifests: [1, 1.2],
-    "table-rows": [0.8, 3],
+    "ascii-strings": [0.8],
+    "unicode-strings": [0.8],
+    manifests: [undefined, 1.2],
+    "table-rows": [0.8],
   },
 };
 

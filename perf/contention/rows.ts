@@ -12,10 +12,9 @@ export const ONE: Team = { kind: "processes", count: 1 };
 export const TWO: Team = { kind: "processes", count: 2 };
 export const EIGHT: Team = { kind: "processes", count: 8 };
 
-/** Speed-up goals for two processes over one. Reads of pinned objects take no lock, so they have no goal. */
-const TWO_VS_ONE: Partial<Record<WorkloadName, number>> = { peek: 1.8, mixed: 1.6, put: 1.8, replace: 1.6 };
+/** Speed-up goals for two processes over one. The other workloads only have floors. */
+const TWO_VS_ONE: Partial<Record<WorkloadName, number>> = { put: 1.8, replace: 1.6 };
 const EIGHT_VS_TWO = 0.9;
-const SLOWEST_VS_FASTEST = 0.7;
 /** If background load takes this fraction of the cores, results with more processes than cores are inconclusive. */
 const BUSY = 0.1;
 
@@ -101,7 +100,6 @@ export class ContentionRows {
       measured: sampleOfKnown(slowest),
       limit: { what: "the fastest", measured: sampleOfKnown(fastest) },
       ratio,
-      goal: SLOWEST_VS_FASTEST,
       isInconclusive: this.#isUnsure(EIGHT),
     };
   }

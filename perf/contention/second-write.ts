@@ -7,7 +7,6 @@ const BYTES = 16 * 2 ** 20;
 const CAPACITY = "24MiB";
 /** How many writes are timed after the second one, to find the speed of writing to pages that are already mapped. */
 const WARM = 5;
-const GOAL = 0.5;
 
 /** Throughput in GB/s of the second write to a new store's pages, and of later writes. */
 export interface Writes {
@@ -49,6 +48,5 @@ export function secondWriteRow(rounds: readonly Writes[]): Result {
     measured: sampleOf(second),
     limit: { what: "warm pages", measured: sampleOf(warm) },
     ratio,
-    goal: GOAL,
   };
 }

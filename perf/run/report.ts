@@ -4,11 +4,9 @@ import type { Row } from "./row.ts";
 import { directionOf } from "./speed-up.ts";
 
 /** A row as a benchmark states it. Without a `ratio`, it gets the ratio of the two medians. */
-export interface Result extends Omit<Row, "goal" | "reached" | "floor" | "standing"> {
+export interface Result extends Omit<Row, "goal" | "reached" | "floor" | "standing" | "repeats"> {
   /** The target for the median of `ratio`. Goals are never absolute, because those would describe one machine. */
   goal?: number | undefined;
-  /** Withholds the verdict, for example because other programs were busy. */
-  isInconclusive?: boolean;
 }
 
 /** Reports a result to the parent `bun perf` process, as a JSON line on stdout. */
@@ -24,6 +22,7 @@ export function judge({ goal, isInconclusive = false, ...row }: Result): Row {
   const isKnown = ratio !== undefined && !Number.isNaN(ratio.median) && !isInconclusive;
   return {
     ...row,
+    ...(isInconclusive && { isInconclusive }),
     ...(ratio !== undefined && { ratio }),
     ...(goal !== undefined && { goal: `at least ${goal}`, ...(isKnown && { reached: ratio.median >= goal }) }),
   };

@@ -26,10 +26,14 @@ export interface Row {
   goal?: string;
   /** Missing if the result is inconclusive. */
   reached?: boolean;
+  /** Withholds the verdicts on the goal and the floor, for example because other programs were busy. */
+  isInconclusive?: boolean;
   /** The minimum for `ratio`, from perf/floors.json. `bun perf` adds it to the row that the benchmark reported. */
   floor?: number;
   /** A row that is below its floor fails the run. Missing if the result is inconclusive. */
   standing?: Standing;
+  /** Further measurements in new processes, if `ratio` missed the floor. They only affect `standing`. */
+  repeats?: Repeat[];
   /** What one call costs with Plasmid and with the baseline. */
   calls?: { own: CallCosts; peer: CallCosts };
   /** Printed below the row. */
@@ -44,8 +48,16 @@ export interface Row {
   crowd?: ScalingResult;
 }
 
-/** Where a row's ratio is, relative to its floor. */
+/** Where a row's ratio is, relative to its floor. A miss that did not repeat is "near". */
 export type Standing = "above" | "near" | "below";
+
+/** A row's result in a further run of its benchmark. It is empty if the result was inconclusive. */
+export interface Repeat {
+  /** The median ratio. */
+  ratio?: number;
+  /** Why the run has no result for the row. */
+  failed?: string;
+}
 
 /** The latency of single calls, and the CPU time per call of all processes involved. */
 export interface CallCosts {

@@ -149,15 +149,17 @@ describe("bun perf", () => {
     });
     expect(rows).toHaveLength(1);
     expect(rows[0]).toMatchObject({ bench: "peek-held", unit: "/s", measured: { median: expect.any(Number) } });
-    expect(rows[0]).toMatchObject({ floor: 0, standing: "above", goal: "at least 0.5" });
+    expect(rows[0]).toMatchObject({ floor: 0, standing: "above" });
   }, 30_000);
 
   test("a row below its floor fails the run, and `floors` lists it until the floors are updated", async () => {
     expect(await perf("floors")).toMatchObject({ code: 2, err: expect.stringContaining("nothing was measured yet") });
     const floors = floorsAt(1e9);
     const run = await perf("peek-held", "--quick", "--keep", ...floors);
+    expect(run.err.match(/^measuring again: peek-held/gm)).toHaveLength(2);
     expect(run).toMatchObject({ code: 1, err: expect.stringContaining("below its floor: peek-held") });
     expect(run.out).toContain("FAILED: 1 of 1 floors missed");
+    expect(run.out).toMatch(/BELOW \(again: [\d.]+, [\d.]+\)/);
     expect(await perf("floors", ...floors)).toMatchObject({ code: 1, out: expect.stringMatching(/peek-held.*BELOW/) });
     const file = join(saved.path, "quick.json");
     expect(await perf("floors", file, "--update", ...floors)).toMatchObject({ code: 0, out: "1 of 1 floors held\n" });
@@ -167,6 +169,14 @@ describe("bun perf", () => {
       err: expect.stringContaining("not a saved run"),
     });
     rmSync(file);
+  }, 60_000);
+
+  test("--json prints a row that missed its floor once, with its repeats", async () => {
+    const { out, code } = await perf("peek-held", "--quick", "--json", ...floorsAt(1e9));
+    const [, ...rows] = out.trim().split("\n");
+    const repeat = { ratio: expect.any(Number) };
+    expect(rows.map(line => JSON.parse(line))).toMatchObject([{ standing: "below", repeats: [repeat, repeat] }]);
+    expect(code).toBe(1);
   }, 60_000);
 
   test("Ctrl-C shows the rows of the completed benches, and leaves no files behind", async () => {

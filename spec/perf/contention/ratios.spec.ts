@@ -69,7 +69,7 @@ describe("the rows of a task on two cores", () => {
       [undefined, undefined],
       ["at least 1.8", true],
       ["at least 0.9", false],
-      ["at least 0.7", false],
+      [undefined, undefined],
     ]);
   });
 
@@ -78,6 +78,7 @@ describe("the rows of a task on two cores", () => {
     // The processes had half of their core time, so the row shows twice their calls.
     expect(rows[2]!.measured.median).toBe(2_200);
     expect(rows.map(({ reached }) => reached)).toEqual([undefined, true, undefined, undefined]);
+    expect(rows.map(({ isInconclusive }) => isInconclusive)).toEqual([undefined, undefined, true, true]);
   });
 });
 

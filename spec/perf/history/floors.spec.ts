@@ -23,7 +23,7 @@ const runOn = (processor: string, ...rows: RecordedRow[]): Recording => ({
   machine: `${processor}, Linux`,
   rows,
 });
-const FLOOR: Floor = { bench: "a", what: "a row of 100", floor: 1, lowest: {} };
+const FLOOR: Floor = { bench: "a", what: "a row of 100", floor: 1, goal: 9, lowest: {} };
 const standing = (judged: RecordedRow, floor = FLOOR) => withFloor([floor], judged).standing;
 
 describe("a row's standing", () => {
@@ -31,15 +31,12 @@ describe("a row's standing", () => {
     expect([2, 1.1, 0.9].map(ratio => standing(row(ratio)))).toEqual(["above", "near", "below"]);
   });
 
-  test("is below only if the whole interval is, which narrows with more measurements", () => {
-    const of = (count: number) => standing(row(0.8, { ratio: { median: 0.8, low: 0.4, high: 1.2, count } }));
-    expect([3, 10, 100].map(of)).toEqual(["near", "near", "below"]);
-  });
-
-  test("uses the spread of the measurements if the ratio has none", () => {
-    const measured = { median: 2, low: 1, high: 2.1, count: 3 };
-    expect(standing(row(0.8, { measured }))).toBe("near");
-    expect(standing(row(0.8, { measured, unit: "/s" }))).toBe("below");
+  test("is below only if no repeat has reached the floor", () => {
+    const repeats = [
+      [{ ratio: 0.9 }, {}],
+      [{ ratio: 0.9 }, { ratio: 1 }],
+    ];
+    expect(repeats.map(repeats => standing(row(0.8, { repeats })))).toEqual(["below", "near"]);
   });
 
   test("is not near for a budget that is met exactly", () => {
@@ -49,6 +46,7 @@ describe("a row's standing", () => {
   test("is unknown if the result is inconclusive, or the peer was not measured", () => {
     const { reached: _, ...inconclusive } = row(0.1);
     expect(withFloor([FLOOR], inconclusive)).toEqual({ ...inconclusive, floor: 1 });
+    expect(standing(row(0.1, { isInconclusive: true }))).toBeUndefined();
     expect(standing(JSON.parse(JSON.stringify(row(Number.NaN))))).toBeUndefined();
   });
 
@@ -73,6 +71,18 @@ describe("derived floors", () => {
   test("name the peer of a row that has several, and skip rows without a goal", () => {
     const { goal: _, ...other } = row(7, { limit: { what: "another", measured: exactly(1) } });
     expect(updatedFloors([], [runOn("x", row(2), other)])).toMatchObject([{ peer: "a peer", lowest: { x: 2 } }]);
+  });
+
+  test("stay above the ratio without a mechanism, and below the ratio with it", () => {
+    const floorWith = (more: Partial<Floor>) => updatedFloors([{ ...FLOOR, ...more }], [runOn("x", row(2))])[0]!.floor;
+    expect([0.1, 1.2, 1.6, 3].map(lost => floorWith({ without: { a: lost, b: 0 } }))).toEqual([0.6, 1.4, 1.8, 0.6]);
+    expect(floorWith({ share: 0.9 })).toBe(1.8);
+  });
+
+  test("use the first measurement of a row, and the goal of the newest run", () => {
+    const { goal: _, ...newest } = row(2, { repeats: [{ ratio: 5 }] });
+    const runs = [{ ...runOn("x", newest), at: "2100" }, runOn("x", row(3))];
+    expect(updatedFloors([FLOOR], runs)).toEqual([{ ...FLOOR, floor: 0.6, goal: undefined, lowest: { x: 2 } }]);
   });
 
   test("equal a budget that is met", () => {

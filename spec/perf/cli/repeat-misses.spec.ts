@@ -1,0 +1,71 @@
+import { expect, test } from "bun:test";
+import { floorCount, standingText } from "../../../perf/cli/floor-text.ts";
+import { type BenchResult, repeatMisses } from "../../../perf/cli/repeat-misses.ts";
+import { type Floor, withFloor } from "../../../perf/history/floors.ts";
+import type { RecordedRow } from "../../../perf/history/recording.ts";
+import { exactly } from "../../../perf/stats/sample.ts";
+
+const FLOORS: Floor[] = ["x", "y"].map(what => ({ bench: "a", what, floor: 1, lowest: {} }));
+
+function row(ratio: number, what = "x", more: Partial<RecordedRow> = {}): RecordedRow {
+  return { bench: "a", what, unit: "/s", measured: exactly(100 * ratio), ratio: exactly(ratio), ...more };
+}
+
+const finished = (...rows: RecordedRow[]): BenchResult => ({ rows, why: undefined });
+
+/** Judges a run whose benchmark has these further results, and checks that exactly these were asked for. */
+async function judged(first: RecordedRow[], ...results: BenchResult[]): Promise<RecordedRow[]> {
+  let runs = 0;
+  const rows = await repeatMisses(
+    first.map(row => withFloor(FLOORS, row)),
+    FLOORS,
+    async () => results[runs++]!,
+  );
+  expect(runs).toBe(results.length);
+  return rows;
+}
+
+test("a benchmark that holds its floors is not run again", async () => {
+  expect(await judged([row(1), row(0.1, "without a floor")])).toEqual([
+    { ...row(1), floor: 1, standing: "near" },
+    row(0.1, "without a floor"),
+  ]);
+});
+
+test("a miss that repeats twice fails", async () => {
+  const rows = await judged([row(0.5)], finished(row(0.6)), finished(row(0.7)));
+  expect(standingText(rows[0]!)).toBe("1, BELOW (again: 0.600, 0.700)");
+  expect(floorCount(rows)).toBe("FAILED: 1 of 1 floors missed");
+});
+
+test("a miss that does not repeat passes, and every row retains its first measurement", async () => {
+  const rows = await judged([row(0.5), row(2, "y")], finished(row(3), row(0.1, "y")));
+  expect(rows).toEqual([
+    { ...row(0.5), floor: 1, standing: "near", repeats: [{ ratio: 3 }] },
+    { ...row(2, "y"), floor: 1, standing: "above" },
+  ]);
+  expect(floorCount(rows)).toBe("2 of 2 floors held, 1 only when measured again");
+});
+
+test("the misses of a benchmark share its runs, and are judged separately", async () => {
+  const results = [finished(row(2), row(0.5, "y")), finished(row(0.5), row(2, "y"))];
+  const rows = await judged([row(0.5), row(0.5, "y")], ...results);
+  expect(rows.map(standingText)).toEqual(["1, near (again: 2.00)", "1, near (again: 0.500, 2.00)"]);
+});
+
+test.each([
+  ["crashes after reporting the row", { rows: [row(2)], why: "exited with 1" }, "exited with 1"],
+  ["lacks the row", finished(row(2, "y")), "the row is missing"],
+])("a repeat that %s is not a pass", async (_, result, failed) => {
+  expect(await judged([row(0.5)], result)).toMatchObject([{ standing: "below", repeats: [{ failed }] }]);
+});
+
+test("an inconclusive repeat is not a pass", async () => {
+  const rows = await judged([row(0.5)], finished(row(2, "x", { isInconclusive: true })), finished(row(Number.NaN)));
+  expect(standingText(rows[0]!)).toBe("1, BELOW (again: unsure, unsure)");
+});
+
+test("a row does not pass with the result of another that has its name", async () => {
+  const result = finished(row(2), row(0.5));
+  expect((await judged([row(2), row(0.5)], result, result)).map(row => row.standing)).toEqual(["above", "below"]);
+});
