@@ -57,3 +57,42 @@ export function collectionEntries(): [string | number | bigint, unknown][] {
 
 /** Too long for the name of an object, so its entry has a hashed name. */
 export const LONG_KEY = "k".repeat(2000);
+
+export type SalesKey = string | readonly (string | number | bigint)[];
+
+export interface SalesChange {
+  readonly set: [SalesKey, unknown][];
+  readonly remove: SalesKey[];
+}
+
+/** The changes that lead to the versions `sales/0` to `sales/2`. Their sizes differ so much that no layers are merged. */
+export function salesChanges(): SalesChange[] {
+  const keyOf = (id: number) => [["DE", "FR", "DEU"][id % 3]!, id];
+  // Frozen rows need version 2 of the collection format, as array keys do.
+  const rowsOf = (length: number, idOf: (i: number) => number, price: number) =>
+    Array.from({ length }, (_, i): [SalesKey, unknown] => [
+      keyOf(idOf(i)),
+      Object.freeze({ id: idOf(i), price: { net: price } }),
+    ]);
+  const others: [SalesKey, unknown][] = [
+    [["DE"], "a prefix of other keys"],
+    [["DE", 2n ** 70n], new Date(77)],
+    ["DE", "not an array"],
+  ];
+  return [
+    { set: [...rowsOf(2000, i => (i * 7) % 2000, 1), ...others], remove: [] },
+    { set: rowsOf(60, i => 1970 + i, 2), remove: [keyOf(3), keyOf(4), ["DE"]] },
+    { set: [...rowsOf(1, () => 3, 3), [["日本", -1.5], null]], remove: [keyOf(6), keyOf(2001)] },
+  ];
+}
+
+/** The limiter of the store `limits`. Its clock stood at `time` while user number `i` took `usesOf(i)` uses. */
+export const LIMITER = {
+  options: { limit: 3, window: 3_600_000 },
+  time: 1000,
+  users: 13_000,
+  usesOf: (user: number) => 1 + (user % 3),
+} as const;
+
+/** The stack of the recorded dead letter. A real one would have the paths of a machine. */
+export const STACK = "TypeError: no address\n    at send (/app/mail.ts:7:3)";

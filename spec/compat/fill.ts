@@ -2,7 +2,18 @@
 // facts that the specs need.
 import { join } from "node:path";
 import { formatOf } from "../../src/codec/wire/header.ts";
-import { CACHE, collectionEntries, contents, LONG_KEY, queuedMessages, repetitiveValues } from "./contents.ts";
+import {
+  CACHE,
+  collectionEntries,
+  contents,
+  LIMITER,
+  LONG_KEY,
+  queuedMessages,
+  repetitiveValues,
+  type SalesKey,
+  STACK,
+  salesChanges,
+} from "./contents.ts";
 import { type Facts, releaseOf } from "./releases.ts";
 
 const [commit, checkout, directory, name] = process.argv.slice(2) as [string, string, string, string];
@@ -19,6 +30,9 @@ const fillers: Record<string, () => void | Promise<void>> = {
   collections: fillCollections,
   deliveries: fillDeliveries,
   main: fillNode,
+  layers: fillLayers,
+  queues: fillQueues,
+  limits: fillLimits,
 };
 await fillers[name]!();
 
@@ -184,6 +198,86 @@ async function fillNode(): Promise<void> {
   pool.store.put([add.submit(add.submit(input, 10), 100)], { name: "results", pin: true });
   add.submit(input, 0);
   while (pool.progress().done < 3) await Bun.sleep(10);
+}
+
+/** Three versions of three collections. Its process is killed while it reads the last one. */
+async function fillLayers(): Promise<void> {
+  const { SharedMap, SharedSet } = (await load("collections")) as typeof import("../../src/collections/index.ts");
+  const store = Store.open(name, { ...small, capacity: "2MiB", checksum: true });
+  const [first, ...changes] = salesChanges();
+  const keysOf = (entries: [SalesKey, unknown][]) => entries.map(([key]) => key);
+  const initial = {
+    map: SharedMap.from(first!.set),
+    sorted: SharedMap.from(first!.set, { sorted: true }),
+    set: SharedSet.from(keysOf(first!.set), { sorted: true }),
+  };
+  let ref = store.put(initial, { name: "sales/0", pin: "name" });
+  for (const [i, { set, remove }] of changes.entries()) {
+    const old = store.peek(ref)!;
+    const next = {
+      map: old.map.with(set).without(remove),
+      sorted: old.sorted.with(set).without(remove),
+      set: old.set.with(keysOf(set)).without(remove),
+    };
+    ref = store.put(next, { name: `sales/${i + 1}`, pin: "name" });
+  }
+  const notes = store.peek(ref)!.map.with([[["note", 1], store.put("kept by a layer")]]);
+  store.put(notes, { name: "notes", pin: "name" });
+  if (store.lease(ref).value) process.kill(process.pid, "SIGKILL");
+}
+
+/** Saves a snapshot beside the store while a job runs, and is then killed. */
+async function fillQueues(): Promise<void> {
+  const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
+  const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const { Counter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
+  const store = Store.open(name, small);
+  store.put({ vat: 0.19 }, { name: "settings", pin: "name" });
+  new Counter(store, "hits").add(2n ** 60n + 1n);
+  new Counter(store, "debt").add(-5);
+
+  const jobs = Channel.open<unknown>(store, "jobs", { capacity: 16, overflow: "error" });
+  const failed = Channel.open<unknown>(store, "failed", { capacity: 4 });
+  const error = Object.assign(new TypeError("no address"), { stack: STACK });
+  for (const [value, maxAttempts, options] of [
+    [{ to: "nobody" }, 2, { error }],
+    ["without an error", 1, {}],
+  ] as const) {
+    await jobs.send(value);
+    const attempts = jobs.leased({ maxAttempts, deadLetter: "failed" });
+    for (let i = 0; i < maxAttempts; i++) (await attempts.next()).value!.retry(options);
+    await attempts.return!();
+  }
+  await jobs.sendMany([...queuedMessages(), store.put("kept by its message")]);
+  // The time between a save and a load counts towards a delay.
+  await jobs.send("late", { delay: "36500d" });
+  const running = await jobs.leased().next();
+
+  const recent = Channel.open(store, "recent", { capacity: 2, overflow: "drop-oldest" });
+  for (const message of [1, 2, 3]) await recent.send(message);
+  await recent.end();
+  Channel.open(store, "frames", { capacity: 4, mode: "fanout" });
+
+  await save(store, join(directory, "queues.save"));
+  const failedAt = (await failed.peek()).map(({ failure }) => failure!.at!.getTime());
+  await Bun.write(Bun.stdout, JSON.stringify({ failedAt }));
+  if (running.value) process.kill(process.pid, "SIGKILL");
+}
+
+async function fillLimits(): Promise<void> {
+  const { RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
+  const { SharedClock } = (await import(
+    join(checkout, "src", "base", "fake-time.ts")
+  )) as typeof import("../../src/base/fake-time.ts");
+  // Uses record the time since boot. The spec sets the same clock.
+  SharedClock.prototype.fakeTime = () => LIMITER.time;
+  using store = Store.open(name, { capacity: "8MiB", maxObjects: 1024, directory });
+  const limiter = new RateLimiter(store, "users", LIMITER.options);
+  const initial = limiter.stats().bytes;
+  for (let i = 0; i < LIMITER.users; i++) limiter.take(`user ${i}`, LIMITER.usesOf(i));
+  const { bytes, crowded } = limiter.stats();
+  if (bytes === initial || crowded > 0) throw new Error("the limiter has not grown as planned");
+  process.stdout.write(JSON.stringify({ initial, bytes }));
 }
 
 function printFacts(store: Store, refs: Record<string, string>): void {

@@ -37,6 +37,14 @@ if (release.isAtLeast("0.3")) {
   writeStore("deliveries");
   await writeNode();
 }
+if (release.isAtLeast("0.4")) {
+  writeNodeCode();
+  writeStore("layers");
+  writeSaveFile("layers");
+  writeStore("queues");
+  write("queues.save", readFileSync(join(stores.path, "queues.save")));
+  writeStore("limits");
+}
 
 async function writeBundle(): Promise<void> {
   const built = await Bun.build({
@@ -50,12 +58,21 @@ async function writeBundle(): Promise<void> {
 /** Not a bundle, because servers and pools start other files of the package. Comments and types are removed to save space. */
 function writeSources(): void {
   const transpiler = new Bun.Transpiler({ loader: "ts", target: "bun", minifyWhitespace: true });
-  const paths = ["package.json", ...new Bun.Glob("src/**/*.{ts,js,json,html,css}").scanSync(checkout)].sort();
+  const paths = ["package.json", ...new Bun.Glob("src/**/*.{ts,js,json,html,css,lua}").scanSync(checkout)].sort();
   const sources = paths.map(path => {
     const text = readFileSync(join(checkout, path), "utf8");
     return [path, path.endsWith(".ts") ? transpiler.transformSync(text) : text];
   });
   write("sources.json", JSON.stringify(Object.fromEntries(sources)));
+}
+
+/** What the package loads on Node.js, as the release's own bundler builds it. */
+function writeNodeCode(): void {
+  // The bundle's comments name its sources relative to the working directory.
+  run(process.execPath, `--cwd=${checkout}`, "scripts/node/bundle.ts");
+  const paths = [...new Bun.Glob("{types,prebuilds}/node/*").scanSync(checkout)].sort();
+  const files = paths.map(path => [path, readFileSync(join(checkout, path), "utf8")]);
+  write("node.json", JSON.stringify(Object.fromEntries(files)));
 }
 
 function writeLibrary(): void {

@@ -110,6 +110,7 @@ const TASKS_APP = `
 /** Runs a line of code with the store of a node, and prints its result. */
 const STORE_APP = `
   import { connect } from "plasmid-store/cluster";
+  import { SharedMap } from "plasmid-store/collections";
   using node = await connect("main", { directory: process.argv[2] });
   const { store } = node;
   for await (const line of console) console.log(JSON.stringify(await eval(line)));`;
@@ -137,7 +138,9 @@ for (const release of LATER_RELEASES) {
       using oldClient = new LinkClient(home.address, { node: GUEST, secret: SECRET });
       await until(async () => (await oldClient.send("/echo", 1)) === 1 && home.inTunnels > 0);
 
-      const { serveChannel: serveTunnel } = await load("cluster/link/channel-server.ts");
+      const serveTunnel = release.isAtLeast("0.4")
+        ? (await load("cluster/link/tunnel-server.ts")).serveTunnel
+        : (await load("cluster/link/channel-server.ts")).serveChannel;
       const options = release.isAtLeast("0.3")
         ? { upgrades: { serveTunnel, routeUpgrades: (await load("rpc/accept.ts")).routeUpgrades } }
         : { released: serveTunnel };
@@ -146,7 +149,8 @@ for (const release of LATER_RELEASES) {
       await until(async () => (await client.send("/echo", 2)) === 2 && oldHome.inTunnels > 0);
     });
 
-    describe.skipIf(withoutDirectory)("in one cluster", () => {
+    const withDirectory = describe.skipIf(withoutDirectory);
+    (release.isNewest ? withDirectory : longOnly(withDirectory))("in one cluster", () => {
       const stack = new AsyncDisposableStack();
       /** Each node with the other one, starting with the release's. */
       let pairs: [own: Node, other: Node][];
@@ -179,6 +183,36 @@ for (const release of LATER_RELEASES) {
         );
         for (const home of homes) expect(await home.json<number>()).toBe(100_000);
       }, 60_000);
+
+      if (release.isAtLeast("0.4")) {
+        test("change each other's layered collections, and fetch only the new layer", async () => {
+          const [old, current] = pairs[0]!.map(node => new Child(node.app.command("store.js", node.directory), env));
+          const run = async (child: Child, line: string) => JSON.parse(await child.ask(line)) as unknown;
+          const rows = `SharedMap.from(Array.from({ length: 5000 }, (_, id) => [["row", id], Object.freeze({ id })]))`;
+          for (const [writer, reader] of [
+            [old!, current!],
+            [current!, old!],
+          ] as const) {
+            const put = (child: Child, map: string) => run(child, `store.put(globalThis.map = ${map}).export()`);
+            const get = (child: Child, ref: unknown) =>
+              run(
+                child,
+                `store.get(store.parse("${ref}")).then(got => [(globalThis.map = got).size, got.get(["row", 7]), got.get(["new", 1]), got.has(["row", 2])])`,
+              );
+            const first = await put(writer, `${rows}.without([["row", 2]])`);
+            await get(writer, first);
+            expect(await get(reader, first)).toEqual([4999, { id: 7 }, null, false]);
+            const second = await put(writer, `map.with([[["new", 1], "added"]])`);
+            const sizes = "[...store.objects()].filter(({ bytes }) => bytes > 16_384).map(({ ref }) => String(ref))";
+            const before = (await run(reader, sizes)) as string[];
+            expect(await get(reader, second)).toEqual([5000, { id: 7 }, "added", false]);
+            expect(before).not.toBeEmpty();
+            expect(before).toContainValues((await run(reader, sizes)) as string[]);
+            const third = await put(reader, `map.with([[["row", 7], "changed"]])`);
+            expect(await get(writer, third)).toEqual([5000, "changed", "added", false]);
+          }
+        }, 60_000);
+      }
 
       if (release.isAtLeast("0.3")) {
         test("run each other's tasks, call each other's actors and read each other's names", async () => {

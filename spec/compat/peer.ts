@@ -1,13 +1,22 @@
-// One side of a shared store. As a program, `bun peer.ts PACKAGE` runs the calls on its standard input with the code of that package.
+// One side of a shared store. As a program for Bun or Node.js, `peer.ts PACKAGE` runs the calls on its standard input with
+// the code of that package.
 import { writeSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
+import type { SharedMap } from "../../src/collections/index.ts";
 import type { Permit } from "../../src/sync/index.ts";
 
 type Lifetime = "explicit" | "last-close";
+type Stock = SharedMap<[string, number], number>;
+
+function entryOf(subpath: string): string {
+  if (process.versions.bun !== undefined) return join("src", subpath, "index.ts");
+  return join("types", "node", `${subpath === "." ? "index" : subpath}.js`);
+}
 
 /** Opens the store and cache `name` with the code of a package. Arguments and results are JSON. */
 export async function openPeer(checkout: string, directory: string, name: string, lifetime: Lifetime = "last-close") {
-  const load = (subpath: string): Promise<unknown> => import(join(checkout, "src", subpath, "index.ts"));
+  const load = (subpath: string): Promise<unknown> => import(join(checkout, entryOf(subpath)));
   const { Store } = (await load(".")) as typeof import("../../src/index.ts");
   const { Cache } = (await load("cache")) as typeof import("../../src/cache/index.ts");
   const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
@@ -48,6 +57,28 @@ export async function openPeer(checkout: string, directory: string, name: string
       const users = new RateLimiter(store, "users", { limit: 2, window: "1h" });
       return Array.from({ length: to - from }, (_, i) => users.take(`user ${from + i}`)).filter(({ ok }) => ok).length;
     },
+    limiterStats: async () => new RateLimiter(store, "users", { limit: 2, window: "1h" }).stats(),
+    /** Creates a map that is large enough for its versions to share parts. */
+    async createStock(length: number) {
+      const { SharedMap } = (await load("collections")) as typeof import("../../src/collections/index.ts");
+      const entries = Array.from({ length }, (_, i): [[string, number], number] => [["initial", i], i]);
+      store.put(SharedMap.from(entries, { sorted: true }), { name: "stock", pin: "name" });
+    },
+    /** Moves initial entries to `owner`, each in an update of its own. */
+    async moveStock(owner: string, from: number, to: number) {
+      for (let i = from; i < to; i++)
+        await store.updateAsync<Stock>("stock", old => old!.with([[[owner, i], i]]).without([["initial", i]]));
+    },
+    stockOf: async (owner: string) => Array.from(store.peek<Stock>("stock")!.withPrefix([owner]), ([, value]) => value),
+    requeue: () => Channel.open(store, "failed").requeue(),
+    async save(file: string) {
+      const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+      await save(store, file);
+    },
+    async loadOnce(file: string) {
+      const snapshot = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+      return (await snapshot.load(store, file, { once: true })).loaded;
+    },
     async tryLock() {
       lock = Lock.tryAcquire(store, "lock");
       return lock !== undefined;
@@ -65,7 +96,7 @@ export type Peer = Awaited<ReturnType<typeof openPeer>>;
 
 if (import.meta.main) {
   let peer: Peer | undefined;
-  for await (const line of console) {
+  for await (const line of createInterface({ input: process.stdin })) {
     const [method, ...args] = JSON.parse(line) as [keyof Peer | "open", string, string, Lifetime];
     if (method === "open") peer = await openPeer(process.argv[2]!, ...args);
     const result = method === "open" ? undefined : await (peer![method] as (...args: unknown[]) => unknown)(...args);

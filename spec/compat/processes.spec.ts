@@ -1,11 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
+import { installNode } from "../../scripts/node/install.ts";
 import { root } from "../../scripts/paths.ts";
 import { VersionError } from "../../src/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { Child, endProcesses } from "../store/process.ts";
-import { isLong } from "../support/long.ts";
+import { isLong, scaled } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { installForTests } from "./installed.ts";
 import { createApp, env, serve } from "./live.ts";
 import { openPeer, type Peer } from "./peer.ts";
@@ -43,8 +46,9 @@ const ACTOR_APP = `
     console.log(JSON.stringify([...errors, await counters[0].add(), await counters[1].add()]));
   }`;
 
-async function startPeer(checkout: string, name: string, lifetime = "last-close"): Promise<Peer> {
-  const child = new Child([process.execPath, join(import.meta.dir, "peer.ts"), checkout], env);
+async function startPeer(checkout: string, name: string, lifetime = "last-close", runtime = "Bun"): Promise<Peer> {
+  const program = runtime === "Bun" ? process.execPath : await installNode();
+  const child = new Child([program, join(import.meta.dir, "peer.ts"), checkout], env);
   const call = async (...message: unknown[]) => {
     child.send(JSON.stringify(message));
     return (await child.json<{ result: unknown }>()).result;
@@ -55,7 +59,8 @@ async function startPeer(checkout: string, name: string, lifetime = "last-close"
 
 for (const release of LATER_RELEASES) {
   describe.skipIf(!release.runs)(`${release.name} beside this version`, () => {
-    const installed = installForTests(release);
+    const runtimes = release.isAtLeast("0.4") ? ["Bun", "Node.js"] : ["Bun"];
+    const installed = installForTests(release, { forNode: runtimes.includes("Node.js") });
     const sharing = release.hasThisLayout ? installed : installForTests(release, { onThisCore: true });
 
     test("this version continues with the store, cache, channel and synchronization of a killed process", async () => {
@@ -97,10 +102,20 @@ for (const release of LATER_RELEASES) {
       await peer.close();
     });
 
-    test.each(["the release", "this version"])(
-      "they share the store, cache, channel and synchronization that %s created",
-      async creator => {
-        const open = [() => startPeer(sharing.path, creator), () => openPeer(root, directory, creator)];
+    const slow = <Register extends (...args: never[]) => unknown>(register: Register) =>
+      release.isNewest ? register : longOnly(register);
+
+    slow(
+      test.each(
+        runtimes.flatMap(runtime => ["the release", "this version"].map(creator => [creator, runtime] as const)),
+      ),
+    )(
+      "they share the store, cache, channel and synchronization that %s created, with the release on %s",
+      async (creator, runtime) => {
+        const open = [
+          () => startPeer(sharing.path, creator, "last-close", runtime),
+          () => openPeer(root, directory, creator),
+        ];
         if (creator === "this version") open.reverse();
         const [first, second] = [await open[0]!(), await open[1]!()];
 
@@ -141,22 +156,80 @@ for (const release of LATER_RELEASES) {
       60_000,
     );
 
-    test("no key exceeds its limit when this version grows a limiter that the release uses", async () => {
-      const name = `limits-${release.name}`;
-      const [old, peer] = [await startPeer(sharing.path, name), await openPeer(root, directory, name)];
-      expect([await old.admit(0, 500), await peer.admit(0, 30_000)]).toEqual([500, 30_000]);
-      expect([await old.admit(0, 500), await peer.admit(0, 500)]).toEqual([0, 0]);
-      // Each of the others has one use left. The release evicts keys meanwhile, so some get none.
-      let admitted = 0;
-      for (const side of [peer, old, peer, old]) admitted += await side.admit(500, side === old ? 30_000 : 600);
-      admitted += await peer.admit(500, 30_000);
-      expect(admitted).toBeWithin(100, 29_501);
-      expect([await old.admit(500, 30_000), await peer.admit(500, 600)]).toEqual([0, 0]);
-      await old.close();
-      await peer.close();
-    }, 60_000);
+    if (release.isAtLeast("0.4")) {
+      test.each(scaled(["Node.js"], runtimes))(
+        "they grow one limiter, update one map and load each other's snapshots, with the release on %s",
+        async runtime => {
+          const name = `both-${runtime}`;
+          const [old, peer] = [
+            await startPeer(sharing.path, name, "last-close", runtime),
+            await openPeer(root, directory, name),
+          ];
+          const { bytes } = await peer.limiterStats();
+          expect([await old.admit(0, 13_000), await peer.admit(0, 18_000)]).toEqual([13_000, 18_000]);
+          expect([await old.admit(0, 18_000), await peer.admit(0, 18_000)]).toEqual([5000, 0]);
+          expect(await old.limiterStats()).toEqual(await peer.limiterStats());
+          expect((await peer.limiterStats()).bytes).toBeGreaterThan(bytes);
 
-    if (release.hasThisLayout)
+          const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
+          const expectStock = async (side: Peer) =>
+            expect([await side.stockOf("old"), await side.stockOf("new"), await side.stockOf("initial")]).toEqual([
+              range(0, 20),
+              range(20, 40),
+              range(40, 2000),
+            ]);
+          await old.createStock(2000);
+          for (let i = 0; i < 20; i += 5)
+            await Promise.all([old.moveStock("old", i, i + 5), peer.moveStock("new", 20 + i, 25 + i)]);
+          for (const side of [old, peer]) await expectStock(side);
+
+          await old.fail(1);
+          await peer.fail(2);
+          await old.add(7);
+          using files = temporaryFolder("snapshots");
+          for (const [i, saver] of [old, peer].entries()) {
+            const [file, target] = [join(files.path, `${i}.save`), `${name}-${i}`];
+            await saver.save(file);
+            const sides = [
+              await openPeer(root, directory, target),
+              await startPeer(sharing.path, target, "last-close", runtime),
+            ];
+            const [loader, other] = [sides[i]!, sides[1 - i]!];
+            expect([await loader.loadOnce(file), await other.loadOnce(file)]).toEqual([true, false]);
+            await expectStock(other);
+            expect(await other.add(0)).toBe(7);
+            expect(await other.deadLetters()).toEqual([
+              [1, "jobs"],
+              [2, "jobs"],
+            ]);
+            expect(await other.requeue()).toEqual({ requeued: 2, left: 0 });
+            expect((await Promise.all([loader.receiveAll(), other.sendAll([3])]))[0]).toEqual([1, 2, 3]);
+            for (const side of sides) await side.close();
+          }
+          await old.close();
+          await peer.close();
+        },
+        60_000,
+      );
+    }
+
+    if (!release.isAtLeast("0.4"))
+      test("no key exceeds its limit when this version grows a limiter that the release uses", async () => {
+        const name = `limits-${release.name}`;
+        const [old, peer] = [await startPeer(sharing.path, name), await openPeer(root, directory, name)];
+        expect([await old.admit(0, 500), await peer.admit(0, 30_000)]).toEqual([500, 30_000]);
+        expect([await old.admit(0, 500), await peer.admit(0, 500)]).toEqual([0, 0]);
+        // Each of the others has one use left. The release evicts keys meanwhile, so some get none.
+        let admitted = 0;
+        for (const side of [peer, old, peer, old]) admitted += await side.admit(500, side === old ? 30_000 : 600);
+        admitted += await peer.admit(500, 30_000);
+        expect(admitted).toBeWithin(100, 29_501);
+        expect([await old.admit(500, 30_000), await peer.admit(500, 600)]).toEqual([0, 0]);
+        await old.close();
+        await peer.close();
+      }, 60_000);
+
+    if (release.hasThisLayout && !release.isAtLeast("0.4"))
       test("the release receives dead letters as plain values, and reuses their rows", async () => {
         const [old, peer] = [await startPeer(sharing.path, "dead"), await openPeer(root, directory, "dead")];
         await peer.fail(1);
@@ -171,7 +244,7 @@ for (const release of LATER_RELEASES) {
         await peer.close();
       }, 60_000);
 
-    test.each(["this version", "the release"])(
+    slow(test.each(["this version", "the release"]))(
       "a server of %s has workers, actors and clients of the other",
       async owner => {
         const [serverCopy, appCopy] = owner === "this version" ? [root, sharing.path] : [sharing.path, root];

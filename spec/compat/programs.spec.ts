@@ -1,19 +1,38 @@
-import { describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { isLong } from "../support/long.ts";
-import { well } from "../support/program.ts";
-import { RELEASES } from "./releases.ts";
-import { canRun, outputFileOf, programsOf, runRecorded } from "./run.ts";
-import { readSurface } from "./surface/index.ts";
+import { linkForNode } from "../support/package.ts";
+import { type Ended, temporaryFolder, well } from "../support/program.ts";
+import { RELEASES, type Release } from "./releases.ts";
+import { canRun, isPortable, outputFileOf, programsOf, runRecorded } from "./run.ts";
+import { nodeExportsOf, readSurface } from "./surface/index.ts";
 
 // docs/operate/upgrading.md promises that programs written for a released version run in every later one.
 
 /** These start many processes. In the short tier, surface.spec.ts still checks the commands, flags and exports that they use. */
 const LONG_PROGRAMS = ["cli.ts", "cluster.ts"];
 
+/** The same holds for the routes that the `server.ts` of an older release uses. */
+const isSlow = (release: Release, program: string) =>
+  LONG_PROGRAMS.includes(program) || (program === "server.ts" && !release.isNewest);
+
 const fields = (line: string) => line.split(": ")[1]!.split(" ");
+
+function expectRecordedOutput(release: Release, program: string, { stdout, ...ended }: Ended): void {
+  const expected = readFileSync(outputFileOf(release, program), "utf8").split("\n");
+  expect(ended).toEqual(well);
+  const lines = stdout.split("\n");
+  // Results may have additional fields.
+  for (const [i, line] of expected.entries()) {
+    if (!line.startsWith("keys ")) continue;
+    const missing = fields(line).filter(key => !fields(lines[i]!).includes(key));
+    expect({ line, missing }).toEqual({ line, missing: [] });
+    lines[i] = line;
+  }
+  expect(lines).toEqual(expected);
+}
 
 for (const [index, release] of RELEASES.entries()) {
   describe(`the programs of ${release.name}`, () => {
@@ -28,28 +47,42 @@ for (const [index, release] of RELEASES.entries()) {
       expect(unused).toEqual([]);
     });
 
-    for (const program of programsOf(release).filter(name => isLong || !LONG_PROGRAMS.includes(name))) {
+    for (const program of programsOf(release).filter(name => isLong || !isSlow(release, name))) {
       test.skipIf(!canRun(program))(
         `print the same output: ${program}`,
-        async () => {
-          const expected = readFileSync(outputFileOf(release, program), "utf8").split("\n");
-          const { stdout, ...ended } = await runRecorded(release, program, root);
-          expect(ended).toEqual(well);
-          const lines = stdout.split("\n");
-          // Results may have additional fields.
-          for (const [i, line] of expected.entries()) {
-            if (!line.startsWith("keys ")) continue;
-            const missing = fields(line).filter(key => !fields(lines[i]!).includes(key));
-            expect({ line, missing }).toEqual({ line, missing: [] });
-            lines[i] = line;
-          }
-          expect(lines).toEqual(expected);
-        },
+        async () => expectRecordedOutput(release, program, await runRecorded(release, program, root)),
         90_000,
       );
     }
   });
 }
+
+// The exports are checked here instead of in surface.spec.ts, so that the bundle for Node.js is built only once.
+describe("on Node.js", () => {
+  let project: ReturnType<typeof temporaryFolder>;
+  let copy: string;
+  beforeAll(async () => {
+    project = temporaryFolder("compat-node");
+    copy = join(project.path, "node_modules", "plasmid-store");
+    await linkForNode(project.path);
+  }, 120_000);
+  afterAll(() => project[Symbol.dispose](), 60_000);
+
+  for (const release of RELEASES.filter(each => each.isAtLeast("0.4"))) {
+    test(`no export of ${release.name} is missing`, async () => {
+      const current = new Set(await nodeExportsOf(copy));
+      const recorded = readSurface(release.surfaceFile).nodeExports!;
+      expect(recorded).toContain(". Store#update");
+      expect(recorded.filter(fact => !current.has(fact))).toEqual([]);
+    }, 90_000);
+
+    test.each(programsOf(release).filter(isPortable))(
+      `the programs of ${release.name} print the same output: %s`,
+      async program => expectRecordedOutput(release, program, await runRecorded(release, program, copy, "node")),
+      90_000,
+    );
+  }
+});
 
 test("errors keep their names in a minified bundle", async () => {
   const built = await Bun.build({

@@ -4,8 +4,8 @@
  */
 import { resolve } from "node:path";
 import { FIRST_RELEASE, releaseOf } from "./releases.ts";
-import { outputFileOf, programsOf, runRecorded } from "./run.ts";
-import { SECTIONS, type Section, type Surface } from "./surface/index.ts";
+import { isPortable, outputFileOf, programsOf, runRecorded } from "./run.ts";
+import { nodeExportsOf, SECTIONS, type Section, type Surface } from "./surface/index.ts";
 
 /** The first release has no declarations that tell public members from internal ones. These classes have both. */
 const FIRST_PUBLIC_MEMBERS: Record<string, string[]> = {
@@ -28,6 +28,7 @@ for (const section of release === FIRST_RELEASE ? (["exports"] as const) : (Obje
   surface[section] = [...new Set(await SECTIONS[section](checkout))].sort();
 }
 surface.exports = surface.exports!.filter(isPublic);
+if (release.isAtLeast("0.4")) surface.nodeExports = [...new Set(await nodeExportsOf(checkout))].filter(isPublic).sort();
 surface.environment &&= surface.environment.filter(name => !INTERNAL_VARIABLES.includes(name));
 await Bun.write(release.surfaceFile, `${JSON.stringify(surface, null, 1)}\n`);
 
@@ -35,6 +36,10 @@ for (const program of programsOf(release)) {
   const { code, stdout, stderr } = await runRecorded(release, program, checkout);
   if (code !== 0) throw new Error(`${program} failed: ${stderr}`);
   await Bun.write(outputFileOf(release, program), stdout);
+  if (!isPortable(program)) continue;
+  const onNode = await runRecorded(release, program, checkout, "node");
+  if (onNode.code !== 0 || onNode.stdout !== stdout)
+    throw new Error(`${program} differs on Node.js: ${onNode.stdout}${onNode.stderr}`);
 }
 process.exit(0);
 

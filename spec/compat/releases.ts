@@ -59,6 +59,11 @@ export class Release {
     return this.layout === protocol.layout;
   }
 
+  /** `verify` runs the slow cases that are the same for all releases only with this one. */
+  get isNewest(): boolean {
+    return this === RELEASES.at(-1);
+  }
+
   /** Whether it has the features that came with the release `name`. */
   isAtLeast(name: string): boolean {
     return RELEASES.indexOf(this) >= RELEASES.indexOf(releaseOf(name));
@@ -84,11 +89,14 @@ export class Release {
       writeFile(join(directory, "plasmid.js"), this.read("plasmid.js"));
       return { entry: join(directory, "plasmid.js"), library };
     }
-    for (const [path, text] of Object.entries(this.readJson<Record<string, string>>("sources"))) {
-      writeFile(join(directory, path), text);
-    }
+    this.#unpack("sources", directory);
     symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
     return { entry: join(directory, "src", "index.ts"), library };
+  }
+
+  /** Adds the release's code for Node.js to a copy that `install` has unpacked. */
+  addNodeCode(directory: string): void {
+    this.#unpack("node", directory);
   }
 
   /** Like `install`, but with the core of this version, so that the release's code can share stores with it. */
@@ -129,6 +137,12 @@ export class Release {
     }
     return { [Symbol.dispose]: () => rmSync(parent, { recursive: true, force: true }) };
   }
+
+  #unpack(fixture: string, directory: string): void {
+    for (const [path, text] of Object.entries(this.readJson<Record<string, string>>(fixture))) {
+      writeFile(join(directory, path), text);
+    }
+  }
 }
 
 /** It has only the store and the codec. The C tests read its fixtures too. */
@@ -145,6 +159,7 @@ export const FIRST_RELEASE = new Release("0.1", {
 export const LATER_RELEASES: readonly Release[] = [
   new Release("0.2", { commit: "c123aaf0", layout: 6, messageFormat: 1 }),
   new Release("0.3", { commit: "6ac651d5", layout: 7, messageFormat: 2 }),
+  new Release("0.4", { commit: "992c3c7c", layout: 7, messageFormat: 3 }),
 ];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];

@@ -1,5 +1,6 @@
 import { copyFileSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { installNode } from "../../scripts/node/install.ts";
 import { root } from "../../scripts/paths.ts";
 import { findPython } from "../../scripts/tools/python.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
@@ -20,8 +21,13 @@ const PEERS = ["@uwdata", "keyv", "unstorage"];
 /** The file names of the programs that were written against a release. */
 export function programsOf(release: Release): string[] {
   return readdirSync(release.programs)
-    .filter(name => /\.(ts|py)$/.test(name))
+    .filter(name => /\.(ts|mts|cjs|py)$/.test(name))
     .sort();
+}
+
+/** Whether a program also runs on Node.js, with the same output. */
+export function isPortable(program: string): boolean {
+  return /\.(mts|cjs)$/.test(program);
 }
 
 export function outputFileOf(release: Release, program: string): string {
@@ -41,7 +47,12 @@ export function createProject(directory: string, packageName: string, checkout: 
 }
 
 /** Runs a program of a release against a checkout, in a project of its own. */
-export async function runRecorded(release: Release, program: string, checkout: string): Promise<Ended> {
+export async function runRecorded(
+  release: Release,
+  program: string,
+  checkout: string,
+  runtime: "bun" | "node" = "bun",
+): Promise<Ended> {
   using project = temporaryFolder("compat");
   createProject(project.path, release.packageName, checkout);
   const script = join(project.path, program);
@@ -49,11 +60,15 @@ export async function runRecorded(release: Release, program: string, checkout: s
   if (program === "capture.ts") {
     writeFileSync(join(project.path, "bunfig.toml"), `preload = ["${release.packageName}/capture"]`);
   }
+  // runProgram starts Bun, which runs shell scripts too.
+  const launcher = join(project.path, "launch.sh");
+  if (runtime === "node") {
+    writeFileSync(launcher, `"${await installNode()}" "${script}"`);
+    return await runProgram(launcher, project.path);
+  }
   if (!program.endsWith(".py")) {
     return await runProgram(script, project.path, process.env, program === "cluster.ts" ? withRedis : undefined);
   }
-  // runProgram starts Bun, which runs shell scripts too.
-  const launcher = join(project.path, "python.sh");
   writeFileSync(launcher, `"${python()}" -B "${script}"`);
   return await runProgram(launcher, project.path, {
     ...process.env,

@@ -1,27 +1,41 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
 import { root } from "../../scripts/paths.ts";
 import { useArrow } from "../../src/arrow/index.ts";
+import { SharedClock } from "../../src/base/fake-time.ts";
 import { Cache } from "../../src/cache/index.ts";
-import { Channel, ChannelEndedError } from "../../src/channel/index.ts";
+import { Channel, ChannelEndedError, listChannels } from "../../src/channel/index.ts";
 import { connect } from "../../src/cluster/index.ts";
 import { lineageFileOf } from "../../src/cluster/lineage/file.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import type { ObjectRef, Store } from "../../src/index.ts";
-import { Counter, Lock, Semaphore } from "../../src/sync/index.ts";
+import { ObjectRef, type Store } from "../../src/index.ts";
+import { load as loadSnapshot } from "../../src/snapshot/index.ts";
+import { Counter, Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { FAST_DEATH } from "../cluster/cluster.ts";
 import { TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
+import { longOnly } from "../support/long-only.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
-import { collectionEntries, LONG_KEY, queuedMessages, repetitiveValues } from "./contents.ts";
+import {
+  collectionEntries,
+  LIMITER,
+  LONG_KEY,
+  queuedMessages,
+  repetitiveValues,
+  type SalesChange,
+  type SalesKey,
+  STACK,
+  salesChanges,
+} from "./contents.ts";
 import { clusterFlags, serve } from "./live.ts";
 import { fixtureOf, LATER_RELEASES } from "./releases.ts";
 
-// The caches, channels, counters, tensors, tables, collections, saved stores and lineage that fill.ts and make.ts recorded.
+// The caches, channels, counters, limiters, tensors, tables, collections, saved stores and lineage that fill.ts and make.ts recorded.
 
 cleanUpAfterEach();
 useArrow(flechette);
@@ -79,6 +93,38 @@ function expectCollections(store: Store): void {
   const nested = store.peek<SharedMap<string, SharedMap<string, SharedList<ObjectRef>>>>("nested")!;
   expect(store.peek(nested.get("inner")!.get("list")!.at(0)!)).toBe("kept by a list");
   expect(store.peek<Iterable<unknown>[]>("empty")!.map(collection => [...collection])).toEqual([[], [], []]);
+}
+
+interface Sales {
+  readonly map: SharedMap<SalesKey, unknown>;
+  readonly sorted: SharedMap<SalesKey, unknown>;
+  readonly set: SharedSet<SalesKey>;
+}
+
+function compareSalesKeys(a: SalesKey, b: SalesKey): number {
+  if (typeof a === "string" || typeof b === "string") return typeof a === "string" ? -1 : 1;
+  const at = a.findIndex((element, i) => i < b.length && element !== b[i]);
+  return at < 0 ? a.length - b.length : a[at]! < b[at]! ? -1 : 1;
+}
+
+/** Compares the collections with an ordinary Map that has had the same changes. */
+function expectSales({ map, sorted, set }: Sales, changes: SalesChange[]): void {
+  const model = new Map<string, [SalesKey, unknown]>();
+  const textOf = (key: SalesKey) => `${typeof key} ${key}`;
+  for (const change of changes) {
+    for (const entry of change.set) model.set(textOf(entry[0]), entry);
+    for (const key of change.remove) model.delete(textOf(key));
+  }
+  const entries = [...model.values()];
+  const inOrder = entries.toSorted(([a], [b]) => compareSalesKeys(a, b));
+  expect([[...map], [...sorted], [...set]]).toEqual([entries, inOrder, inOrder.map(([key]) => key)]);
+  // Lookups use the stored index, so they fail if the hash of array keys changes.
+  for (const each of [map, sorted]) expect(entries.map(([key]) => [key, each.get(key)])).toEqual(entries);
+  const removed = changes.flatMap(({ remove }) => remove).filter(key => !model.has(textOf(key)));
+  expect(removed.filter(key => map.has(key) || sorted.has(key) || set.has(key))).toEqual([]);
+  const german = inOrder.filter(([key]) => typeof key !== "string" && key[0] === "DE");
+  expect([[...sorted.withPrefix(["DE"])], set.countWithPrefix(["DE"])]).toEqual([german, german.length]);
+  expect([Object.isFrozen(map.get(["FR", 7])), map.getIn(["FR", 7], "price", "net")]).toEqual([true, 1]);
 }
 
 describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("data of %s", (_, release) => {
@@ -236,7 +282,8 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     store.check();
   });
 
-  test.skipIf(withoutDirectory)(
+  const withDirectory = test.skipIf(withoutDirectory);
+  (release.isNewest ? withDirectory : longOnly(withDirectory))(
     "a node recomputes lost results from the lineage file of its killed server",
     async () => {
       await using redis = await startDirectory();
@@ -255,4 +302,122 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     },
     60_000,
   );
+
+  if (!release.isAtLeast("0.4")) return;
+
+  const loadWithLibrary = async (name: string) => {
+    using folder = temporaryFolder("snapshot");
+    const file = join(folder.path, `${name}.save`);
+    writeFileSync(file, release.read(`${name}.save`));
+    const store = freshStore({ capacity: "2MiB" });
+    await loadSnapshot(store, file, { once: true });
+    // Nothing is counted or queued twice.
+    await loadSnapshot(store, file);
+    return store;
+  };
+  const sources = [
+    ["a store whose process was killed", async (name: string) => restore(name)],
+    ["a snapshot", loadWithLibrary],
+  ] as const;
+
+  test.each(sources)(
+    "layered collections with array keys share their parts, and can be changed, in %s",
+    async (_, open) => {
+      const store = await open("layers");
+      const changes = salesChanges();
+      for (const i of changes.keys()) expectSales(store.peek<Sales>(`sales/${i}`)!, changes.slice(0, i + 1));
+      expect(store.peek(store.peek<SharedMap<SalesKey, ObjectRef>>("notes")!.get(["note", 1])!)).toBe(
+        "kept by a layer",
+      );
+      // The plain collections of the first version, and one base of each collection for all the others.
+      const countLarge = () => [...store.objects()].filter(({ bytes }) => bytes > 16_384).length;
+      expect(countLarge()).toBe(4);
+
+      const change: SalesChange = {
+        set: [[["DE", 6], "again"]],
+        remove: [
+          ["DEU", 5],
+          ["FR", 1999],
+        ],
+      };
+      const changed = store.update<Sales>("sales/2", old => ({
+        map: old!.map.with(change.set).without(change.remove),
+        sorted: old!.sorted.with(change.set).without(change.remove),
+        set: old!.set.with([["DE", 6]]).without(change.remove),
+      }));
+      expectSales(changed, [...changes, change]);
+      expect(countLarge()).toBe(4);
+      store.check();
+    },
+  );
+
+  test.each(sources)("channels, dead letters and counters are intact in %s", async (_, open) => {
+    const store = await open("queues");
+    expect(store.peek("settings")).toEqual({ vat: 0.19 });
+    expect([new Counter(store, "hits").value, new Counter(store, "debt").value]).toEqual([2n ** 60n + 1n, -5n]);
+    expect(Object.fromEntries(listChannels(store).map(info => [info.name, info]))).toMatchObject({
+      jobs: { capacity: 16, mode: "queue", overflow: "error", ended: false, delayed: 1 },
+      failed: { capacity: 4, ready: 2 },
+      recent: { capacity: 2, overflow: "drop-oldest", ended: true, ready: 2, dropped: 1 },
+      frames: { capacity: 4, mode: "fanout" },
+    });
+    using recent = Channel.open(store, "recent");
+    expect(await Array.fromAsync(recent)).toEqual([2, 3]);
+
+    using failed = Channel.open(store, "failed");
+    const [first, second] = release.readJson<{ failedAt: number[] }>("queues").failedAt.map(ms => new Date(ms));
+    expect((await failed.peek()).map(({ value, failure }) => [value, failure])).toMatchObject([
+      [{ to: "nobody" }, { source: "jobs", attempts: 2, error: "TypeError: no address", stack: STACK, at: first }],
+      ["without an error", { source: "jobs", attempts: 1, error: undefined, stack: undefined, at: second }],
+    ]);
+
+    using jobs = Channel.open(store, "jobs");
+    const messages = jobs.leased();
+    const receive = async (count: number) => {
+      const received: [unknown, number][] = [];
+      while (received.length < count) {
+        const job = (await messages.next()).value!;
+        received.push([job.value instanceof ObjectRef ? store.peek(job.value) : job.value, job.attempts]);
+        job.done();
+      }
+      return received;
+    };
+    // The first was running.
+    const queued = [...queuedMessages(), "kept by its message"];
+    expect(await receive(queued.length)).toEqual(queued.map((value, i) => [value, i === 0 ? 2 : 1]));
+    expect(await failed.requeue()).toMatchObject({ requeued: 2, left: 0 });
+    expect(await receive(2)).toEqual([
+      [{ to: "nobody" }, 1],
+      ["without an error", 1],
+    ]);
+    await messages.return!();
+    const [late, ...others] = await jobs.peek();
+    expect([late!.value, late!.state, others]).toEqual(["late", "delayed", []]);
+    expect(late!.delayMs! / 86_400_000).toBeWithin(18_000, 36_501);
+    store.check();
+  });
+
+  test("a grown limiter keeps the count of each key, grows further, and shrinks when they expire", () => {
+    const { options, time, users, usesOf } = LIMITER;
+    // The real clock counts from boot.
+    using clock = spyOn(SharedClock.prototype, "fakeTime").mockReturnValue(time + 60_000);
+    const store = restore("limits");
+    const limiter = new RateLimiter(store, "users", options);
+    const { initial, bytes } = release.readJson<{ initial: number; bytes: number }>("limits");
+    expect(bytes).toBeGreaterThan(initial);
+    expect(limiter.stats()).toMatchObject({ bytes, crowded: 0 });
+    const recorded = Array.from({ length: users }, (_, i) => i);
+    const miscounted = () => recorded.filter(i => limiter.peek(`user ${i}`).remaining !== options.limit - usesOf(i));
+    expect(miscounted()).toEqual([]);
+    expect(limiter.take("user 2")).toMatchObject({ ok: false, retryAfterMs: options.window - 60_000 });
+
+    expect(recorded.filter(i => !limiter.take(`new user ${i}`, options.limit).ok)).toEqual([]);
+    expect(miscounted()).toEqual([]);
+    expect(limiter.stats().bytes).toBeGreaterThan(bytes);
+
+    clock.mockReturnValue(time + 60_000 + options.window);
+    expect(limiter.peek("user 2").remaining).toBe(options.limit);
+    expect(limiter.stats().bytes).toBeLessThan(bytes);
+    store.check();
+  });
 });

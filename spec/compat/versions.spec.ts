@@ -13,7 +13,7 @@ import { installForTests } from "./installed.ts";
 import { clusterFlags, createApp, env, serve, untilJoined } from "./live.ts";
 import { LATER_RELEASES } from "./releases.ts";
 
-// Releases before 0.4 read neither parts nor version 2 of collections.
+// Releases before 0.4 read neither parts nor version 2 of collections. For later ones, see processes.spec.ts and nodes.spec.ts.
 
 afterEach(endProcesses);
 
@@ -47,7 +47,7 @@ function plasmid(checkout: string, directory: string, args: string[], stdin?: Ui
   return Bun.spawnSync(command, { env, stdin });
 }
 
-for (const release of LATER_RELEASES) {
+for (const release of LATER_RELEASES.filter(each => !each.isAtLeast("0.4"))) {
   describe.skipIf(!release.runs)(`${release.name} and versions of collections`, () => {
     const installed = installForTests(release);
     const withDirectory = test.skipIf(withoutDirectory);

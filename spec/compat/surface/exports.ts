@@ -5,23 +5,27 @@ const BUILT_IN: readonly unknown[] = [Object.prototype, Error.prototype, Functio
 const OF_EVERY_FUNCTION = ["length", "name", "prototype", "arguments", "caller"];
 
 /** The subpaths of a package, such as "." and "./codec", with their files for one export condition. */
-export function subpathsOf(checkout: string, condition: "bun" | "types"): [subpath: string, file: string][] {
+export function subpathsOf(checkout: string, condition: "bun" | "node" | "types"): [subpath: string, file: string][] {
   const { exports } = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")) as {
     exports: Record<string, string | Record<string, string>>;
   };
   return Object.entries(exports)
-    .filter(([subpath]) => subpath !== "./package.json")
+    .filter(([subpath, target]) => subpath !== "./package.json" && (typeof target === "string" || condition in target))
     .map(([subpath, target]) => [subpath, join(checkout, typeof target === "string" ? target : target[condition]!)]);
 }
 
 /** What exists at run time: `./sync`, `./sync Lock: class`, `./sync Lock.acquire`, `./sync Lock#release`. */
-export async function exportsOf(checkout: string): Promise<string[]> {
+export async function exportsOf(
+  checkout: string,
+  condition: "bun" | "node" = "bun",
+  load: (subpath: string, file: string) => Promise<object> | object = (_, file) => import(file),
+): Promise<string[]> {
   const facts: string[] = [];
-  for (const [subpath, file] of subpathsOf(checkout, "bun")) {
+  for (const [subpath, file] of subpathsOf(checkout, condition)) {
     facts.push(subpath);
     // The preload exports nothing, and importing it would rewrite the modules of this process.
     if (subpath === "./capture") continue;
-    for (const [name, value] of Object.entries((await import(file)) as object)) {
+    for (const [name, value] of Object.entries(await load(subpath, file))) {
       const isClass = typeof value === "function" && /^class\b/.test(Function.prototype.toString.call(value));
       facts.push(`${subpath} ${name}: ${isClass ? "class" : typeof value}`);
       if (!isClass) continue;

@@ -1,12 +1,13 @@
 /** The public surface of a checkout, as lists of facts. A later version may add facts, but must keep every recorded one. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { installNode } from "../../../scripts/node/install.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { python } from "../run.ts";
 import { exportsOf } from "./exports.ts";
 
 export const SECTIONS = {
-  exports: exportsOf,
+  exports: (checkout: string) => exportsOf(checkout),
   declarations: async (checkout: string) => (await import("./declarations.ts")).declarationsOf(checkout),
   errorCodes: (checkout: string) => scanSources(checkout, /"(ERR_PLASMID_\w+)"/g),
   commands: commandsOf,
@@ -18,10 +19,18 @@ export const SECTIONS = {
 } satisfies Record<string, (checkout: string) => Promise<string[]> | string[]>;
 
 export type Section = keyof typeof SECTIONS;
-export type Surface = Partial<Record<Section, string[]>>;
+export type Surface = Partial<Record<Section | "nodeExports", string[]>>;
 
 export function readSurface(file: string): Surface {
   return JSON.parse(readFileSync(file, "utf8")) as Surface;
+}
+
+/** Not in `SECTIONS`, because the checkout needs its bundle for Node.js. */
+export async function nodeExportsOf(checkout: string): Promise<string[]> {
+  const command = [await installNode(), join(import.meta.dir, "node.ts"), checkout];
+  const { success, stdout, stderr } = Bun.spawnSync(command);
+  if (!success) throw new Error(stderr.toString());
+  return JSON.parse(stdout.toString()) as string[];
 }
 
 function load<Module>(checkout: string, path: string): Promise<Module> {
