@@ -1,15 +1,20 @@
 /**
- * Mutation testing: runs a spec once for each of some random one-line changes to the sources, and lists those that it
- * passes. The files stay as they are, and child processes of the spec load the originals.
+ * Mutation testing: runs specs once for each of some random one-line changes to the sources, and lists the changes that
+ * all of them pass. The files stay as they are. A spec's child processes load the mutant too, but its Workers don't.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { basename, join, relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { run } from "../command.ts";
+import { root } from "../paths.ts";
+import { SharedDirectory } from "../support/leftovers.ts";
 import { applyMutant, type Mutant, mutantsOf } from "./mutants.ts";
 
-const USAGE = `usage: bun scripts/test/mutate.ts DIRECTORY SPEC [OPTION…]
+const USAGE = `usage: bun scripts/test/mutate.ts DIRECTORY SPEC… [OPTION…]
+The specs run in the given order until one fails, so name the cheapest first.
   --count N       the number of mutants (default: 20)
-  --seed N        selects the mutants, and is the spec's PLASMID_TEST_SEED (default: random)
+  --seed N        selects the mutants, and is the specs' PLASMID_TEST_SEED (default: random)
   --only REGEXP   only mutants whose "FILE:LINE: NEW CODE" matches, such as "cancel.ts:33:"
   --test REGEXP   only the tests whose names match
   --list          print the mutants without running them`;
@@ -19,10 +24,10 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { count: text, seed: text, only: text, test: text, list: { type: "boolean" } },
 });
-const [directory, spec] = positionals.map(path => resolve(path));
+const [directory, ...specs] = positionals.map(path => resolve(path));
 const count = Number(values.count ?? 20);
 const seed = Number(values.seed ?? Date.now() % 1_000_000);
-if (directory === undefined || spec === undefined || !(count > 0) || !Number.isInteger(seed)) {
+if (directory === undefined || specs.length === 0 || !(count > 0) || !Number.isInteger(seed)) {
   console.error(USAGE);
   process.exit(2);
 }
@@ -42,17 +47,65 @@ function labelOf({ path, line, after }: Mutant): string {
   return `${basename(path)}:${line}: ${after.trim()}`;
 }
 
-// The limit is on CPU time, so that a busy machine does not make a mutant look like an endless loop.
-function run(mutant: Mutant | undefined, maxSeconds: number): { failure: string | undefined; seconds: number } {
-  const preload = mutant === undefined ? [] : ["--preload", join(import.meta.dir, "mutate-preload.ts")];
-  const filter = values.test === undefined ? [] : ["--test-name-pattern", values.test];
-  const test = [process.execPath, "test", "--bail", "--timeout", "600000", ...preload, ...filter, spec!];
-  const env = { ...process.env, PLASMID_TEST_SEED: String(seed), PLASMID_TEST_MUTANT: JSON.stringify(mutant) };
-  const limited = ["sh", "-c", `ulimit -c 0; ulimit -t ${Math.ceil(maxSeconds)}; exec "$@"`, "sh", ...test];
-  const { success, signalCode, stderr, resourceUsage } = Bun.spawnSync(limited, { env });
-  const error = [...stderr.toString().matchAll(/^\w*error: (.*)/gim)].at(-1)?.[1]?.slice(0, 120);
-  const failure = success ? undefined : String(signalCode ?? error ?? "failed");
-  return { failure, seconds: Number(resourceUsage.cpuTime.total) / 1e6 };
+interface Seconds {
+  cpu: number;
+  elapsed: number;
+}
+
+// A run that is killed leaves its stores and temporary files behind, so each run gets directories of its own.
+let scratch: DisposableStack | undefined;
+process.on("exit", () => scratch?.dispose());
+
+async function runSpec(spec: string, mutant: Mutant, limit: Seconds): Promise<Seconds & { failure?: string }> {
+  using directories = new DisposableStack();
+  scratch = directories;
+  const shared = directories.use(new SharedDirectory(`plasmid-mutate-${process.pid}`));
+  const temporary = mkdtempSync(join(tmpdir(), "mutate-"));
+  directories.defer(() => rmSync(temporary, { recursive: true, force: true }));
+  const env = {
+    ...shared.env,
+    TMPDIR: temporary,
+    BUN_OPTIONS: `--preload=${join(import.meta.dir, "mutate-preload.ts")}`,
+    PLASMID_TEST_ROOT: shared.path,
+    PLASMID_TEST_SEED: String(seed),
+    PLASMID_TEST_MUTANT: JSON.stringify(mutant),
+  };
+  const filter = values.test === undefined ? [] : ["--test-name-pattern", values.test, "--pass-with-no-tests"];
+  const test = [process.execPath, "test", "--bail", "--timeout", "600000", ...filter, spec];
+  const limited = ["sh", "-c", `ulimit -c 0; ulimit -t ${Math.ceil(limit.cpu)}; exec "$@"`, "sh", ...test];
+  const start = performance.now();
+  const { code, output, cpuS = 0 } = await run(limited, { env, timeoutMs: Math.ceil(limit.elapsed) * 1000 });
+  const seconds = { cpu: cpuS, elapsed: (performance.now() - start) / 1000 };
+  if (code === 0) return seconds;
+  const reason =
+    /^\(fail\) (.*?)(?: \[[\d.]+ms\])?$/m.exec(output) ??
+    /^((?:did not end|ended by|\w*error:) [^;\n]*)/im.exec(output);
+  return { ...seconds, failure: `${basename(spec)}: ${reason?.[1]?.slice(0, 120) ?? "failed"}` };
+}
+
+const limits = new Map<string, Seconds>();
+
+/** Runs a spec on unchanged code when it is first needed, and returns the times after which it counts as hanging. */
+async function limitOf(spec: string, mutant: Mutant): Promise<Seconds> {
+  if (limits.has(spec)) return limits.get(spec)!;
+  const unchanged = { ...mutant, after: mutant.before };
+  const { failure, cpu, elapsed } = await runSpec(spec, unchanged, { cpu: 3600, elapsed: 3600 });
+  if (failure !== undefined) {
+    console.error(`A spec fails without a mutant: ${failure}`);
+    process.exit(2);
+  }
+  console.log(`${relative(root, spec)} passes without a mutant, in ${cpu.toFixed(1)} CPU seconds`);
+  // Only the limit on CPU time is tight, so that a busy machine does not make a mutant look like an endless loop.
+  return limits.getOrInsert(spec, { cpu: 2 * cpu + 2, elapsed: 5 * elapsed + 10 });
+}
+
+/** Returns the first failure, or undefined if the mutant survives all specs. */
+async function failureOf(mutant: Mutant): Promise<string | undefined> {
+  for (const spec of specs) {
+    const { failure } = await runSpec(spec, mutant, await limitOf(spec, mutant));
+    if (failure !== undefined) return failure;
+  }
+  return undefined;
 }
 
 const only = new RegExp(values.only ?? "");
@@ -70,18 +123,11 @@ if (values.list) {
   process.exit(0);
 }
 
-const baseline = run(undefined, 3600);
-if (baseline.failure !== undefined) {
-  console.error(`The spec fails without a mutant: ${baseline.failure}`);
-  process.exit(2);
-}
 let survivors = 0;
 for (const mutant of mutants) {
-  const { failure, seconds } = run(mutant, 2 * baseline.seconds + 2);
+  const failure = await failureOf(mutant);
   console.log(`${failure === undefined ? "SURVIVED" : "killed  "} ${labelOf(mutant)}`);
-  console.log(
-    `         ${failure === undefined ? `was: ${mutant.before.trim()}` : `${seconds.toFixed(1)} s: ${failure}`}`,
-  );
+  console.log(`         ${failure ?? `was: ${mutant.before.trim()}`}`);
   if (failure === undefined) survivors++;
 }
 console.log(`${mutants.length - survivors} killed, ${survivors} survived`);
