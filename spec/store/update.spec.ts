@@ -49,6 +49,11 @@ describe.each(FORMS)("%s", (_, update) => {
     expect([seen, store.peek("n")]).toEqual([[undefined, { visits: 1 }], { visits: 2 }]);
   });
 
+  test("returns the function's own result if that has no buffers or refs", async () => {
+    const result = { visits: 1 };
+    expect(await update(freshStore(), "n", () => result)).toBe(result);
+  });
+
   test("stores the old value if the function changes it in place, and stores undefined", async () => {
     const store = freshStore();
     put(store, [1]);
@@ -236,6 +241,19 @@ describe("in a full store", () => {
     ref[Symbol.dispose]();
     expect(() => store.update<string>("n", text => text?.toUpperCase() ?? "lost")).toThrow(StoreFullError);
     expect([store.peek<string>("n")![0], infoOf(store, "n").handles]).toEqual(["a", 0]);
+  });
+
+  test.each([0, 1])("an updateAsync that waits behind %d puts holds the value that it is based on", async count => {
+    // A collection would cause further attempts.
+    const store = freshStore({ capacity: "2MiB", gc: "never" });
+    const blocker = store.put("x".repeat(1.5 * MIB), { pin: true });
+    const puts = Array.from({ length: count }, () => store.putAsync("y".repeat(0.6 * MIB)));
+    put(store, "a");
+    const updating = store.updateAsync<string>("n", text => text!.repeat(0.7 * MIB));
+    const { handles } = infoOf(store, "n");
+    store.free(blocker);
+    await Promise.all(puts);
+    expect([handles, (await updating)[0], infoOf(store, "n").handles]).toEqual([1, "a", 0]);
   });
 
   test("updateAsync waits for space, and then checks the name again", async () => {

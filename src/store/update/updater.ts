@@ -117,21 +117,11 @@ export class Updater {
     old: Version,
     options: NamedPutOptions & WaitOptions,
   ): Promise<ObjectRef | undefined> {
-    const { refs, writer } = this.#parts;
-    let attempts = 0;
-    let held: ObjectRef | undefined;
-    const condition = () => {
-      // The put has to wait. Meanwhile, other puts must not take the space of the value that it is based on.
-      if (attempts++ > 0) held ??= refs.find(options.name);
-      return updateOf(old.ref);
-    };
     try {
-      return await writer.putAsync(value, { ...options, [CONDITION]: condition });
+      return await this.#parts.writer.putAsync(value, { ...options, [CONDITION]: () => updateOf(old.ref) });
     } catch (error) {
       if (isConflict(error)) return undefined;
       throw error;
-    } finally {
-      held?.[Symbol.dispose]();
     }
   }
 

@@ -298,6 +298,8 @@ export class Writer {
     }
     if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
     if (SpaceReclaimer.isOutOfSpace(code)) {
+      // While an update waits, other puts must not take the space of the version that it is based on.
+      using _ = lock.patiently(() => this.#holdPrevious(options[CONDITION]?.()));
       const timeoutMs = Math.max(0, deadline - now());
       code = await this.#reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeoutMs });
     }
