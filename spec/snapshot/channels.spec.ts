@@ -1,10 +1,12 @@
 import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
+import { useClock } from "../../src/base/clock.ts";
+import { realClock } from "../../src/base/real-clock.ts";
 import { Channel, type Job, listChannels } from "../../src/channel/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
-import { checkRecord } from "../../src/snapshot/records.ts";
+import { type ChannelRecord, checkRecord, INLINE_BYTES } from "../../src/snapshot/records.ts";
 import { STRUCTURES, StructureLoader } from "../../src/snapshot/structures.ts";
 import { openMessages } from "../../src/store/store.ts";
 import { StructureKind } from "../../src/store/structure-name.ts";
@@ -61,6 +63,8 @@ test("queued, running, delayed and dead messages keep their order, attempts, del
   Channel.open(store, "done").end();
 
   const next = await restored(store);
+  // Only the load's two locks may still be open.
+  expect(next.stats().leases).toBeLessThanOrEqual(2);
   expect(listChannels(next)).toMatchObject([
     { name: "done", ended: true },
     { name: "failed", ready: 1, ended: false },
@@ -110,6 +114,22 @@ test("a full channel of small messages needs few objects, and a full store can b
   expect([...next.objects()].filter(({ contained }) => contained > 0).length).toBeLessThan(50);
 });
 
+test("records have limited size, and a message that is an object has one to itself", async () => {
+  const store = freshStore();
+  using raw = openMessages(store.name, { directory });
+  const sizesFor = async (values: unknown[]) => {
+    using jobs = Channel.open(store, "jobs");
+    await jobs.sendMany(values);
+    const records = [...STRUCTURES.records(raw)].filter(record => record !== undefined);
+    jobs.purge();
+    return records.map(({ fields }) => (fields as unknown as ChannelRecord).messages.length);
+  };
+  const large = "x".repeat(INLINE_BYTES + 1);
+  expect(await sizesFor([large, 1, 2, large, large, 3])).toEqual([1, 2, 1, 1, 1]);
+  expect(await sizesFor(numbers(600))).toEqual([256, 256, 88]);
+  expect(await sizesFor(Array(20).fill("x".repeat(16_000)))).toEqual([17, 3]);
+});
+
 /** Loads records as `load` would, without a file. */
 async function restoreRecords(records: Record<string, unknown>[], into: Store): Promise<void> {
   using raw = openMessages(into.name, { directory });
@@ -140,7 +160,19 @@ test("the time since the save shortens delays and adds to ages", async () => {
       { first: 0 },
       { name: "" },
       { options: { capacity: 0 } },
-      { messages: [{ sent, value: "text" }] },
+      { at: -1 },
+      { dropped: -1 },
+      ...[
+        { value: "text" },
+        { value: new Uint8Array(INLINE_BYTES + 1) },
+        { failure: new Uint8Array(0) },
+        { failure: new Uint8Array(2 ** 16) },
+        { sent: -1 },
+        { sent: 2 ** 32 },
+        { attempts: -1 },
+        { attempts: 2 ** 31 },
+        { delay: -1 },
+      ].map(change => ({ messages: [{ sent, ...change }] })),
     ].map(change => ({ ...record, ...change })),
     ...[{ value: "x" }, { value: String(2n ** 63n) }, { save: 0 }, { type: "lock" }].map(change => ({
       ...counter,
@@ -283,6 +315,42 @@ test("a load waits for the room that a running receiver makes", async () => {
     received = Array.fromAsync(Channel.open(next, "jobs", { capacity: 2 }));
   });
   expect(await received).toEqual(numbers(5));
+});
+
+test("a load waits a limited time for a receiver that makes no room, and can be aborted meanwhile", async () => {
+  using path = snapshotPath();
+  const [store, next] = [freshStore(), freshStore()];
+  await Channel.open(store, "jobs").sendMany(numbers(5));
+  await save(store, path.file);
+  using jobs = Channel.open(next, "jobs", { capacity: 2 });
+  await jobs.send(-1);
+  await using stuck = jobs.leased();
+  await stuck.next();
+  using _warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+  // Each timer takes a second, so the waits are counted in polls.
+  const loadWithin = async (seconds: number) => {
+    const controller = new AbortController();
+    let elapsedMs = 0;
+    const start = realClock.now();
+    using _ = useClock({
+      ...realClock,
+      now: () => start + elapsedMs,
+      startTimeout(work, ms) {
+        elapsedMs += 1000;
+        if (elapsedMs >= seconds * 1000) controller.abort();
+        return realClock.startTimeout(work, ms);
+      },
+    });
+    return await load(next, path.file, { once: true, signal: controller.signal });
+  };
+  await expect(loadWithin(2)).rejects.toMatchObject({ code: "ERR_PLASMID_ABORTED" });
+  expect(listChannels(next)).toHaveLength(1);
+  await loadWithin(60);
+  const overflow = listChannels(next)[1]!.name;
+  expect([await valuesIn(next, "jobs"), await valuesIn(next, overflow)]).toEqual([
+    [-1, 0],
+    [1, 2, 3, 4],
+  ]);
 });
 
 test("nothing is doubled by repeated or concurrent loads, a later file of the same store, or the store's own file", async () => {

@@ -1,10 +1,22 @@
 import { expect, test } from "bun:test";
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { SharedMap } from "../../src/collections/index.ts";
-import { type ObjectRef, Store } from "../../src/index.ts";
+import { type ObjectRef, Store, StoreDestroyedError } from "../../src/index.ts";
 import { load, type SnapshotProgress, save } from "../../src/snapshot/index.ts";
+import { LoadState, Mark } from "../../src/snapshot/marks.ts";
+import { messagesOf } from "../../src/snapshot/messages.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { fill, namesIn, rebooted, snapshotPath } from "./support.ts";
@@ -119,6 +131,17 @@ test("once ignores a missing file for good, and a file that this very store has 
   expect([namesIn(store), namesIn(other)]).toEqual([[], []]);
 });
 
+test.skipIf(process.platform === "win32")(
+  "once doesn't take a file that it cannot open for a missing one",
+  async () => {
+    using path = snapshotPath();
+    // Unlike a file without permissions, a socket cannot be opened by root either.
+    await using server = createServer();
+    await new Promise<void>(resolve => server.listen(path.file, resolve));
+    await expect(load(freshStore(), path.file, { once: true })).rejects.toThrow("cannot be read");
+  },
+);
+
 test("a load that fails halfway is resumed, and no save replaces the file until then", async () => {
   using path = snapshotPath();
   let store = freshStore();
@@ -208,6 +231,8 @@ test("a store that has no room at all can be saved, and one that is too small re
   expect(() => fill(store)).toThrow();
   expect((await save(store, path.file)).objects).toBe(namesIn(store).length);
   expect((await load(sameStore(store), path.file, { once: true })).loaded).toBe(false);
+  using mark = Mark.ofPath(sameStore(store), realpathSync(path.file));
+  expect(mark.state).toBe(LoadState.DONE);
   await expect(load(freshStore({ capacity: "1MiB" }), path.file)).rejects.toMatchObject({
     code: "ERR_PLASMID_STORE_FULL",
   });
@@ -240,6 +265,9 @@ test("invalid arguments, and a closed or destroyed store, are refused", async ()
   await expect(closing).rejects.toMatchObject({ code: "ERR_PLASMID_CLOSED" });
   await expect(save(target, path.file)).rejects.toMatchObject({ code: "ERR_PLASMID_CLOSED" });
   Store.destroy(store.name, { directory });
+  // A save or load that has begun notices it when it opens the store again.
+  expect(() => messagesOf(store)).toThrow(StoreDestroyedError);
   freshStore({}, store.name);
+  expect(() => messagesOf(store)).toThrow(StoreDestroyedError);
   await expect(save(store, path.file)).rejects.toMatchObject({ code: "ERR_PLASMID_DESTROYED" });
 });
