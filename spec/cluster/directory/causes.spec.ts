@@ -4,6 +4,7 @@ import { Script } from "../../../src/cluster/directory/connection.ts";
 import { Connector, type DirectoryAddress } from "../../../src/cluster/directory/connector.ts";
 import { replyError } from "../../../src/cluster/directory/failure.ts";
 import { type DirectUrl, parseDirectoryUrl } from "../../../src/cluster/directory/url.ts";
+import { DIAGNOSIS_TIMEOUT_MS, DIRECTORY_REPLY_GRACE_MS } from "../../../src/cluster/timeouts.ts";
 import { issue, selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { type DirectoryServer, freePort, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
@@ -30,7 +31,8 @@ function answering(reply: (request: string) => string) {
   return Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data } });
 }
 
-describe.concurrent("a failed connection names its cause", () => {
+// Not concurrent: these servers run in this process, and cannot reply while other tests start processes.
+describe("a failed connection names its cause", () => {
   test("nothing listens", async () => {
     expect(await failure(at(freePort()))).toContain("connection refused");
     expect(await failure(`redis+unix://${import.meta.path}.sock`)).toContain("the socket does not exist");
@@ -47,6 +49,14 @@ describe.concurrent("a failed connection names its cause", () => {
   test.each(["redis", "rediss"])("%s:// leads to a web server", async scheme => {
     using server = answering(() => "HTTP/1.1 400 Bad Request\r\n\r\n");
     expect(await failure(at(server.port, scheme))).toContain("is not a Redis or Valkey server");
+  });
+
+  test("a process that was busy during the diagnosis reads the reply before it reports a timeout", async () => {
+    using server = answering(request => {
+      if (request === "PING\r\n") Bun.sleepSync(DIAGNOSIS_TIMEOUT_MS + 2 * DIRECTORY_REPLY_GRACE_MS);
+      return "HTTP/1.1 400 Bad Request\r\n\r\n";
+    });
+    expect(await failure(at(server.port))).toContain("is not a Redis or Valkey server");
   });
 
   test("protected mode, which no connection from this machine can trigger", async () => {

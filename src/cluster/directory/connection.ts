@@ -163,17 +163,20 @@ export class Connection {
 
   /** Awaits a reply from the directory. @throws DirectoryUnavailableError after `timeoutMs` */
   async #withTimeout<T>(reply: Promise<T>, timeoutMs: number): Promise<T> {
-    const fail = () => {
+    return await awaitReply(reply, timeoutMs, () => {
       throw new ConnectionError(this.#server, "silent");
-    };
-    const due = now() + timeoutMs;
-    // A late timer means this process was busy and may not have read the reply yet, so allow some extra time.
-    const onTimeout = () =>
-      now() - due < DIRECTORY_REPLY_GRACE_MS
-        ? fail()
-        : race(reply, { timeoutMs: DIRECTORY_REPLY_GRACE_MS, onTimeout: fail });
-    return await race(reply, { timeoutMs, onTimeout });
+    });
   }
+}
+
+/** Waits for a server's reply, with extra time if the timer is late: this process was busy, and may not have read it yet. */
+export function awaitReply<T>(reply: Promise<T>, timeoutMs: number, onSilence: () => T): Promise<T> {
+  const due = now() + timeoutMs;
+  const onTimeout = () =>
+    now() - due < DIRECTORY_REPLY_GRACE_MS
+      ? onSilence()
+      : race(reply, { timeoutMs: DIRECTORY_REPLY_GRACE_MS, onTimeout: onSilence });
+  return race(reply, { timeoutMs, onTimeout });
 }
 
 /** A Lua script, which the server runs atomically. */

@@ -1,9 +1,8 @@
 import { createConnection } from "node:net";
 import { connect as connectTls, createSecureContext } from "node:tls";
 import type { DirectoryUnavailableError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import { DIAGNOSIS_TIMEOUT_MS } from "../timeouts.ts";
-import type { Target } from "./connection.ts";
+import { awaitReply, type Target } from "./connection.ts";
 import { ConnectionError, type Fault, replyError, socketFault } from "./failure.ts";
 
 /** The first bytes that a server sent, or why there were none. */
@@ -56,7 +55,7 @@ async function probe({ endpoint: { host, port }, tls }: Target, isEncrypted: boo
   socket.write("PING\r\n");
   try {
     const onTimeout = (): Outcome => ({ fault: socket.connecting ? "noConnection" : "silent" });
-    return await race(outcome, { timeoutMs: DIAGNOSIS_TIMEOUT_MS, onTimeout });
+    return await awaitReply(outcome, DIAGNOSIS_TIMEOUT_MS, onTimeout);
   } finally {
     socket.destroy();
   }
