@@ -3,10 +3,10 @@
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkSorted, submitSort, summarize } from "../../perf/cluster/sort.ts";
+import { checkSorted, PARTITIONS, submitSort, summarize } from "../../perf/cluster/sort.ts";
 import { root } from "../../scripts/paths.ts";
 import { lineageFileOf } from "../../src/cluster/lineage/file.ts";
-import { FreedError, ObjectLostError, type ObjectRef } from "../../src/index.ts";
+import { FreedError, type ObjectInfo, ObjectLostError, type ObjectRef } from "../../src/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { longOnly } from "../support/long-only.ts";
@@ -233,12 +233,21 @@ test.skipIf(withoutDirectory)(
   async () => {
     await using scene = new Scene();
     const options = ["--capacity", "4MiB", "--workers", "2", "--modules", root, "--spill", scene.folder.path];
-    const [owner, victim, other] = await scene.start(options, options, options);
+    const [owner, ...others] = await scene.start(options, options, options);
     const { pool } = scene;
+    // A node that is still loading the module would get none of the sort's tasks.
+    for (const node of others) {
+      using loaded = summarize.with({ near: scene.putOn(node) }).submit(Uint32Array.of(1));
+      await pool.get(loaded);
+    }
     const size = { bytes: 24 * 2 ** 20 };
     const sorted = submitSort(pool, size);
     // The node dies with results of both stages, while some tasks are fetching from it.
-    await until(() => pool.progress().done >= 45);
+    const isSorted = ({ state, bytes }: ObjectInfo) =>
+      (state === "sealed" || state === "spilled") && bytes > size.bytes / PARTITIONS / 2;
+    const hasSorted = ({ store }: TestNode) => [...store.objects()].some(isSorted);
+    await until(() => pool.progress().done >= 47 && others.some(hasSorted));
+    const [victim, other] = hasSorted(others[0]!) ? others : others.toReversed();
     await victim!.kill();
     const summaries = sorted.map(ref => summarize.submit(ref));
     checkSorted(await pool.store.get(summaries), size);

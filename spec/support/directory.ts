@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,6 +21,7 @@ export class DirectoryServer implements AsyncDisposable {
   readonly socket = join(this.folder, "s");
   readonly url = `redis+unix://${this.socket}`;
   readonly #launcher: readonly string[];
+  readonly #standbys = new AsyncDisposableStack();
   #args: readonly string[] = [];
   #child: Bun.Subprocess | undefined;
 
@@ -40,6 +41,19 @@ export class DirectoryServer implements AsyncDisposable {
     for (const until = performance.now() + START_MS; !(await this.#isUp()); await Bun.sleep(5)) {
       if (performance.now() > until || child.exitCode !== null) throw new Error(`${directoryProgram()} does not start`);
     }
+  }
+
+  /**
+   * Starts an empty server in advance. The returned function kills the running one, if any, and puts the new one in its
+   * place, so that an outage does not last as long as a busy machine needs to start a process.
+   */
+  async prepareRestart(): Promise<() => Promise<void>> {
+    const next = this.#standbys.use(await startDirectory(...this.#args));
+    return async () => {
+      await this.kill();
+      this.#child = next.#child;
+      renameSync(next.socket, this.socket);
+    };
   }
 
   /** Starts the server again, with a TCP port of the loopback, and returns the port. */
@@ -93,6 +107,7 @@ export class DirectoryServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.kill();
+    await this.#standbys.disposeAsync();
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -59,11 +59,7 @@ test("a restarted actor runs each pending call once and in order", async () => {
 
 test("async methods run concurrently up to the limit `concurrency`", async () => {
   await using log = await Log.create({ concurrency: 10 });
-  await log.add("warm");
-  const start = performance.now();
-  await Promise.all(Array.from({ length: 50 }, (_, i) => log.addSlowly(`${i}`)));
-  // One after another, the calls would take 1000 ms.
-  expect(performance.now() - start).toBeLessThan(900);
+  expect(Math.max(...(await Promise.all(Array.from({ length: 50 }, () => log.meet(10)))))).toBe(10);
 });
 
 test("an error of a method reaches its caller, and the actor keeps running", async () => {

@@ -59,6 +59,8 @@ export const Log = actor(
   class {
     readonly #lines: string[] = [];
     readonly #file: string | undefined;
+    readonly #met = Promise.withResolvers<void>();
+    #running = 0;
     constructor(file?: string) {
       this.#file = file;
     }
@@ -66,9 +68,14 @@ export const Log = actor(
       if (this.#file !== undefined) appendFileSync(this.#file, `${line}\n`);
       return this.#lines.push(line);
     }
-    async addSlowly(line: string): Promise<void> {
-      this.add(line);
-      await Bun.sleep(20);
+    /** Waits until `count` calls have run at once. Returns how many were running when it started. */
+    async meet(count: number): Promise<number> {
+      const running = ++this.#running;
+      if (running === count) this.#met.resolve();
+      await this.#met.promise;
+      await Bun.sleep(1);
+      this.#running--;
+      return running;
     }
     lines(): string[] {
       return this.#lines;

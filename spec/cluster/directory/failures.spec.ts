@@ -85,14 +85,14 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
   for (const [name, call] of Object.entries(calls)) {
     test(`${name} survives a restart of the directory during the call`, async () => {
       await using server = await startDirectory();
+      const restart = await server.prepareRestart();
       await using a = await join(server.url);
       await using b = await join(server.url);
       await b.publish("name", "ref");
       server.freeze();
       const reply = call(a);
       await Bun.sleep(50);
-      await server.kill();
-      await server.start();
+      await restart();
       if (name === "waitFor") await b.publish("nothing", "found");
       expect(await reply).toEqual({ publish: undefined, lookUp: "ref", waitFor: "found", holders: [] }[name]!);
       expect(await b.lookUp("new")).toBe(name === "publish" ? "ref" : undefined);

@@ -107,12 +107,13 @@ describe.skipIf(withoutDirectory).concurrent("the states of a node", () => {
 
   test("a node announces its restart although Redis is restarting too", async () => {
     await using server = await startDirectory();
+    const restart = await server.prepareRestart();
     await using a = await join(server.url);
     const node = someNode();
     const b = await join(server.url, { node, timeoutMs: PATIENT_MS });
     await server.kill();
     await until(() => !b.isAvailable);
-    await Promise.all([b.close({ restartGraceMs: PATIENT_MS }), server.start()]);
+    await Promise.all([b.close({ restartGraceMs: PATIENT_MS }), restart()]);
     await until(() => a.node(node.id)?.state === "restarting");
   });
 
