@@ -88,6 +88,9 @@ function soaks(report: Report): Promise<unknown> {
 
 const isScaled = (spec: string): boolean => /\/support\/long(-only)?\.ts"/.test(readFileSync(join(root, spec), "utf8"));
 
+const longSpecs = (): string[] => specsOf("verify").filter(isScaled);
+const isCompat = (spec: string): boolean => spec.startsWith("spec/compat/");
+
 export const STAGES: readonly Stage[] = [
   {
     name: "stepper",
@@ -146,7 +149,9 @@ export const STAGES: readonly Stage[] = [
     name: "long",
     about: "the specs of verify that have more repetitions or larger sizes",
     programs: [...FEATURE_PROGRAMS, "zig"],
-    sampled: report => report.step("long", () => runLong(specsOf("verify").filter(isScaled))),
+    // `verify` runs only the newest release beside this version, but the promise covers all of them.
+    required: report => report.step("long: older releases", () => runLong(longSpecs().filter(isCompat))),
+    sampled: report => report.step("long", () => runLong(longSpecs().filter(spec => !isCompat(spec)))),
   },
   {
     name: "bun",
