@@ -53,6 +53,7 @@ export async function run(
   });
   const silence = startTimer(silenceMs, seconds => {
     stdout += `no output for ${seconds} s; ${describeProcesses(child.pid)}`;
+    silence?.refresh();
   });
   const readStdout = async (): Promise<void> => {
     for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {

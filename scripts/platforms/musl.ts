@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
-import { isAbsolute, join } from "node:path";
+import { join } from "node:path";
 import { run, tail } from "../command.ts";
-import { MissingError, requirePackages } from "./missing.ts";
+import { requirePackages } from "./missing.ts";
 
 const LOADER = "/lib/ld-musl-x86_64.so.1";
 
@@ -14,11 +14,10 @@ export async function findMuslLoader(): Promise<void> {
 export async function linkLibstdcxx(compiler: string, directory: string): Promise<void> {
   const library = join(directory, "libstdc++.so.6");
   if (existsSync(library)) return;
+  await requirePackages(["g++"], ["/usr/bin/g++"]);
   const archives: string[] = [];
   for (const name of ["libstdc++.a", "libgcc_eh.a", "libgcc.a"]) {
-    const path = (await run(["gcc", `-print-file-name=${name}`])).output.trim();
-    if (!isAbsolute(path)) throw new MissingError(`${name} is missing: install g++`);
-    archives.push(path);
+    archives.push((await run(["gcc", `-print-file-name=${name}`])).output.trim());
   }
   const [libstdcxx, ...libgcc] = archives;
   const { code, output } = await run([

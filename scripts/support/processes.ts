@@ -29,10 +29,12 @@ function allProcesses(): LiveProcess[] {
   });
 }
 
-/** A process, the members of the group that it leads, which include orphans, and the descendants of all these. */
+/** This process or a child, the members of its own group, which include orphans, and the descendants of all these. */
 export function processesOf(leader: number): LiveProcess[] {
   const all = allProcesses();
-  const found = new Set(all.filter(({ pid, group }) => pid === leader || group === leader));
+  // After a child has exited, an unrelated process can get its id.
+  const isOurs = all.every(({ pid, parent }) => pid !== leader || pid === process.pid || parent === process.pid);
+  const found = new Set(all.filter(({ pid, group }) => isOurs && (pid === leader || group === leader)));
   // A Set also iterates over the elements that are added meanwhile.
   for (const { pid } of found) for (const other of all) if (other.parent === pid) found.add(other);
   return [...found];
@@ -51,7 +53,10 @@ export function describeProcesses(leader: number): string {
 
 /** Kills `processesOf(leader)`. */
 export function killProcesses(leader: number): void {
-  for (const pid of [...processesOf(leader).map(({ pid }) => pid), -leader]) {
+  const pids = processesOf(leader).map(({ pid }) => pid);
+  // The group also has the processes that have started since.
+  if (pids.length > 0 || !existsSync("/proc")) pids.push(-leader);
+  for (const pid of pids) {
     try {
       process.kill(pid, "SIGKILL");
     } catch {

@@ -28,6 +28,8 @@ const PROGRAMS = {
   promtool: { debian: "prometheus", purpose: "metrics", isAvailable: isOnPath("promtool") },
   zsh: { debian: "zsh", purpose: "completion", isAvailable: isOnPath("zsh") },
   fish: { debian: "fish", purpose: "completion", isAvailable: isOnPath("fish") },
+  openssl: { debian: "openssl", purpose: "TLS", isAvailable: isOnPath("openssl") },
+  "g++": { debian: "g++", purpose: "memory order", isAvailable: isOnPath("g++") },
   spin: { debian: "spin", purpose: "the store's model", isAvailable: isOnPath("spin") },
   relacy: {
     debian: "relacy-dev",
@@ -51,6 +53,7 @@ export const FEATURE_PROGRAMS: readonly Program[] = [
   "promtool",
   "zsh",
   "fish",
+  "openssl",
 ];
 
 /** Installs missing programs where possible. The outcome's note lists any that are still missing. */

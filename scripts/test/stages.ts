@@ -142,7 +142,7 @@ export const STAGES: readonly Stage[] = [
   {
     name: "models",
     about: "model checks of the store's protocol and of memory order",
-    programs: ["spin", "relacy"],
+    programs: ["spin", "relacy", "g++"],
     sampled: specStep("models"),
   },
   {

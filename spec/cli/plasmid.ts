@@ -5,7 +5,7 @@ import { root } from "../../scripts/paths.ts";
 import { writeTo } from "../../scripts/support/child-input.ts";
 import { libraryPaths } from "../../src/native/library.ts";
 import { directory } from "../store/fresh.ts";
-import { outputOf } from "../support/child-output.ts";
+import { LONG_HANG_MS, outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 export interface Ran {
@@ -59,7 +59,7 @@ export async function run(args: readonly string[], input: string | Uint8Array = 
   const child = start(args);
   writeTo(child.stdin, input);
   child.stdin.end();
-  const { stdout: out, stderr: err } = await outputOf(child);
+  const { stdout: out, stderr: err } = await outputOf(child, LONG_HANG_MS);
   return { code: await child.exited, out, err };
 }
 

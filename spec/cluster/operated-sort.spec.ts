@@ -159,7 +159,7 @@ class Site implements AsyncDisposable {
   }
 
   #watch(name: string, { server }: TestNode): void {
-    this.#servers.push({ name, server, ended: server.logged("\0") });
+    this.#servers.push({ name, server, ended: server.readLog() });
   }
 
   // Kills the server and deletes the store.

@@ -1,5 +1,6 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { join, relative } from "node:path";
+import { run } from "../../scripts/command.ts";
 import { root } from "../../scripts/paths.ts";
 import { describeProcesses, processesOf } from "../../scripts/support/processes.ts";
 import { runCTest } from "../../scripts/test/core.ts";
@@ -55,23 +56,7 @@ describe("a failing test is reported with its name, seed and output", () => {
   test("after a hang", async () => {
     const outcome = await outcomeOf('test("hangs", () => Bun.sleepSync(60_000));', 0.01);
     expect(namesOf(outcome)).toEqual(["hangs"]);
-    expect(outcome.failures[0]!.output).toContain("did not end within 3 s");
-  });
-
-  test("with the processes that were alive while it hung", async () => {
-    const { failures } = await outcomeOf(
-      `test("hangs", async () => {
-        Bun.spawnSync(["sh", "-c", "sleep 4711 >/dev/null 2>&1 &"]);
-        const child = Bun.spawn(["sleep", "4712"], { detached: true });
-        await Bun.sleep(500);
-        child.kill();
-        Bun.sleepSync(60_000);
-      });`,
-      0.01,
-    );
-    const [whileSilent, atTimeout] = failures[0]!.output.split("did not end within");
-    expect(whileSilent).toMatch(/no output for 0.15 s; still alive:.*sleep 4712/s);
-    expect(atTimeout).toMatch(/still alive:.*sleep 4711/s);
+    expect(outcome.failures[0]!.output).toMatch(/no output for .*did not end within 3 s; still alive:.*bun/s);
   });
 
   test("if its file exits early with code 0", async () => {
@@ -112,12 +97,23 @@ describe("a failing test is reported with its name, seed and output", () => {
   });
 });
 
+test("a command that times out is killed with its orphans and detached children, which its output lists", async () => {
+  // Both inherit the pipes, so the command would not end without their death.
+  const script = "echo started; (sleep 4711 &); setsid sleep 4712; :";
+  const { output } = await run(["sh", "-c", script], { timeoutMs: 1500, silenceMs: 200 });
+  const [whileSilent, atTimeout] = output.split("did not end within 1.5 s");
+  expect(whileSilent).toStartWith("started\n");
+  expect(whileSilent).toContain("no output for 0.2 s; still alive:");
+  for (const command of ["sleep 4711", "sleep 4712"]) expect(atTimeout).toContain(`): ${command}`);
+});
+
 test("a child that times out is killed with its descendants, and the error has its output and lists them", async () => {
   const child = Bun.spawn(["sh", "-c", "echo started; echo stuck >&2; sleep 4713; :"], { stderr: "pipe" });
   await until(() => describeProcesses(child.pid).includes("): sleep 4713"));
   const pids = processesOf(child.pid).map(({ pid }) => pid);
+  expect(processesOf(pids.find(pid => pid !== child.pid)!)).toEqual([]);
   await expect(outputOf(child, 500)).rejects.toThrow(/timed out.*still alive:.*\): sleep 4713.*started\nstuck/s);
-  await until(() => pids.flatMap(processesOf).length === 0);
+  await until(async () => !(await run(["cat", ...pids.map(pid => `/proc/${pid}/cmdline`)])).output.includes("sleep"));
 });
 
 test("delays depend on the seed, and interrupt a process while it runs and whenever it starts a child", async () => {

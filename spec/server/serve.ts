@@ -61,9 +61,15 @@ export class ServeProcess implements AsyncDisposable {
   }
 
   /** Waits until the log has this text, or the server has ended. */
-  async logged(text: string): Promise<void> {
-    while (!this.#log.includes(text)) {
-      const { value, done } = await waitForChild(this.child, this.#lines.next(), () => this.#log);
+  logged(text: string): Promise<void> {
+    const read = this.readLog(() => this.#log.includes(text));
+    return waitForChild(this.child, read, () => this.#log);
+  }
+
+  /** Reads the log until the server has ended, or `isEnough`. It has no timeout. */
+  async readLog(isEnough = () => false): Promise<void> {
+    while (!isEnough()) {
+      const { value, done } = await this.#lines.next();
       if (done) return;
       this.#log += value;
     }

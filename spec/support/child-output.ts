@@ -1,7 +1,10 @@
 import { describeProcesses, killProcesses } from "../../scripts/support/processes.ts";
+import { scaled } from "./long.ts";
 
 /** Only a hang takes this long. It is below the timeout of a test, whose failure would not show the child's output. */
 const HANG_MS = 55_000;
+/** The same for commands that may wait a minute themselves, such as `drain`, in the slow stages. */
+export const LONG_HANG_MS = scaled(HANG_MS, 3 * HANG_MS);
 
 // Tests replace the globals.
 const { setTimeout, clearTimeout } = globalThis;
