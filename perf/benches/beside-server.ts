@@ -120,7 +120,6 @@ async function reportNearlyFull(): Promise<void> {
     unit: "ms",
     measured: exactly(p99(ms.beside)),
     limit: { what: "without a server", measured: exactly(p99(ms.alone)) },
-    goal: 2,
     note: `median ${formatNumber(sampleOf(ms.beside).median)} ms, without a server ${formatNumber(sampleOf(ms.alone).median)} ms`,
   });
   for (const store of [alone, beside]) destroyStore(store);

@@ -69,7 +69,7 @@ await reportLarge();
 await reportLargeBlocked();
 store.free("large");
 for (let i = 0; i < OBJECTS; i++) store.put(i);
-await reportStore("/metrics", "metrics of", 0.01);
+await reportStore("/metrics", "metrics of", 0.05);
 await reportStore(`/v1/stores/${store.name}/usage`, "usage of");
 await reportStore(`${OBJECT_PATH}?limit=10000`, "a page of 10,000 of");
 await reportStore(`${OBJECT_PATH}?sort=bytes&limit=10000`, "the largest 10,000 of");

@@ -17,7 +17,7 @@ const CLIENTS = 4;
 const ROUNDS = quick ? 3 : 7;
 const WINDOW_NS = quick ? 1e8 : 3e8;
 /** Clients that share cores take this long to compile their code. */
-const WARM_UP_NS = quick ? 1e9 : 4e9;
+const WARM_UP_NS = quick ? 3e9 : 4e9;
 const START_NS = 3e6;
 /** The goals with four clients. */
 const GOALS: Partial<Record<WorkloadName, number>> = { A: 2, C: 1.7, F: 2 };

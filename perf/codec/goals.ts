@@ -6,13 +6,16 @@ export const GOALS: Readonly<Record<string, Readonly<Record<string, Goals>>>> = 
   msgpackr: {
     records: [2.5, 3],
     graph: [2.5],
+    map: [undefined, 1.2],
     "ascii-strings": [undefined, 3],
     "unicode-strings": [2],
-    "table-rows": [undefined, 3],
+    manifests: [1.5],
+    "table-rows": [2, 3],
   },
   "bun:jsc": {
     map: [undefined, 1.2],
     "ascii-strings": [undefined, 4],
+    "unicode-strings": [undefined, 1.5],
     manifests: [1.5, 1.2],
     "table-rows": [undefined, 4],
   },
@@ -21,8 +24,8 @@ export const GOALS: Readonly<Record<string, Readonly<Record<string, Goals>>>> = 
     records: [2.5, 3],
     map: [1, 1.2],
     "ascii-strings": [0.8],
-    "unicode-strings": [0.8],
-    manifests: [undefined, 1.2],
+    "unicode-strings": [0.8, 3],
+    manifests: [1, 1.2],
     "table-rows": [0.8],
   },
 };

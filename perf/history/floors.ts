@@ -21,9 +21,9 @@ export interface Floor {
   goal?: number | undefined;
   /** The lowest recorded ratio, by processor. */
   lowest: Record<string, number>;
-  /** Set by hand: the highest ratio of any processor without a mechanism, by mechanism. The floor is above these. */
+  /** Set by hand: the highest known ratio without a mechanism, by mechanism. The floor is above these. */
   without?: Record<string, number>;
-  /** Set by hand: the floor's share of the lowest ratio, for a ratio that does not depend on the processor. */
+  /** Set by hand: the floor's share of the lowest ratio, for a ratio that varies much less or more than most. */
   share?: number;
 }
 
