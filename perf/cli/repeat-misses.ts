@@ -38,7 +38,8 @@ export async function repeatMisses(
 
 /** A failed repeat is final, so that a later one cannot hide a crash. */
 function needsRepeat({ standing, repeats = [] }: RecordedRow): boolean {
-  return standing === "below" && repeats.every(({ failed }) => failed === undefined);
+  const isUnsure = standing === undefined && repeats.length > 0;
+  return (standing === "below" || isUnsure) && repeats.every(({ failed }) => failed === undefined);
 }
 
 function repeatOf(row: RecordedRow | undefined, why: string | undefined): Repeat {

@@ -29,8 +29,8 @@ shown next to a limit or peer measured in the same run. Without a pattern it is 
 leaves the slowest benchmarks to --full.
 
 The exit code is 1 if a benchmark fails, or a row is below its floor: a ratio that the code is known to reach. A row that
-misses its floor is measured again at the end, up to twice, and fails only if it misses every time. The results always
-are those of the first measurement. Goals are only shown.
+misses its floor is measured again at the end, up to twice, and fails only if it misses every time. The results are
+always those of the first measurement. Goals are only shown.
 
 The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. \`bun perf dashboard\`
 shows the newer one. Benchmarks that fail or are interrupted keep their rows from the previous run.

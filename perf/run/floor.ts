@@ -1,4 +1,4 @@
-import type { Row, Standing } from "./row.ts";
+import type { Repeat, Row, Standing } from "./row.ts";
 
 /** The name of the baseline of a row that has a fixed bound. */
 export const BUDGET = "the budget";
@@ -13,11 +13,16 @@ export function conclusiveRatio({ ratio, goal, reached, isInconclusive }: Row): 
   return Number.isFinite(ratio?.median) && !isWithheld ? ratio!.median : undefined;
 }
 
-/** Compares a row with a floor. It is only below if none of its repeats has reached the floor either. */
+/** Compares a row with a floor. If a miss was measured again, the repeats decide. */
 export function standingOf(row: Row, floor: number): Standing | undefined {
   const ratio = conclusiveRatio(row);
   if (ratio === undefined) return undefined;
-  if (ratio < floor) return row.repeats?.some(({ ratio }) => ratio !== undefined && ratio >= floor) ? "near" : "below";
+  if (ratio < floor) return row.repeats === undefined ? "below" : standingOfRepeats(row.repeats, floor);
   // Some budgets are met exactly, such as one computation per missing value.
   return ratio < floor * (row.limit?.what === BUDGET ? 1 : NEAR) ? "near" : "above";
+}
+
+function standingOfRepeats(repeats: readonly Repeat[], floor: number): Standing | undefined {
+  if (repeats.some(({ ratio }) => ratio !== undefined && ratio >= floor)) return "near";
+  return repeats.some(({ ratio, failed }) => (ratio ?? failed) !== undefined) ? "below" : undefined;
 }

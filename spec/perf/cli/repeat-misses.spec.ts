@@ -60,9 +60,11 @@ test.each([
   expect(await judged([row(0.5)], result)).toMatchObject([{ standing: "below", repeats: [{ failed }] }]);
 });
 
-test("an inconclusive repeat is not a pass", async () => {
+test("inconclusive repeats neither pass nor fail", async () => {
   const rows = await judged([row(0.5)], finished(row(2, "x", { isInconclusive: true })), finished(row(Number.NaN)));
-  expect(standingText(rows[0]!)).toBe("1, BELOW (again: unsure, unsure)");
+  expect(standingText(rows[0]!)).toBe("1, unsure (again: unsure, unsure)");
+  const [missed] = await judged([row(0.5)], finished(row(Number.NaN)), finished(row(0.6)));
+  expect(standingText(missed!)).toBe("1, BELOW (again: unsure, 0.600)");
 });
 
 test("a row does not pass with the result of another that has its name", async () => {
