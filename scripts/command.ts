@@ -45,19 +45,22 @@ export async function run(
     signal.addEventListener("abort", killGroup, { once: true });
     if (signal.aborted) killGroup();
   }
-  let stdout = "";
+  let [stdout, beforeSilence, silences] = ["", "", 0];
   let timeoutReport: string | undefined;
   const timer = startTimer(timeoutMs, seconds => {
     timeoutReport = `did not end within ${seconds} s; ${describeProcesses(child.pid)}`;
     killGroup();
   });
   const silence = startTimer(silenceMs, seconds => {
-    stdout += `no output for ${seconds} s; ${describeProcesses(child.pid)}`;
+    // Only the latest list stays, so that lists cannot crowd out the command's own output.
+    silences++;
+    stdout = `${beforeSilence}no output for ${Number((seconds * silences).toFixed(2))} s; ${describeProcesses(child.pid)}`;
     silence?.refresh();
   });
   const readStdout = async (): Promise<void> => {
     for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
       stdout += text;
+      [beforeSilence, silences] = [stdout, 0];
       silence?.refresh();
     }
   };

@@ -29,7 +29,7 @@ function allProcesses(): LiveProcess[] {
   });
 }
 
-/** This process or a child, the members of its own group, which include orphans, and the descendants of all these. */
+/** Returns `leader` (this process or a child), the group that it leads, which has its orphans, and their descendants. */
 export function processesOf(leader: number): LiveProcess[] {
   const all = allProcesses();
   // After a child has exited, an unrelated process can get its id.

@@ -4,8 +4,10 @@ import { builtLibrary } from "../paths.ts";
 
 export type Environment = Record<string, string>;
 
+const isOn = (variable: string): boolean => !["", "0", "false"].includes(process.env[variable] ?? "");
+
 /** In CI, tests that cannot run are failures. */
-export const isCI = !["", "0", "false"].includes(process.env.CI ?? "");
+export const isCI = isOn("CI");
 
 /** Makes tests run fewer repetitions. Used for the C tests and on slow platforms. */
 export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
@@ -26,7 +28,7 @@ export const checkedLibrary: Environment = { PLASMID_LIBRARY: builtLibrary("debu
 export const seeded: Environment = { PLASMID_TEST_SEED: process.env.PLASMID_TEST_SEED ?? String(randomInt(2 ** 31)) };
 
 /** Delays the processes of specs at random, if the command was asked to (see delays.ts). */
-export const delayed: Environment = process.env.PLASMID_TEST_DELAYS ? { PLASMID_TEST_DELAYS: "1" } : {};
+export const delayed: Environment = isOn("PLASMID_TEST_DELAYS") ? { PLASMID_TEST_DELAYS: "1" } : {};
 
 /** A command line with its variables, quoted for a shell. */
 export function shellLine(env: Environment, command: readonly string[]): string {

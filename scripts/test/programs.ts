@@ -30,6 +30,7 @@ const PROGRAMS = {
   fish: { debian: "fish", purpose: "completion", isAvailable: isOnPath("fish") },
   openssl: { debian: "openssl", purpose: "TLS", isAvailable: isOnPath("openssl") },
   "g++": { debian: "g++", purpose: "memory order", isAvailable: isOnPath("g++") },
+  systemd: { debian: "systemd", purpose: "deployment", isAvailable: isOnPath("systemd-analyze") },
   spin: { debian: "spin", purpose: "the store's model", isAvailable: isOnPath("spin") },
   relacy: {
     debian: "relacy-dev",
@@ -54,6 +55,7 @@ export const FEATURE_PROGRAMS: readonly Program[] = [
   "zsh",
   "fish",
   "openssl",
+  "systemd",
 ];
 
 /** Installs missing programs where possible. The outcome's note lists any that are still missing. */

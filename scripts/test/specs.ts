@@ -134,7 +134,7 @@ async function firstUnfinished(
   results: readonly TestResult[],
 ): Promise<string | undefined> {
   const command = specCommand(spec, { ...options, only: () => "^\\b$" });
-  const { cases = [] } = await bunTest(command, options.env ?? {});
+  const { cases = [] } = await bunTest(command, options.env ?? {}, TEST_TIMEOUT_MS / SPEC_TIMEOUT_MS);
   const selected = new RegExp(options.only?.(spec) ?? "");
   const finished = new Set(results.map(({ name }) => name));
   return cases.find(({ name }) => !finished.has(name) && selected.test(name.replaceAll(" > ", " ")))?.name;

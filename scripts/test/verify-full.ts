@@ -5,6 +5,9 @@
 import { runStages, STAGES } from "./stages.ts";
 import { runCommand } from "./steps.ts";
 
+const USAGE = `bun run verify:full [--minutes=N] [stage…]
+
+With --minutes, the required steps run in full. A random sample of the others runs until N minutes after the start.`;
 const LIMIT = /^--minutes=(-?\d+)$/;
 
 const words = process.argv.slice(2);
@@ -14,7 +17,7 @@ const unknown = requested.filter(name => !STAGES.some(stage => stage.name === na
 if (unknown.length > 0) {
   const isHelp = unknown.includes("--help");
   const list = STAGES.map(({ name, about }) => `  ${name.padEnd(11)}${about}`).join("\n");
-  if (isHelp) console.log(`bun run verify:full [--minutes=N] [stage…]\n\n${list}`);
+  if (isHelp) console.log(`${USAGE}\n\n${list}`);
   else console.error(`There is no stage ${unknown.join(" or ")}. The stages are:\n${list}`);
   process.exit(isHelp ? 0 : 2);
 }

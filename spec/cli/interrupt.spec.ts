@@ -6,6 +6,7 @@ import type { Subprocess } from "bun";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { run, start } from "./plasmid.ts";
 
@@ -132,7 +133,7 @@ test.if(Bun.which("setsid") !== null && Bun.which("bash") !== null)(
     // A terminal sends the signal to all processes of its foreground group.
     const pid = store.holders().find(({ pid }) => pid !== 0 && pid !== process.pid)!.pid;
     process.kill(-Number(statOf(pid)[2]), "SIGINT");
-    expect([await child.stdout.text(), await child.exited]).toEqual(["", 130]);
+    expect([(await outputOf(child)).stdout, await child.exited]).toEqual(["", 130]);
   },
   60_000,
 );

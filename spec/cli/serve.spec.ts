@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Subprocess } from "bun";
 import { VERSION_INFO } from "../../src/server/version.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { precompileProgram, run, start } from "./plasmid.ts";
@@ -81,7 +82,7 @@ test("serve reads options from flags, the environment and a file, and --print-co
   const file = join(folder.path, "plasmid.toml");
   writeFileSync(file, 'stores = ["a", "b"]\ncapacity = "2MiB"\nlog = "json"\n');
   const child = start(["serve", "--config", file, "--print-config", "--spill-to", "50%"], { PLASMID_CAPACITY: "3MiB" });
-  const printed = await child.stdout.text();
+  const printed = (await outputOf(child)).stdout;
   expect(printed).toContain(`stores = ["a","b"]  # ${file}:1\n`);
   expect(printed).toContain('capacity = "3MiB"  # PLASMID_CAPACITY\n');
   expect(printed).toContain('spill-to = "50%"  # --spill-to\n');

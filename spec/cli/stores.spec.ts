@@ -5,6 +5,7 @@ import { Cache } from "../../src/cache/index.ts";
 import { Store } from "../../src/index.ts";
 import { damageCount, damagePayload } from "../store/damage.ts";
 import { cleanUpAfterEach, collected, directory, freshStore } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 
 cleanUpAfterEach();
 
@@ -13,7 +14,7 @@ async function plasmid(...args: string[]): Promise<{ code: number | null; out: s
     stdout: "pipe",
     stderr: "pipe",
   });
-  const [out, err] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+  const { stdout: out, stderr: err } = await outputOf(child);
   return { code: await child.exited, out, err };
 }
 

@@ -4,6 +4,7 @@ import { InvalidArgumentError, NameTakenError, StoreClosedError } from "../../sr
 import { connect } from "../../src/cluster/index.ts";
 import { Store } from "../../src/store/store.ts";
 import { Pool } from "../../src/tasks/index.ts";
+import { outputOf } from "../support/child-output.ts";
 import { until } from "../support/until.ts";
 import { evictUnreferenced, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
 
@@ -103,7 +104,7 @@ test("a process exits although it still tracks a published name", async () => {
     console.log(config.value);
     await Bun.sleep(50);`;
   const child = Bun.spawn([process.execPath, "-e", program]);
-  expect(await child.stdout.text()).toBe("blue\n");
+  expect((await outputOf(child)).stdout).toBe("blue\n");
   expect(await child.exited).toBe(0);
 });
 

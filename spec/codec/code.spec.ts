@@ -7,6 +7,7 @@ import { inspect } from "node:util";
 import { root } from "../../scripts/paths.ts";
 import { forgetClasses } from "../../src/codec/functions/function-type.ts";
 import { capture, DecodeError, Decoder, decode, encode, register, scope } from "../../src/codec/index.ts";
+import { outputOf } from "../support/child-output.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { encodeError } from "./refused.ts";
@@ -619,7 +620,7 @@ describe("classes", () => {
       const { Child, fn } = decode(Uint8Array.fromHex("${bytes.toHex()}"), { code: true });
       console.log(new Child().hello(), "|", fn());`;
     const child = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe", stderr: "inherit" });
-    expect((await child.stdout.text()).trim()).toBe("hello from Child | hello from Childand a closure");
+    expect((await outputOf(child)).stdout.trim()).toBe("hello from Child | hello from Childand a closure");
   });
 });
 
@@ -815,5 +816,5 @@ test("the parser is not loaded until a function is encoded", async () => {
     encode(() => 1, { code: true });
     console.log(before, loaded());`;
   const child = Bun.spawn([process.execPath, "-e", program], { cwd: root, stdout: "pipe", stderr: "inherit" });
-  expect((await child.stdout.text()).trim()).toBe("false true");
+  expect((await outputOf(child)).stdout.trim()).toBe("false true");
 });

@@ -3,6 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
+import { outputOf } from "../support/child-output.ts";
 import fc from "../support/fast-check.ts";
 import { expectSame } from "./same.ts";
 
@@ -216,7 +217,7 @@ test("encoding 1 GiB out of band takes less than 10 MB", async () => {
     const after = process.memoryUsage();
     console.log(buffers.length, message.length < 1000, after.rss - before.rss < 1e7); `;
   const child = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe", stderr: "inherit" });
-  expect((await child.stdout.text()).trim()).toBe("64 true true");
+  expect((await outputOf(child)).stdout.trim()).toBe("64 true true");
 });
 
 test("an encoding inside of a getter adds buffers only to its own list", () => {

@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { installNode } from "../../scripts/node/install.ts";
 import { ServeProcess } from "../server/serve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { linkForNode } from "../support/package.ts";
 import { AppFolder } from "../tasks/app-folder.ts";
 
@@ -109,7 +110,7 @@ afterAll(() => app[Symbol.dispose](), 60_000);
 
 async function run(args: string[], env?: Record<string, string>): Promise<{ stdout: string; stderr: string }> {
   const child = app.spawn([node, ...args], env);
-  const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+  const { stdout, stderr } = await outputOf(child);
   if ((await child.exited) !== 0) throw new Error(`the program failed:\n${stdout}${stderr}`);
   return { stdout, stderr };
 }

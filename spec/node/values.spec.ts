@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { installNode } from "../../scripts/node/install.ts";
 import { encode } from "../../src/codec/index.ts";
+import { outputOf } from "../support/child-output.ts";
 import { linkForNode } from "../support/package.ts";
 import { temporaryFolder, unbundled } from "../support/program.ts";
 
@@ -15,7 +16,8 @@ afterAll(() => project[Symbol.dispose]());
 /** Expects a command to succeed, and returns its output. */
 async function run(...command: string[]): Promise<string> {
   const child = Bun.spawn(command, { cwd: project.path, env: unbundled, stdout: "pipe", stderr: "pipe" });
-  const [stdout, stderr, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
+  const { stdout, stderr } = await outputOf(child);
+  const code = await child.exited;
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   return stdout.trim();
 }

@@ -103,7 +103,7 @@ test("a command that times out is killed with its orphans and detached children,
   const { output } = await run(["sh", "-c", script], { timeoutMs: 1500, silenceMs: 200 });
   const [whileSilent, atTimeout] = output.split("did not end within 1.5 s");
   expect(whileSilent).toStartWith("started\n");
-  expect(whileSilent).toContain("no output for 0.2 s; still alive:");
+  expect(whileSilent!.match(/no output for [\d.]+ s; still alive:/g)).not.toBeEmpty();
   for (const command of ["sleep 4711", "sleep 4712"]) expect(atTimeout).toContain(`): ${command}`);
 });
 

@@ -6,6 +6,7 @@ import { Store } from "../../src/index.ts";
 import { Log } from "../../src/server/log.ts";
 import { ServedStores } from "../../src/server/served-stores.ts";
 import { collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 import { readRest, requestAndStall } from "./slow-client.ts";
 
@@ -48,7 +49,7 @@ test("a signal during startup does not make the server exit before it has remove
   expect(existsSync(socket)).toBe(true);
   child.kill("SIGHUP");
   child.kill("SIGTERM");
-  expect(await child.stderr.text()).toContain("directory");
+  expect((await outputOf(child)).stderr).toContain("directory");
   expect([await child.exited, child.signalCode, existsSync(socket)]).toEqual([1, null, false]);
 }, 60_000);
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { testRoot } from "../../scripts/support/leftovers.ts";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
-import { waitForChild } from "../support/child-output.ts";
+import { LONG_HANG_MS, waitForChild } from "../support/child-output.ts";
 
 /** A folder for the stores of a test, which is removed with all that is in it. */
 export class TestFolder implements Disposable {
@@ -63,7 +63,7 @@ export class ServeProcess implements AsyncDisposable {
   /** Waits until the log has this text, or the server has ended. */
   logged(text: string): Promise<void> {
     const read = this.readLog(() => this.#log.includes(text));
-    return waitForChild(this.child, read, () => this.#log);
+    return waitForChild(this.child, read, () => this.#log, LONG_HANG_MS);
   }
 
   /** Reads the log until the server has ended, or `isEnough`. It has no timeout. */

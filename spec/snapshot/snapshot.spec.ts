@@ -132,7 +132,7 @@ test("once ignores a missing file for good, and a file that this very store has 
 });
 
 test.skipIf(process.platform === "win32")(
-  "once doesn't take a file that it cannot open for a missing one",
+  "once doesn't mistake a file that it cannot open for a missing one",
   async () => {
     using path = snapshotPath();
     // Unlike a file without permissions, a socket cannot be opened by root either.

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { renameSync, rmSync, statSync, truncateSync } from "node:fs";
 import { type Store, StoreDestroyedError } from "../../src/index.ts";
+import { outputOf } from "../support/child-output.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 
@@ -168,8 +169,7 @@ test("an access to a lost page outside of all stores terminates the process as i
   const ends = [];
   for (const code of [lose, open + lose]) {
     const child = Bun.spawn([process.execPath, "-e", code], { stdout: "pipe", stderr: "pipe" });
-    const [out, err] = await Promise.all([child.stdout.text(), child.stderr.text()]);
-    await child.exited;
+    const { stdout: out, stderr: err } = await outputOf(child);
     ends.push({ out, end: child.signalCode ?? child.exitCode, err: err.match(/panic.*: (.*?) at/)?.[1] });
   }
   expect(ends[1]).toEqual(ends[0]!);

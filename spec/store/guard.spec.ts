@@ -5,6 +5,7 @@ import { openSync, readFileSync, readSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { type ObjectRef, OutOfMemoryError, type Store } from "../../src/index.ts";
+import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, leasedCount, repetitions, sameStore } from "./fresh.ts";
 import { type Child, startProcess, startWorker } from "./process.ts";
@@ -57,8 +58,7 @@ async function seenElsewhere(store: Store, ...names: string[]): Promise<string[]
 /** Runs a program in another process. Returns its output and how it ended. */
 async function ran(code: string) {
   const child = Bun.spawn([process.execPath, "-e", code], { stdout: "pipe", stderr: "pipe" });
-  const [out, err] = await Promise.all([child.stdout.text(), child.stderr.text()]);
-  await child.exited;
+  const { stdout: out, stderr: err } = await outputOf(child);
   return { out, err, end: child.signalCode ?? child.exitCode };
 }
 

@@ -3,7 +3,7 @@ import { scaled } from "./long.ts";
 
 /** Only a hang takes this long. It is below the timeout of a test, whose failure would not show the child's output. */
 const HANG_MS = 55_000;
-/** The same for commands that may wait a minute themselves, such as `drain`, in the slow stages. */
+/** The same for servers and commands, which may wait a minute themselves in the slow stages, as `drain` does. */
 export const LONG_HANG_MS = scaled(HANG_MS, 3 * HANG_MS);
 
 // Tests replace the globals.

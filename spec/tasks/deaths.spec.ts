@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { ObjectLostError } from "../../src/base/errors.ts";
 import { Store } from "../../src/store/store.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 import { lives } from "./lives.ts";
 
 cleanUpAfterEach();
@@ -27,7 +28,7 @@ test("a program that exits without closing its pool leaves no store behind", asy
   for (const end of ["exit", "throw"]) {
     const program = [process.execPath, join(import.meta.dir, "exits-early.ts"), name, directory, end];
     const child = Bun.spawn(program, { stdio: ["ignore", "pipe", "ignore"] });
-    expect(await child.stdout.text()).toBe("3\n");
+    expect((await outputOf(child)).stdout).toBe("3\n");
     await child.exited;
     expect(Store.list({ directory })).not.toContain(name);
   }
@@ -36,7 +37,7 @@ test("a program that exits without closing its pool leaves no store behind", asy
 test("each line that a task prints starts with the task's name and process ID", async () => {
   const program = [process.execPath, join(import.meta.dir, "prints-table.ts"), `prints-${process.pid}`, directory];
   const child = Bun.spawn(program, { stdio: ["ignore", "pipe", "inherit"] });
-  const lines = (await child.stdout.text()).trimEnd().split("\n");
+  const lines = (await outputOf(child)).stdout.trimEnd().split("\n");
   expect(lines).toHaveLength(7);
   for (const line of lines) expect(line).toMatch(/^\(print, pid \d+\) /);
 });

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { InvalidArgumentError } from "../../src/index.ts";
 import { type ConnectedPool, Pool, TaskCancelledError } from "../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { AppFolder, report } from "./app-folder.ts";
@@ -127,9 +128,6 @@ test("after a signal to its whole process group, a program drains its pool and e
   await using child = app.spawn(["setsid", process.execPath, "main.ts"]);
   await until(() => existsSync(join(app.path, "started")));
   process.kill(-child.pid, "SIGINT");
-  expect([await child.stdout.text(), await child.stderr.text(), await child.exited]).toEqual([
-    "result: [1,2,3]\n",
-    "",
-    0,
-  ]);
+  const { stdout, stderr } = await outputOf(child);
+  expect([stdout, stderr, await child.exited]).toEqual(["result: [1,2,3]\n", "", 0]);
 }, 30_000);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { Store } from "../../src/index.ts";
 import { ActorDiedError, Pool, type PoolOptions, TaskCancelledError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { ownTimeouts } from "../support/timeouts.ts";
@@ -124,7 +125,7 @@ test("a task continues after the reader of its output has exited", async () => {
     `${lines}`,
   ];
   const child = Bun.spawn(["sh", "-c", '"$@" | head -n 1', "sh", ...program], { stdio: ["ignore", "pipe", "pipe"] });
-  expect(await child.stderr.text()).toBe(`${lines}\n`);
+  expect((await outputOf(child)).stderr).toBe(`${lines}\n`);
 }, 60_000);
 
 test("an infinite or very long time limit does not cancel a task", async () => {

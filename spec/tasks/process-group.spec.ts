@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ServeProcess } from "../server/serve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { until } from "../support/until.ts";
 import { AppFolder, report } from "./app-folder.ts";
 import { lives } from "./lives.ts";
@@ -100,7 +101,8 @@ test.each(["SIGINT", "SIGTERM"] as const)(
     const child = app.spawn(["setsid", process.execPath, "graceful.ts"]);
     await signalAll(child.pid, signal);
     go();
-    expect([await child.stdout.text(), await child.stderr.text()]).toEqual(["result: [0,0]\n", ""]);
+    const { stdout, stderr } = await outputOf(child);
+    expect([stdout, stderr]).toEqual(["result: [0,0]\n", ""]);
   },
   60_000,
 );

@@ -9,6 +9,7 @@ import { ActorDiedError, type ConnectOptions, Pool, TaskCancelledError, task } f
 import { reportOf, TestCluster } from "../cluster/cluster.ts";
 import { patiently, StuckLock } from "../paused/injector.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -223,5 +224,5 @@ test("a program that never closes its pool exits once its server is gone and its
   await using child = Bun.spawn(program, { stdio: ["ignore", "pipe", "inherit"] });
   await app.has(1);
   await app.kill();
-  expect([await child.stdout.text(), await child.exited]).toEqual(["NodeUnavailableError\n", 0]);
+  expect([(await outputOf(child)).stdout, await child.exited]).toEqual(["NodeUnavailableError\n", 0]);
 });

@@ -17,6 +17,7 @@ import {
   WorkerDiedError,
 } from "../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
+import { outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
@@ -113,7 +114,7 @@ test("a server refuses modules outside of its directories, and functions that ar
 
 test("actors are shared by name and stop with their client unless they are detached", async () => {
   const child = startClient("actors");
-  expect(await child.stdout.text()).toBe("made\n");
+  expect((await outputOf(child)).stdout).toBe("made\n");
   await child.exited;
   const kept = await tasks.Counter.lookup("kept");
   expect(await kept.add(1)).toBe(11);

@@ -1,4 +1,5 @@
 import { afterAll, expect, test } from "bun:test";
+import { outputOf } from "../support/child-output.ts";
 import { AppFolder, report } from "./app-folder.ts";
 
 const OPTIONS = '{ workers: 1, capacity: "16MiB", lifetime: "last-close" }';
@@ -65,7 +66,7 @@ test("a pool whose store cannot be opened kills the workers that it has spawned"
 });
 
 test("a worker creates its streams on first use, and tasks can replace them and the console", async () => {
-  const lines = (await app.spawn([process.execPath, "streams.ts"]).stdout.text()).trimEnd().split("\n");
+  const lines = (await outputOf(app.spawn([process.execPath, "streams.ts"]))).stdout.trimEnd().split("\n");
   expect(lines).toEqual([
     expect.stringMatching(/^\(streams, pid \d+\) patched once$/),
     expect.stringMatching(/^\(streams, pid \d+\) patched twice$/),

@@ -5,6 +5,7 @@ import { builtLibrary, root } from "../../scripts/paths.ts";
 import { findWorkerProgram } from "../../src/tasks/process/child.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
+import { outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { AppFolder, report } from "./app-folder.ts";
 import { BUNDLED_APP, bundledOutput } from "./bundled-app.ts";
@@ -42,7 +43,7 @@ test("the package works in a directory with any name", async () => {
   );
   const env = { ...process.env, PLASMID_DIRECTORY: directory };
   const child = Bun.spawn([process.execPath, join(app, "sum.ts")], { env, stdio: ["ignore", "pipe", "inherit"] });
-  expect(await child.stdout.text()).toBe("3\n");
+  expect((await outputOf(child)).stdout).toBe("3\n");
 }, 60_000);
 
 test("tasks and actors of a release with its own copy of the package fail with an error that names both", async () => {
@@ -72,7 +73,8 @@ test("a bundle that contains the package runs its tasks and actors without it", 
   await Bun.build({ entrypoints: [join(app.path, "guarded.ts")], outdir, target: "bun", minify: true });
   rmSync(join(app.path, "node_modules"), { recursive: true });
   const child = app.spawn([process.execPath, "out/guarded.js", "open"], { PLASMID_LIBRARY: builtLibrary("release") });
-  expect([await child.stdout.text(), await child.stderr.text()]).toEqual([bundledOutput("open"), ""]);
+  const { stdout, stderr } = await outputOf(child);
+  expect([stdout, stderr]).toEqual([bundledOutput("open"), ""]);
 }, 60_000);
 
 test("each reload by bun --hot keeps only one pool's workers running, and earlier pools still work", async () => {

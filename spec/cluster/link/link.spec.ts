@@ -9,6 +9,7 @@ import { HELLO_PATH } from "../../../src/cluster/link/protocol.ts";
 import { DecodeError, encode } from "../../../src/codec/index.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
+import { outputOf } from "../../support/child-output.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { timeoutsEnv } from "../../support/timeouts.ts";
 import { GUEST, HOME, LinkNode, SECRET } from "./link-node.ts";
@@ -282,7 +283,7 @@ describe("connections", () => {
       await Bun.sleep(${loginMs + 200});`;
     const env = { ...process.env, ...timeoutsEnv({ loginMs }) };
     const child = Bun.spawn([process.execPath, "-e", program], { env, stdio: ["ignore", "pipe", "pipe"] });
-    const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text()]);
+    const { stdout: output, stderr: errors } = await outputOf(child);
     expect([output, errors, await child.exited]).toEqual(["AbortedError\nAbortedError\nNodeUnavailableError\n", "", 0]);
     expect(connections).toBe(1);
     silent.close();
@@ -325,7 +326,7 @@ describe("connections", () => {
       env: { ...process.env, HTTP_PROXY: `http://127.0.0.1:${proxy.port}`, NO_PROXY: "", no_proxy: "" },
       stdio: ["ignore", "pipe", "inherit"],
     });
-    expect(await child.stdout.text()).toBe("direct\n");
+    expect((await outputOf(child)).stdout).toBe("direct\n");
     expect(requests).toEqual([]);
   });
 
