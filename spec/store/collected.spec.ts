@@ -96,6 +96,8 @@ test("repeated open, put, get and close leak no memory", async () => {
           const store = plasmid.Store.open(name, { directory, capacity: "4MiB" });
           if (store.peek(store.put(array))?.length !== 100_000) throw new Error("wrong");
           store.close();
+          // A closed store holds memory and descriptors until its views are collected.
+          if (i % 100 === 0) Bun.gc(true);
         }
         for (let i = 0; i < 5; i++) {
           Bun.gc(true);
@@ -104,10 +106,10 @@ test("repeated open, put, get and close leak no memory", async () => {
       };
       // The engine itself grows until it has compiled everything.
       await cycles(1000);
-      const before = sizes();
-      // A leak grows with each round. On a busy machine, memory can also rise by 20 MiB for just one round.
+      // A leak grows in every round. The engine's compilers and allocator add up to 20 MiB in single ones.
       let grownMiB = Number.POSITIVE_INFINITY;
       for (let round = 0; round < 4 && grownMiB >= limitMiB; round++) {
+        const before = sizes();
         await cycles(measured);
         grownMiB = Math.max(...sizes().map((size, i) => size - before[i]!));
       }
