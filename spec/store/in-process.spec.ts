@@ -46,6 +46,15 @@ test("linuxOnlyLines finds code that needs Linux, but no comments about Linux", 
 });
 
 describe("an in-process store", () => {
+  test("can be opened and closed more often than the core has descriptors, and still wakes its waiters", async () => {
+    const ended = await runText(`${IN_PROCESS}
+      for (let i = 0; i < 5000; i++) Store.open("again", { capacity: "1MiB" }).close();
+      using store = Store.open("again");
+      setTimeout(() => store.put("woken", { name: "later" }), 10);
+      console.log(await store.get("later"));`);
+    expect(ended).toEqual({ ...well, stdout: "woken\n" });
+  });
+
   test("works on a system without a core, warns once, and reads no Linux path", async () => {
     const { stderr, ...ended } = await runText(`${ELSEWHERE} ${USES} Store.open("b").close();
       (await import("node:fs")).existsSync("/proc/self");

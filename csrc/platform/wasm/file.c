@@ -472,6 +472,11 @@ int pm_wake_socket_open(uint64_t name, uint64_t key) {
 	return open_file(created);
 }
 
+/* Exported to the host, which owns a wake socket as the event loop owns a native one. */
+__attribute__((visibility("default"))) void host_socket_close(int32_t socket) {
+	pm_fd_close(socket);
+}
+
 int pm_wake_sender_open(void) {
 	return pm_wake_socket_open(++inodes, 0);
 }

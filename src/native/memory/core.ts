@@ -70,6 +70,7 @@ function connect(instance: Instance, fd: number, woken: () => void) {
     terminate() {
       unref();
       instance.listeners.delete(fd);
+      instance.exports.host_socket_close(fd);
     },
   };
 }
