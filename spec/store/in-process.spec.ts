@@ -48,7 +48,14 @@ test("linuxOnlyLines finds code that needs Linux, but no comments about Linux", 
 describe("an in-process store", () => {
   test("can be opened and closed more often than the core has descriptors, and still wakes its waiters", async () => {
     const ended = await runText(`${IN_PROCESS}
-      for (let i = 0; i < 5000; i++) Store.open("again", { capacity: "1MiB" }).close();
+      // A live view keeps the segment attached, which makes the other opens cheap.
+      const first = Store.open("again", { capacity: "1MiB" });
+      globalThis.view = first.peek(first.put(new Uint8Array(100_000)));
+      first.close();
+      for (let i = 1; i <= 4200; i++) {
+        Store.open("again").close();
+        if (i % 200 === 0) Bun.gc(true);
+      }
       using store = Store.open("again");
       setTimeout(() => store.put("woken", { name: "later" }), 10);
       console.log(await store.get("later"));`);
