@@ -288,32 +288,32 @@ test("a killed writer causes neither false nor missing events", async () => {
   const rounds = repetitions(scaled(3, 10));
   const store = freshStore({ capacity: "2MiB" });
   const events = store.subscribe({ buffer: 2 ** 20 });
+  const all: StoreEvent[] = [];
   for (let round = 0; round < rounds; round++) {
     const child = startProcess(
-      async ({ plasmid, say }, name, directory) => {
+      async ({ plasmid, say, hear }, name, directory, maxPuts) => {
         const store = plasmid.Store.open(name, { directory, mustExist: true });
         say("putting");
-        for (let i = 0; ; i++) {
-          store.put(new Uint8Array(i % 5000), { name: `${i % 50}`, replace: true });
+        for (let i = 0; i < maxPuts; i++) {
+          store.put(new Uint8Array((2 * i) % 5000), { name: `${i % 50}`, replace: true });
           if (i % 20 === 0) await Bun.sleep(0);
         }
+        await hear();
       },
       store.name,
       directory,
+      // A round's events fit into the ring, however slow this process is. A put's seal and end take up to four cells.
+      RING / 8,
     );
     await child.line();
     await Bun.sleep(20);
     await child.kill();
+    withSegment(store.name, ({ core, at }) => core.plasmid_reap(at));
+    all.push(...(await until(events, found => found.at(-1)?.kind === "death")));
   }
   const last = store.put("last", { name: "last" }).toString();
-  withSegment(store.name, ({ core, at }) => core.plasmid_reap(at));
-  // The notifier thread may have found the last death before the last put.
-  const all = await until(
-    events,
-    found =>
-      found.filter(({ kind }) => kind === "death").length === rounds &&
-      found.some(event => event.kind === "seal" && event.ref === last),
-  );
+  all.push(...(await until(events, found => (found.at(-1) as ObjectEvent)?.ref === last)));
+  expect(all.filter(({ kind }) => kind === "death")).toHaveLength(rounds);
   const there = new Set<string>();
   for (const event of all) {
     if (event.kind === "gap") throw new Error("a gap");
