@@ -61,7 +61,10 @@ test("the server frees the space of a dead process while no program uses the sto
   using store = Store.open("main", { directory: server.directory });
   const program = `import { Store } from ${JSON.stringify(join(root, "src", "index.ts"))};
     const store = Store.open("main", { directory: ${JSON.stringify(server.directory)} });
-    const draft = store.allocate(Uint8Array, 1_000_000); console.log("holds", draft.view.length); setInterval(() => {}, 1000);`;
+    const draft = store.allocate(Uint8Array, 1_000_000);
+    console.log("holds");
+    // Without these references, an idle collection would close the store, and leave nothing to reap.
+    setInterval(() => [store, draft], 1000);`;
   const child = Bun.spawn([process.execPath, "-e", program], { stdout: "pipe" });
   await child.stdout.getReader().read();
   const { reapedTotal, used } = store.stats();
