@@ -253,7 +253,7 @@ test("an exit also closes a Store that was garbage collected, so that reaping ne
   const child = startProcess(
     async ({ plasmid }, name, directory) => {
       const read = () => plasmid.Store.open(name, { directory, mustExist: true }).getSync("large");
-      Object.assign(globalThis, { view: read() });
+      Object.assign(globalThis, { view: read(), lastStore: undefined });
       for (let i = 0; i < 3; i++) {
         await Bun.sleep(1);
         Bun.gc(true);

@@ -108,11 +108,16 @@ async function* lines(stream: ReadableStream<Uint8Array>): AsyncGenerator<string
   throw new Error("the process ended its output");
 }
 
-/** Starts a Bun process that runs the body. */
+/**
+ * Starts a Bun process that runs the body. The Store that it has opened last stays in `globalThis.lastStore`, or an
+ * idle collection would close it if the test is slow.
+ */
 export function startProcess<A extends Json[]>(body: Body<A>, ...args: A): Child {
   const code = `
     const plasmid = await import(${JSON.stringify(INDEX)});
     const { Segment } = await import(${JSON.stringify(SEGMENT)});
+    const { open } = plasmid.Store;
+    plasmid.Store.open = (...args) => (globalThis.lastStore = open(...args));
     const heard = (async function* () { for await (const line of console) yield line; })();
     const say = line => { require("node:fs").writeSync(1, (typeof line === "string" ? line : JSON.stringify(line)) + "\\n"); };
     const hear = async () => (await heard.next()).value;
