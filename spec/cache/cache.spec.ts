@@ -16,6 +16,7 @@ import {
 } from "../../src/index.ts";
 import { isInProcess } from "../../src/native/backend.ts";
 import { StructureKind } from "../../src/store/shared/structures.ts";
+import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { cleanUpAfterEach, directory, freshCache, freshName, sameCache, startUser } from "./caches.ts";
 
 cleanUpAfterEach();
@@ -109,13 +110,14 @@ describe("values", () => {
 });
 
 describe("expiry", () => {
-  test("a value expires after its ttl and stays available as stale during its grace period", async () => {
+  test("a value expires after its ttl and stays available as stale during its grace period", () => {
+    using timers = FAKE_TIMERS["bun:test"]!();
     const cache = freshCache<number>({ ttl: 30, grace: "1m" });
     cache.set("key", 1);
     cache.set("short", 1, { grace: 0 });
     cache.set("long", 1, { ttl: "1h" });
     expect(cache.remainingTtl("key")).toBeWithin(0, 31);
-    await Bun.sleep(40);
+    timers.advance(40);
     expect([cache.get("key"), cache.get("short"), cache.get("long")]).toEqual([undefined, undefined, 1]);
     expect(cache.entry("key")).toEqual({ value: 1, isStale: true, remainingTtl: 0 });
     expect(cache.entry("short")).toBeUndefined();
@@ -432,12 +434,11 @@ test("stats() counts calls by process and includes closed caches", async () => {
   cache.get("key");
   await cache.getOrSet("new", () => 2);
   cache.expire("key");
-  await cache.getOrSet("key", async () => {
-    await Bun.sleep(5);
-    return 2;
-  });
+  const refresh = Promise.withResolvers<number>();
+  await cache.getOrSet("key", () => refresh.promise);
   const { total, processes, bytes, capacity } = cache.stats();
   expect(total).toEqual({ hits: 2, misses: 2, stale: 1, runs: 2, waits: 0, errors: 0 });
   expect(processes.get(process.pid)).toEqual({ hits: 1, misses: 1, stale: 1, runs: 2, waits: 0, errors: 0 });
   expect(bytes).toBeWithin(1, capacity);
+  refresh.resolve(2);
 });

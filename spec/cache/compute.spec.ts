@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import type { Cache } from "../../src/cache/index.ts";
 import { AbortedError, DeadlockError, registerSerializer, TimedOutError } from "../../src/index.ts";
 import type { Child } from "../store/process.ts";
+import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { cleanUpAfterEach, directory, freshCache, sameCache, startUser } from "./caches.ts";
 
 cleanUpAfterEach();
@@ -72,6 +73,7 @@ describe("a missing value", () => {
   });
 
   test("is not computed again after a failure until errorTtl has passed", async () => {
+    using timers = FAKE_TIMERS["bun:test"]!();
     const cache = freshCache<number>({ errorTtl: 60 });
     let runs = 0;
     const fail = () => {
@@ -80,7 +82,7 @@ describe("a missing value", () => {
     };
     for (let i = 0; i < 3; i++) await expect(cache.getOrSet("key", fail)).rejects.toThrow("no");
     expect(runs).toBe(1);
-    await Bun.sleep(80);
+    timers.advance(80);
     expect(await cache.getOrSet("key", () => 5)).toBe(5);
   });
 
@@ -349,11 +351,14 @@ describe("a stale value", () => {
 
   test("is returned while its replacement is computed, and the function receives it", async () => {
     const cache = await staleCache();
+    const gate = Promise.withResolvers<void>();
     const compute = async ({ stale }: { stale: number | undefined }) => {
-      await Bun.sleep(20);
+      await gate.promise;
       return stale! + 1;
     };
     expect(await Promise.all([cache, sameCache(cache)].map(one => one.getOrSet("key", compute)))).toEqual([1, 1]);
+    gate.resolve();
+    // Leaves time for a second run, which must not happen.
     await Bun.sleep(40);
     expect(cache.get("key")).toBe(2);
     expect(cache.stats().total.runs).toBe(1);
@@ -421,6 +426,13 @@ describe("with other processes", () => {
 
   test("a process whose wait for a value was aborted can exit", async () => {
     const cache = freshCache<number>();
+    // The child must not ask for the value before this process computes it.
+    const [started, exited] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
+    const computing = cache.getOrSet("key", () => {
+      started.resolve();
+      return exited.promise;
+    });
+    await started.promise;
     const child = startUser(async ({ say }, module, name, directory) => {
       const { Cache } = (await import(module)) as typeof import("../../src/cache/index.ts");
       const wait = Cache.open<number>(name, { directory }).getOrSet("key", () => 1, {
@@ -428,7 +440,8 @@ describe("with other processes", () => {
       });
       await wait.catch(error => say(error.code));
     }, cache);
-    expect(await cache.getOrSet("key", () => child.exited)).toBe(0);
+    exited.resolve(child.exited);
+    expect(await computing).toBe(0);
     expect(await child.line()).toBe("ERR_PLASMID_ABORTED");
   });
 
