@@ -4,12 +4,11 @@ import { join } from "node:path";
 import { LockTimeoutError, type Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
 import { directory } from "../store/fresh.ts";
+import { LOCK_AT } from "../store/lock-holder.ts";
 
 export const lockTimeoutMs = 20;
 
-/** The offset of `lock` in the superblock of layout 7. */
-const LOCK_AT = 320;
-/** The index of `progress` among the words from there on. */
+/** The index of `progress` among the words from `LOCK_AT` on. */
 const PROGRESS = 6;
 /** A pause ends after this long at the latest, because pending waits outlast it. */
 const PAUSE_MS = 3 * lockTimeoutMs;

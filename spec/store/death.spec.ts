@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { LockTimeoutError, ObjectLostError, Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { seeded } from "../support/random.ts";
+import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collected, directory, freshName, freshStore, withSegment } from "./fresh.ts";
+import { lockOwner, stopInLock } from "./lock-holder.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
 cleanUpAfterEach();
@@ -98,14 +100,14 @@ test("after kill -9 of the lock holder, the other processes continue", async () 
           lockTimeoutMs: 0,
           flags: 0,
         });
-        say("holding");
+        say(store.internals.structures.clientId());
         segment.core.plasmid_test_hold_lock(segment.at, 60_000);
       },
       store.name,
       directory,
     );
-    await child.line();
-    await child.blocked();
+    const id = await child.json<number>();
+    await until(() => lockOwner(store) === id);
     const killed = child.kill();
     store.put(`turn ${turn}`, { name: "after", replace: true });
     await killed;
@@ -139,24 +141,8 @@ test("a Worker that is terminated while it has the lock releases it first", asyn
 
 test("a stopped lock holder causes a timeout, is not reaped, and can continue", async () => {
   const store = freshStore({ lockTimeoutMs: 200 });
-  const child = startProcess(
-    async ({ plasmid, Segment, say, hear }, name, directory) => {
-      const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 0, flags: 0 };
-      const store = plasmid.Store.open(name, { directory, mustExist: true });
-      const segment = Segment.open(directory, name, settings);
-      say("holding");
-      segment.core.plasmid_test_hold_lock(segment.at, 300);
-      store.put("went on", { name: "n" });
-      say("went on");
-      await hear();
-    },
-    store.name,
-    directory,
-  );
   const small = store.put("small");
-  expect(await child.line()).toBe("holding");
-  await child.blocked();
-  child.signal("SIGSTOP");
+  const resume = await stopInLock(store);
   const begin = performance.now();
   expect(() => store.put(1)).toThrow(LockTimeoutError);
   const took = performance.now() - begin;
@@ -166,8 +152,7 @@ test("a stopped lock holder causes a timeout, is not reaped, and can continue", 
   expect(store.peek(small)).toBe("small");
   await Bun.sleep(500);
   expect(() => store.put(1)).toThrow(LockTimeoutError);
-  child.signal("SIGCONT");
-  expect(await child.line()).toBe("went on");
+  await resume("n");
   expect(store.peek("n")).toBe("went on");
   expect(store.stats().reapedTotal).toBe(0);
   expect(store.stats().recoveredTotal).toBe(0);

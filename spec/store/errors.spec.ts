@@ -8,6 +8,7 @@ import { Remote } from "../../src/native/layout.ts";
 import { hostTarget } from "../../src/native/platform.ts";
 import { ERROR_CODES } from "../native/header.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, withSegment } from "./fresh.ts";
+import { stopInLock } from "./lock-holder.ts";
 import { startProcess } from "./process.ts";
 
 cleanUpAfterEach();
@@ -110,18 +111,7 @@ const provoke: Partial<Record<string, () => unknown>> = {
   },
   LOCK_TIMEOUT: async () => {
     const store = freshStore({ lockTimeoutMs: 50 });
-    const child = startProcess(
-      ({ Segment, say }, name, directory) => {
-        const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 0, flags: 0 };
-        const segment = Segment.open(directory, name, settings);
-        say("holding");
-        segment.core.plasmid_test_hold_lock(segment.at, 5000);
-      },
-      store.name,
-      directory,
-    );
-    await child.line();
-    await Bun.sleep(20);
+    await stopInLock(store);
     store.put(1);
   },
   BAD_SEGMENT: () => {

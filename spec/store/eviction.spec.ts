@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { InvalidArgumentError, type OpenOptions, Store } from "../../src/index.ts";
 import { Segment } from "../../src/native/segment.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore, withSegment } from "./fresh.ts";
-import { startLockHolder } from "./lock-holder.ts";
+import { lockOwner, stopInLock } from "./lock-holder.ts";
 
 cleanUpAfterEach();
 
@@ -100,19 +100,11 @@ test("a read of a cached object neither takes the lock nor waits for it, but sti
   const segment = Segment.open(directory, store.name, settings);
   const cache = new Cache(segment);
   for (const key of range(0, 64)) cache.put(key);
-  const holder = startLockHolder(store, 2000);
-  await holder.line();
-  holder.send("hold");
-  await holder.line();
-  await holder.blocked();
-  // A stopped process keeps the lock, however long the reads take.
-  holder.signal("SIGSTOP");
+  const resume = await stopInLock(store);
   // These are more reads than a store with the exact order of use can record without the lock.
   for (let round = 0; round < 200; round++) for (const key of range(0, 10)) expect(cache.read(key)).toBe(true);
-  const done = holder.line();
-  expect(await Promise.race([done, Bun.sleep(0).then(() => "still held")])).toBe("still held");
-  holder.signal("SIGCONT");
-  await done;
+  expect(lockOwner(store)).not.toBe(0);
+  await resume();
   for (const key of range(64, 90)) cache.put(key);
   expect(cache.left(10)).toEqual(range(0, 10));
   segment.close();

@@ -1,24 +1,52 @@
+import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
+import { until } from "../support/until.ts";
 import { directory } from "./fresh.ts";
-import { type Child, startProcess } from "./process.ts";
+import { startProcess } from "./process.ts";
+
+/** The offset of `lock` in the superblock of layout 7. */
+export const LOCK_AT = 320;
+
+/** The client id of the owner of a store's lock, or 0. */
+export function lockOwner({ name }: Store): number {
+  const file = openSync(join(directory, `${encodeURIComponent(name)}.plasmid`), "r");
+  const word = Buffer.alloc(4);
+  readSync(file, word, 0, 4, LOCK_AT);
+  closeSync(file);
+  return word.readUInt32LE() & 0x7fffffff;
+}
 
 /**
- * Starts a process that takes the store's lock when it gets a line. It says "ready", "holding", which is just before it takes the lock, and
- * "done". While it has the lock, it is blocked.
+ * Starts a process, and stops it while it holds the store's lock. The returned function resumes it, and resolves when it
+ * has released the lock for the last time. With a name, the process then puts "went on" under it.
  */
-export function startLockHolder(store: Store, ms = 300): Child {
-  return startProcess(
-    async ({ Segment, say, hear }, name, folder, ms) => {
-      const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 0, flags: 0 };
-      const segment = Segment.open(folder, name, settings);
-      say("ready");
-      await hear();
-      say("holding");
-      segment.core.plasmid_test_hold_lock(segment.at, ms);
+export async function stopInLock(store: Store): Promise<(name?: string) => Promise<void>> {
+  const child = startProcess(
+    async ({ plasmid, say, hear }, name, directory) => {
+      const store = plasmid.Store.open(name, { directory, mustExist: true });
+      const { core, at } = store.internals.segment;
+      let line: string | undefined;
+      void hear().then(heard => (line = heard));
+      say(store.internals.structures.clientId());
+      for (; line === undefined; await Bun.sleep(1)) core.plasmid_test_hold_lock(at, 20);
+      if (line !== "") store.put("went on", { name: line });
       say("done");
+      await hear();
     },
     store.name,
     directory,
-    ms,
   );
+  const id = await child.json<number>();
+  await until(async () => {
+    child.signal("SIGSTOP");
+    await until(() => readFileSync(`/proc/${child.pid}/status`, "utf8").includes("State:\tT"));
+    if (lockOwner(store) === id) return true;
+    child.signal("SIGCONT");
+    return false;
+  });
+  return async (name = "") => {
+    child.signal("SIGCONT");
+    await child.ask(name);
+  };
 }

@@ -5,7 +5,7 @@ import { Segment } from "../../src/native/segment.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore, withSegment } from "./fresh.ts";
-import { startLockHolder } from "./lock-holder.ts";
+import { stopInLock } from "./lock-holder.ts";
 
 cleanUpAfterEach();
 
@@ -190,8 +190,6 @@ test("small puts evict the least recently used objects to preallocate space", ()
 
 test("gets count as uses even while another process has the lock", async () => {
   const store = freshStore({ capacity: "1MiB", eviction: "lru" });
-  const child = startLockHolder(store);
-  await child.line();
   const settings = { capacity: 0, maxObjects: 0, maxClients: 0, lockTimeoutMs: 0, flags: 0 };
   const segment = Segment.open(directory, store.name, settings);
   const { core, at, words } = segment;
@@ -201,12 +199,10 @@ test("gets count as uses even while another process has the lock", async () => {
     core.plasmid_forget(at, token);
     return ref;
   });
-  child.send("hold");
-  await child.line();
-  await child.blocked();
+  const resume = await stopInLock(store);
   // The oldest three are read in this order, while another process has the lock.
   for (const i of [2, 0, 1]) expect(core.plasmid_peek(at, ...refs[i]!)).toBe(60_000);
-  await child.line();
+  await resume();
   const there = () => refs.flatMap((ref, i) => (core.plasmid_state(at, ...ref) === 0 ? [i] : []));
   const order: number[] = [];
   let left = there();
