@@ -1,5 +1,6 @@
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { scaled } from "../support/long.ts";
+import { until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
@@ -88,8 +89,9 @@ test("a get of a long list reads the last name as soon as it is bound, before th
   const store = freshStore({ capacity: "4MiB" });
   const names = Array.from({ length: 1100 }, (_, i) => `item/${i}`);
   const later = store.get<number>(names, { timeoutMs: 3000 });
+  using polls = spyOn(store.internals.waits, "poll");
   store.put(1099, { name: names[1099]! })[Symbol.dispose]();
-  await Bun.sleep(50);
+  await until(() => polls.mock.calls.length > 0);
   for (let i = 0; i < 10; i++) store.put(new Uint8Array(1_000_000))[Symbol.dispose]();
   for (let i = 0; i < 1099; i++) store.put(i, { name: names[i]!, pin: true });
   expect(await later).toEqual(names.map((_, i) => i));

@@ -58,6 +58,8 @@ test("the timeout of a wait that has already settled has no effect", async () =>
   using store = Store.open(`fake-${process.pid}`, { capacity: "4MiB", lifetime: "last-close" });
   const early = store.get("early", { timeoutMs: 30 });
   store.put("value", { name: "early", pin: true });
+  // Settle it in this tick: after a pause, the timer could fire before the wake-up arrives.
+  store.internals.waits.poll();
   expect(await early).toBe("value");
   expect(await store.get("never", { timeoutMs: 60 }).catch(error => error.code)).toBe(LATE);
 });

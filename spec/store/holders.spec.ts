@@ -28,6 +28,7 @@ test("the holders of an object in this and in another process are listed", async
       say(lease.released || ref === undefined);
       await hear();
       lease.release();
+      say(String(ref)); // keeps the ref from the collector until here
     },
     store.name,
     directory,
