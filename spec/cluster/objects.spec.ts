@@ -15,7 +15,7 @@ import { output } from "../cli/plasmid.ts";
 import { TestFolder } from "../server/serve.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
-import { evictUnreferenced, metricOf, TestCluster, type TestNode } from "./cluster.ts";
+import { evictUnreferenced, metricOf, pinsOf, TestCluster, type TestNode } from "./cluster.ts";
 
 function signalAfter(ms: number, reason: unknown): AbortSignal {
   const controller = new AbortController();
@@ -89,7 +89,8 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     const text = a.store.put(new Uint8Array(100_000).fill(3)).export();
     const there = b.store.parse(text);
     await b.store.get(there);
-    await Bun.sleep(500);
+    // The export, and the pin for the other node once it has reported its ref.
+    await until(() => pinsOf(a, text) === 2);
     a.store.unpin(a.store.parse(text));
     evictUnreferenced(a);
     expect(a.store.contains(a.store.parse(text))).toBe(true);

@@ -73,7 +73,8 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
     const ref = a.store.put("freed", { pin: true });
     const there = b.store.parse(String(ref));
     await b.store.get(there);
-    await Bun.sleep(300);
+    // The home notifies only nodes that have reported their refs, which adds a second pin.
+    await until(() => pinsOf(a, String(ref)) === 2);
     b.proxy!.isRefusing = true;
     b.proxy!.reset();
     a.store.free(ref);

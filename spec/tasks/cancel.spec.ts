@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { getEventListeners } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Pool, TaskCancelledError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
 
 cleanUpAfterEach();
@@ -31,11 +32,13 @@ afterAll(async () => {
 const noted = () => (existsSync(file) ? readFileSync(file, "utf8") : "");
 
 test("a cancelled task queued behind a running task never starts, and the running task continues", async () => {
-  const busy = tasks.busy.submit(200);
+  const gate = `${file}.gate`;
+  const busy = tasks.gatedSync.submit(gate);
   const behind = ["a", "b", "c"].map(text => tasks.note.submit(file, text));
   await Bun.sleep(50);
   for (let i = 0; i < 3; i++) pool.cancel(behind[1]!);
-  expect(await pool.get(busy)).toBeNumber();
+  writeFileSync(gate, "");
+  expect(await pool.get(busy)).toBeUndefined();
   await expect(pool.get(behind[1]!)).rejects.toThrow(TaskCancelledError);
   await pool.get(behind[2]!);
   expect(noted()).toBe("ac");
@@ -70,9 +73,11 @@ test("the time limit of a task starts when the task starts", async () => {
 test("an aborted signal cancels all of its tasks", async () => {
   const controller = new AbortController();
   const { signal } = controller;
-  const running = tasks.patient.with({ signal }).submit();
+  const started = `${file}.started`;
+  const running = tasks.patientOnceStarted.with({ signal }).submit(started);
   const behind = Array.from({ length: 10 }, () => tasks.note.with({ signal }).submit(file, "x"));
-  await Bun.sleep(50);
+  // Calls that are still queued in the worker could start as soon as the first one gives up. The pool takes them back.
+  await until(() => existsSync(started) && pool.progress().running === 1);
   controller.abort();
   expect(await pool.get(running)).toBe("gave up");
   for (const ref of behind) expect(await pool.get(ref).catch(error => error)).toBeInstanceOf(TaskCancelledError);

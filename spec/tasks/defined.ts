@@ -23,6 +23,11 @@ export const patient = task(import.meta, "patient", async () => {
   while (!signal.aborted) await Bun.sleep(1);
   return "gave up";
 });
+/** Like `patient`, but first creates `file`. */
+export const patientOnceStarted = task(import.meta, "patientOnceStarted", (file: string) => {
+  appendFileSync(file, "");
+  return patient.run();
+});
 export const stubborn = task(import.meta, "stubborn", () => Bun.sleep(60_000));
 export const depth = task(import.meta, "depth", async (levels: number): Promise<number> => {
   return levels === 0 ? 0 : 1 + (await Pool.current.get(depth.submit(levels - 1)));
@@ -331,10 +336,11 @@ export const aborted = task(import.meta, "aborted", () => {
   const { signal } = taskContext()!;
   return new Promise<never>((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 });
+/** Never ends. Its first two values come in one turn of the event loop, so no cancellation gets between them. */
 export const ticks = task(import.meta, "ticks", async function* () {
   for (let i = 0; ; i++) {
     yield i;
-    await Bun.sleep(5);
+    if (i > 0) await Bun.sleep(5);
   }
 });
 export const failWith = task(import.meta, "failWith", (thrown: unknown): number => {

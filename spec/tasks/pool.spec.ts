@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Pool, TaskCancelledError, TaskError, TaskQueueFullError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
 
 cleanUpAfterEach();
@@ -143,9 +145,11 @@ describe("workers", () => {
   test("stop cancelled tasks", async () => {
     await using pool = await Pool.open("cancel", { workers: 1, capacity: "16MiB", lifetime: "last-close", directory });
     await pool.get(tasks.add.submit(1, 1));
-    const running = tasks.patient.submit();
+    using folder = temporaryFolder("tasks");
+    const started = join(folder.path, "started");
+    const running = tasks.patientOnceStarted.submit(started);
     const queued = tasks.add.submit(1, 1);
-    await Bun.sleep(50);
+    await until(() => existsSync(started));
     pool.cancel(queued);
     await expect(pool.get(queued)).rejects.toThrow(TaskCancelledError);
     pool.cancel(running);

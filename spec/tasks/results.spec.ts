@@ -8,6 +8,7 @@ import { Pool, TaskCancelledError, TaskError, task, WorkerDiedError } from "../.
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
 
 cleanUpAfterEach();
@@ -229,7 +230,8 @@ test("the death of a worker ends its streams", async () => {
 test("a trace contains the latest task", async () => {
   await using pool = await Pool.open("trace", { workers: 1, capacity: "16MiB", lifetime: "last-close", directory });
   await pool.get(tasks.sleep.submit(20));
-  await Bun.sleep(20);
+  // A worker reports a task after its result.
+  await until(() => pool.progress().done === 1);
   const [event] = pool.trace();
   expect(event).toMatchObject({ name: "sleep", ph: "X", args: { failed: false } });
   expect(event!.dur).toBeGreaterThan(15_000);

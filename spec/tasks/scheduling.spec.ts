@@ -5,6 +5,7 @@ import { InvalidArgumentError } from "../../src/base/errors.ts";
 import { Pool, type PoolOptions, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
 import { unreachable } from "./ends-its-process.ts";
 
@@ -115,7 +116,8 @@ test("a worker is replaced after its maximum number of tasks", async () => {
 test("a worker that uses too much memory is replaced", async () => {
   await using pool = await open("memory", { workers: 1, maxMemory: 1 });
   const first = await pool.get(tasks.busy.submit(1));
-  await Bun.sleep(50);
+  // A worker reports a task, and its memory, after the result.
+  await until(() => pool.progress().done === 1);
   expect(await pool.get(tasks.busy.submit(1))).not.toBe(first);
 });
 
