@@ -72,7 +72,8 @@ test("a cache whose lock is stuck is listed with an error, next to the others", 
     using _ = Cache.open("well", { directory: server.directory, capacity: "4MiB" });
     expect(await child.line()).toBe("holding");
     let caches = [];
-    while (caches.length < 2) ({ caches } = await get(server, "/v1/caches"));
+    // The child reports just before it takes the lock.
+    while (caches.length < 2 || caches[0].error === undefined) ({ caches } = await get(server, "/v1/caches"));
     expect(caches).toMatchObject([
       { name: "stuck", error: expect.stringContaining("has held the lock") },
       { name: "well", entries: 0 },
