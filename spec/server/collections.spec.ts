@@ -232,6 +232,108 @@ describe("a request that changes entries", () => {
     expect((await Promise.all(racing)).filter(({ status }) => status === 412)).toHaveLength(2);
   });
 
+  test("?entry always names an entry, and ?key-field a field", async () => {
+    const records = '[{"admin":"ada"}]';
+    start(SharedMap.from({ a: 1, b: 2 }));
+    await send("PUT", "entry=admin", records, undefined, { "if-match": "*" });
+    await send("PUT", "entry=a&replace", records, "text/plain");
+    await send("DELETE", "entry=b");
+    expect(changed()).toEqual([
+      ["a", records],
+      ["admin", [{ admin: "ada" }]],
+    ]);
+    expect(await (await get("/changed?entry=admin&entry=0&key=admin")).text()).toBe("ada");
+    expect((await preview("changed&entry=a")).root.text).toBe(records);
+    await send("PUT", "key-field=admin&replace&pin=name", records);
+    expect(changed()).toEqual([["ada", { admin: "ada" }]]);
+    expect(await failure(await get("/none?entry=a", {}, "PUT"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
+  });
+
+  test("?key is refused where it could mean either", async () => {
+    await loadArrow();
+    const [array, line] = ['[{"admin":"ada"}]', '{"id":1,"admin":"ada"}\n'];
+    const json = { "content-type": "application/json" };
+    const table = Buffer.concat([toArrow(tableFromArrays({ admin: ["ada"] }))].flat());
+    const untyped = [array, line, line + line, `\ufeff ${array}`, '{"\\u0061dmin" : 1}', "id,admin\n1,ada\n"];
+    const requests: [query: string, body: string | Uint8Array, headers: Record<string, string>][] = [
+      ["", array, json],
+      ["", array, { ...json, "if-match": "*" }],
+      ["&replace", array, json],
+      ["&replace", "[]", json],
+      ["", Bun.gzipSync(array), { ...json, "if-match": "*" }],
+      ["", Bun.gzipSync(array), { ...json, "if-match": "*", "content-encoding": "gzip" }],
+      ["", line, { "content-type": "text/plain" }],
+      ["", line, { "content-type": "application/x-www-form-urlencoded" }],
+      ...[...untyped.map(text => Buffer.from(text)), Bun.gzipSync(line), table].map(
+        body => ["", body, {}] as (typeof requests)[0],
+      ),
+    ];
+    for (const value of [SharedMap.from({ a: 1, admin: 2 }), new Map([["admin", 2]])]) {
+      start(value);
+      for (const [query, body, headers] of requests) {
+        const init = { method: "PUT", body, headers } as RequestInit;
+        const response = await server.fetch(`/v1/stores/main/objects/changed?key=admin${query}`, init);
+        expect([response.status, await response.text()]).toEqual([400, expect.stringContaining("?entry=admin")]);
+      }
+      expect(changed()).toEqual([...value]);
+    }
+  });
+
+  test("?key works where its meaning is clear", async () => {
+    start(SharedMap.from({ a: 1 }));
+    for (const text of ['{"sku":"a"}', "a,b", "a", "[1]"]) {
+      await send("PUT", "key=a", text, "text/plain");
+      expect(changed()).toEqual([["a", text]]);
+    }
+    await send("PUT", "key=id&replace&pin=name", '[{"id":"id"}]');
+    expect(changed()).toEqual([["id", { id: "id" }]]);
+    await send("PUT", "key=id&pin=name", '{"id":1}', LINES, { "if-match": "*" });
+    expect(changed()).toEqual([[1, { id: 1 }]]);
+  });
+
+  test("is refused with a misspelt parameter, but not with a harmless one", async () => {
+    const misspelt = `keys key[] key[0] Key KEYS kye ky k key1 keyName key%3Da %20key amp;key entries entyr entry[]
+      field fields id ids member filter[key] name prefix`.split(/\s+/);
+    start(SharedMap.from({ a: 1 }));
+    for (const [method, query] of [
+      ...misspelt.flatMap(name => [
+        ["DELETE", `${name}=a`],
+        ["PUT", `replace&${name}=a`],
+      ]),
+      ...["key-field=a", "entry=a&keys=b"].map(query => ["DELETE", query]),
+      ...["key=a&mrege", "replace&ass=set", "replace&key_field=a", "replace&pinn"].map(query => ["PUT", query]),
+    ] as [string, string][]) {
+      const response = await send(method, query, method === "PUT" ? "{}" : undefined);
+      expect([query, response.status, await response.text()]).toEqual([
+        query,
+        400,
+        expect.stringContaining("has no p"),
+      ]);
+    }
+    expect(changed()).toEqual([["a", 1]]);
+    for (const [method, path] of [
+      ["DELETE", "stores/main/objects?name=changed&keys=a"],
+      ["POST", "stores/main/objects/changed/evict?keys=a"],
+      ["POST", "stores/main/objects/changed/unpin?entry=a"],
+      ["POST", "stores/main/channels/failed/requeue?limt=1"],
+      ["POST", "stores/main/channels/failed/requeue?too=jobs"],
+      ["DELETE", "cluster/names/changed?key=a"],
+    ])
+      expect(await failure(await server.fetch(`/v1/${path}`, { method }))).toEqual([400, "ERR_PLASMID_INVALID"]);
+
+    const harmless = `_ t ts v cb nocache rand 0.8234 k3j4h5 k123456 trace traceparent trace_id request-id requestId
+      utm_source api_key idempotency-key sentry-trace retry timeout wait`.replace(/\s+/g, "=1&");
+    // `server.fetch` accepts only the parameters in the OpenAPI document.
+    const statusOf = async (method: string, query: string) => {
+      const init = { method, unix: `${server.directory}/serve.sock` };
+      return (await fetch(`http://localhost/v1/stores/main/objects/changed?${query}`, init)).status;
+    };
+    expect(await statusOf("PUT", `replace&name=changed&${harmless}`)).toBe(201);
+    expect(await statusOf("DELETE", `pin=name&${harmless}`)).toBe(204);
+    // This creates the object, so nothing can be lost.
+    expect(await statusOf("PUT", "id=7")).toBe(201);
+  });
+
   test("changes nothing if it is refused", async () => {
     const [map, set] = [SharedMap.from({ a: 1 }), SharedSet.from(["a"])];
     for (const [value, status, message, ...request] of [
@@ -239,7 +341,11 @@ describe("a request that changes entries", () => {
       [map, 400, "not valid application/json", "PUT", "key=a", ""],
       [map, 400, "cannot change one entry", "PUT", "key=a&replace", "x", "text/plain"],
       [map, 400, "takes one ?key", "PUT", "key=a&key=b", "1"],
-      [map, 409, "NAME_TAKEN", "PUT", "key=id", '[{"id":1}]'],
+      [map, 409, "NAME_TAKEN", "PUT", "key-field=id", '[{"id":1}]'],
+      [map, 400, "takes one ?key", "PUT", "entry=a&key-field=id", '[{"id":1}]'],
+      [map, 400, "does not go with", "PUT", "entry=id&merge", '[{"id":1}]'],
+      [map, 400, "does not go with", "PUT", "entry=id&replace", '{"id":1}', LINES],
+      [map, 400, "cannot change one entry", "PUT", "key-field=id&replace", '{"id":1}'],
       [map, 409, "NAME_TAKEN", "PUT", "key=id", '{"id":1}', LINES],
       [map, 400, "line 2", "PUT", "key=id&merge", '{"id":1}\n{}', LINES],
       [map, 400, "does not go with ?replace", "PUT", "key=id&merge&replace", "[]"],

@@ -105,7 +105,7 @@ function stemOf(name: string): string {
   return Object.keys(SYNONYMS).find(ours => SYNONYMS[ours]!.includes(stem)) ?? stem;
 }
 
-function isTypo(name: string, known: string): boolean {
+export function isTypo(name: string, known: string): boolean {
   return editDistance(name, known) <= Math.min(MAX_EDIT_DISTANCE, known.length / 3);
 }
 

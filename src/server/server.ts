@@ -12,6 +12,7 @@ import { sendContinue } from "./http/body.ts";
 import { checkAccess, checkSender, type Guard } from "./http/guard.ts";
 import { httpErrorOf, stoppingError } from "./http/http-error.ts";
 import { checkFraming, normalizeTarget, stripBasePath } from "./http/message.ts";
+import { misspeltParameter } from "./http/misspelt.ts";
 import { openApi } from "./http/openapi.ts";
 import { Router } from "./http/router.ts";
 import { sendError, sendJson } from "./http/send.ts";
@@ -199,16 +200,20 @@ export class PlasmidServer {
         // Without the trailing slash, the page's relative URLs would resolve outside the prefix.
         if (basePath !== "" && request.url!.split("?", 1)[0] === basePath)
           return void response.writeHead(308, { location: `${basePath}/${request.url!.slice(basePath.length)}` }).end();
-        const { route, path, query } = this.#router.find(request);
+        const match = this.#router.find(request);
+        const { route, path, query } = match;
         if (route.access !== null) {
           checkAccess(request, guard, route.access);
           if (this.#stopping.signal.aborted) throw stoppingError();
         }
         store = path.store;
         if (store !== undefined) this.#context.stores.checkLock(store);
+        const call = { context: this.#context, request, response, path, query };
+        const misspelt = route.access === "write" ? misspeltParameter(match) : undefined;
+        if (misspelt !== undefined && !route.isAdditive?.(call)) throw misspelt;
         // PUT handlers send 100 Continue themselves, after checking that the body fits.
         if (route.method !== "PUT") sendContinue(request);
-        await route.handle({ context: this.#context, request, response, path, query });
+        await route.handle(call);
       } catch (error) {
         if (store !== undefined) this.#context.stores.recordError(store, error);
         const httpError = httpErrorOf(error);

@@ -18,6 +18,11 @@ export function wholeNumber(query: URLSearchParams, name: string, fallback: numb
   throw badRequest(`${name} is ${value}: expected an integer from ${min} to ${max}`);
 }
 
+/** Returns the keys that `?entry` and its older spelling `?key` give, in their order. */
+export function entryKeys(query: URLSearchParams): string[] {
+  return query.size === 0 ? [] : [...query].flatMap(([name, key]) => (name === "entry" || name === "key" ? [key] : []));
+}
+
 const MAX_SECONDS = 3600;
 
 /** Parses a duration parameter, such as `wait=5s`, into seconds. Returns 0 if it is absent. */

@@ -50,6 +50,8 @@ export const PAGING: readonly Parameter[] = [
   { name: "cursor", about: "the cursor returned with the previous page" },
 ];
 
+export const KEY_ALIAS: Parameter = { name: "key", about: "the same as `entry`" };
+
 /** Sends a listing that the housekeeping thread builds. */
 export function sendListing(call: ServerCall, request: ListRequest): Promise<void> {
   const { housekeeping } = call.context;

@@ -7,15 +7,15 @@ import { isGzip } from "../../formats/chunks.ts";
 import { keyToSet } from "../../formats/entry.ts";
 import { fieldOf } from "../../formats/members.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
-import { refsOf, valuesOf } from "../../store/access.ts";
+import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";
 import type { ServerCall } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { isConditional } from "../http/preconditions.ts";
-import { flag } from "../http/query.ts";
 import { formatOfType, parseBody, typeOf } from "../http/response-formats.ts";
 import { requestSignal } from "./call.ts";
+import { ambiguousKey, keyOf, resemblesRecords } from "./key-meaning.ts";
 import { checkPreconditions } from "./object-tags.ts";
 
 export type Change = (old: unknown) => unknown;
@@ -42,34 +42,17 @@ export async function updateName(
   }
 }
 
-/** Whether the `?key` of a PUT can name an entry, rather than a field of the body's records. `entryChange` decides. */
-export function mayNameEntry({ request, query }: ServerCall, store: Store, name: string): boolean {
-  const format = formatOfType(typeOf(request));
-  return (
-    query.getAll("key").length === 1 &&
-    !query.has("as") &&
-    !query.has("path") &&
-    !["sorted", "merge", "replace"].some(option => flag(query, option)) &&
-    format !== "jsonLines" &&
-    format !== "arrow" &&
-    request.headers["content-encoding"] === undefined &&
-    refsOf(store).lookUp(name) !== undefined
-  );
-}
-
-/** Returns the change that sets the entry `?key` to a body, or undefined if the body has records with that field. */
-export function entryChange(
-  { request, query }: ServerCall,
-  store: Store,
-  name: string,
-  body: Uint8Array,
-): Change | undefined {
-  const text = query.get("key")!;
+/** Returns the change that sets one entry to a body. @throws (rejects) HttpError if `?key` may name a field of the body */
+export async function entryChange(call: ServerCall, store: Store, name: string, body: Uint8Array): Promise<Change> {
+  const { request, query } = call;
+  const text = keyOf(call)!;
   const isJson = formatOfType(typeOf(request)) === "json";
-  if (isJson && isGzip(body)) return undefined;
+  const mayBeField = query.has("key");
+  // curl and fetch send a media type even if the user has chosen none, so bytes and text may be records too.
+  if (mayBeField && (isJson ? isGzip(body) : await resemblesRecords(body, text))) throw ambiguousKey(call);
   // An empty body suits a set, whatever its media type.
   const value = body.length === 0 ? undefined : parseBody(request, body);
-  if (isJson && Array.isArray(value) && fieldOf(value[0], text) !== undefined) return undefined;
+  if (mayBeField && isJson && Array.isArray(value) && fieldOf(value[0], text) !== undefined) throw ambiguousKey(call);
   return old => {
     const collection = checkKeyed(old, { store: store.name, name });
     const key = keyToSet(collection, text);

@@ -15,11 +15,11 @@ import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
-import { flag, seconds } from "../http/query.ts";
+import { entryKeys, flag, seconds } from "../http/query.ts";
 import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
-import { PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
+import { KEY_ALIAS, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
 import { updateName } from "./change-entries.ts";
 import { checkPreconditions, formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
@@ -37,19 +37,13 @@ function targetOf({ path, query }: ServerCall): string {
   return name;
 }
 
-/** Like `targetOf`, for an action. Ignoring `?key` would apply it to all entries instead of one. */
-function wholeTargetOf(call: ServerCall): string {
-  if (!call.query.has("key")) return targetOf(call);
-  throw badRequest("this request applies to a whole object: only GET, HEAD, PUT and DELETE accept ?key");
-}
-
 /**
  * Checks preconditions and returns the name or ref of the object to modify. A conditional request gets the ref, because
  * the name could be rebound after the check.
  * @throws HttpError
  */
 function checkedTargetOf(call: ServerCall, store: Store): string {
-  const text = wholeTargetOf(call);
+  const text = targetOf(call);
   if (!isConditional(call.request)) return text;
   const ref = lookUp(store, text);
   // If the ref's object is missing, skip the preconditions, so that the request fails with the usual error. In a
@@ -136,15 +130,13 @@ async function write(call: ServerCall): Promise<void> {
 
 async function removeEntries(call: ServerCall, store: Store): Promise<void> {
   const name = targetOf(call);
-  await updateName(call, store, name, old =>
-    withoutSpelled(old, call.query.getAll("key"), { store: store.name, name }),
-  );
+  await updateName(call, store, name, old => withoutSpelled(old, entryKeys(call.query), { store: store.name, name }));
   call.response.writeHead(204).end();
 }
 
 function remove(call: ServerCall): Promise<void> | undefined {
   const store = storeOf(call);
-  if (call.query.has("key")) return removeEntries(call, store);
+  if (entryKeys(call.query).length > 0) return removeEntries(call, store);
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {
@@ -189,7 +181,7 @@ const GET = {
     200: "the value; each form has its own ETag",
     206: "the requested range",
     304: "If-None-Match matches the ETag",
-    404: "the object does not exist, or it has no entry for `key` (ERR_PLASMID_NO_KEY)",
+    404: "the object does not exist, or it has no such `entry` (ERR_PLASMID_NO_KEY)",
     406: "the value is not available in an accepted format",
     412: "If-Match is not met",
     416: "the range is not satisfiable",
@@ -199,8 +191,8 @@ const GET = {
 
 const WAIT = { name: "wait", about: "how long to wait for the object, such as 5s" } as const;
 
-const KEY = {
-  name: "key",
+const ENTRY = {
+  name: "entry",
   about:
     'return one entry: of a map or plain object by its key, of a list or array by its index, or true for a member of a set. Repeat it for nested entries. 17 finds the string, or else the number or BigInt; ["DE",17] finds an array',
 } as const;
@@ -208,7 +200,7 @@ const KEY = {
 const PUT = {
   method: "PUT",
   about:
-    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key` or `as`, the records of JSON Lines, JSON or Arrow become a collection, or with `merge` are set in the existing one. With `key` and a body that is not records, one entry of a map or set is set.",
+    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key-field` or `as`, the records of JSON Lines, JSON or Arrow become a collection, or with `merge` are set in the existing one. With `entry`, one entry of a map or set is set.",
   access: "write",
   headers: CONDITIONS,
   accepts: BODY_TYPES,
@@ -223,19 +215,20 @@ const PUT = {
     503: "too many large uploads are in progress",
     507: "the store is full",
   },
+  isAdditive: (call: ServerCall) =>
+    !flag(call.query, "replace") && refsOf(storeOf(call)).lookUp(targetOf(call)) === undefined,
   handle: write,
 } as const;
 
 const FLAGS = [
   { name: "replace", about: "rebind the name if it is taken; If-Match implies it", type: "boolean" },
   { name: "pin", about: "true: keep the object until it is unpinned or freed; name: as long as it has the name" },
-  {
-    name: "key",
-    about: "build a SharedMap of the body's records, keyed by this field; for any other body, the entry to set",
-  },
-  { name: "merge", about: "with key or as: keep the other entries of the name's map or set", type: "boolean" },
+  { name: "entry", about: "set only this entry of the name's map or set, spelled as for a GET" },
+  { name: "key-field", about: "build a SharedMap of the body's records, keyed by this field" },
+  { name: "key", about: "`key-field` for records, otherwise `entry`; 400 if it could be either" },
+  { name: "merge", about: "with key-field or as: keep the other entries of the name's map or set", type: "boolean" },
   { name: "as", about: "map: build a SharedMap of [key, value] pairs; set: a SharedSet; list: a SharedList" },
-  { name: "path", about: "with key or as: the records are in this array, such as data or result.items" },
+  { name: "path", about: "with key-field or as: the records are in this array, such as data or result.items" },
   { name: "sorted", about: "order the map or set by key", type: "boolean" },
   { name: "allow-empty", about: "replace an object even if the body has no JSON value", type: "boolean" },
 ] as const;
@@ -270,10 +263,11 @@ function routesFor(path: string): ServerRoute[] {
       path,
       query: [
         ...named,
-        { name: "key", about: "remove only this entry, spelled as for a GET; repeat it for several entries" },
+        { name: "entry", about: "remove only this entry, spelled as for a GET; repeat it for several entries" },
+        KEY_ALIAS,
       ],
       headers: CONDITIONS,
-      about: "Frees an object, or with `key` removes entries of a map or set.",
+      about: "Frees an object, or with `entry` removes entries of a map or set.",
       access: "write",
       answers: { 204: "freed or removed", 404: GET.answers[404], 412: UNMET },
       handle: remove,
@@ -309,7 +303,7 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
     path: OBJECTS_PATH,
     about: "Lists objects, a page at a time. With `name`, it returns that object.",
     access: "read",
-    query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING, NAME, KEY, WAIT],
+    query: [{ name: "prefix", about: "only names with this prefix" }, ...PAGING, NAME, ENTRY, KEY_ALIAS, WAIT],
     headers: GET.headers,
     gives: FORM_TYPES,
     answers: { ...GET.answers, 200: "the objects, and the cursor of the next page" },
@@ -317,6 +311,6 @@ export const OBJECT_ROUTES: readonly ServerRoute[] = [
   },
   // Must precede the `{name}` routes, so that "pin" in .../objects/pin?name=NAME is not taken for an object name.
   ...routesFor(OBJECTS_PATH),
-  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [KEY, WAIT] },
+  { ...GET, path: `${OBJECTS_PATH}/{name}`, query: [ENTRY, KEY_ALIAS, WAIT] },
   ...routesFor(`${OBJECTS_PATH}/{name}`),
 ];

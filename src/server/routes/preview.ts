@@ -12,11 +12,11 @@ import { partRefsOf, withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, notFound } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";
-import { flag } from "../http/query.ts";
+import { entryKeys, flag } from "../http/query.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
 import type { Preview } from "../preview/types.ts";
 import { finishInTurns } from "../turns.ts";
-import { openOwn, sendReport, storeOf } from "./call.ts";
+import { KEY_ALIAS, openOwn, sendReport, storeOf } from "./call.ts";
 import { objectValidators } from "./object-tags.ts";
 
 const MAX_RELATED = 1000;
@@ -37,7 +37,8 @@ export const PREVIEW_ROUTE: ServerRoute = {
   access: "read",
   query: [
     { name: "name", about: "the name of the object, or its ref" },
-    { name: "key", about: "preview only this entry, spelled as for a GET of the object; repeat it for nested entries" },
+    { name: "entry", about: "preview only this entry, as in a GET of the object; repeat it for nested entries" },
+    KEY_ALIAS,
     {
       name: "restore",
       about: "also read a value of over 1 MiB from disk, which uses store memory",
@@ -83,7 +84,7 @@ async function describe(call: ServerCall): Promise<object> {
     const partBytes = infos.reduce((sum, info) => sum + (info?.bytes ?? 0), 0);
     const value = infos.some(staysOnDisk)
       ? { kind: "on-disk" }
-      : await withParts(messages, message, parts => previewOf(message, parts, { keys: query.getAll("key") }));
+      : await withParts(messages, message, parts => previewOf(message, parts, { keys: entryKeys(query) }));
     return { object: { ...object, ...(partBytes > 0 && { partBytes }) }, holders, contains, containedIn, value };
   } finally {
     lease.finish();

@@ -23,7 +23,8 @@ import { flag } from "../http/query.ts";
 import { ARROW_FILE, asBodyOf, formatOfType, howToSend, JSON_LINES, typeOf } from "../http/response-formats.ts";
 import { TIME_SLICE_MS } from "../timeouts.ts";
 import { disconnectSignal } from "./call.ts";
-import { entryChange, mayNameEntry, updateName } from "./change-entries.ts";
+import { entryChange, updateName } from "./change-entries.ts";
+import { keyOf, setsEntry } from "./key-meaning.ts";
 import { withWholeBody } from "./put-body.ts";
 
 const RECORDS_PER_CLOCK_READ = 16;
@@ -32,7 +33,8 @@ const MAX_TABLE_EXPANSION = 4;
 
 /** Whether a PUT has JSON Lines, or is about a collection. */
 export function hasRecords({ request, query }: ServerCall): boolean {
-  return query.has("key") || query.has("as") || flag(query, "merge") || typeOf(request) === JSON_LINES;
+  const hasParameter = ["entry", "key-field", "key", "as"].some(name => query.has(name));
+  return hasParameter || flag(query, "merge") || typeOf(request) === JSON_LINES;
 }
 
 type Options = ConditionalPutOptions & { readonly name: string };
@@ -45,14 +47,15 @@ interface Stored {
 /** Stores or merges a body's records as a collection, stores JSON Lines as an array, or sets one entry. @throws HttpError */
 export function putRecords(call: ServerCall, store: Store, options: Options): Promise<Stored> {
   const { name, pin } = options;
-  const mayBeEntry = mayNameEntry(call, store, name);
-  // If possible, check the query before the client uploads the body.
-  const checked = mayBeEntry ? undefined : collectionRequestOf(call);
+  if (setsEntry(call, store, name)) {
+    return withWholeBody(call, async body => ({
+      ref: await updateName(call, store, name, await entryChange(call, store, name, body), pin),
+    }));
+  }
+  // Check the query before the client uploads the body.
+  const request = collectionRequestOf(call);
   const allowsEmpty = flag(call.query, "allow-empty");
   return withWholeBody(call, async (body, resize) => {
-    const setEntry = mayBeEntry ? entryChange(call, store, name, body) : undefined;
-    if (setEntry !== undefined) return { ref: await updateName(call, store, name, setEntry, pin) };
-    const request = mayBeEntry ? collectionRequestOf(call) : checked;
     // What these expand to is unknown, so the body's own size is too little to reserve.
     if (isGzip(body) || request?.format === "arrow") await resize(call.context.settings.maxBody);
     const { value, isBlank, isOneValue, warning } = await readRecords(call, body, request);
@@ -94,17 +97,16 @@ async function readRecords(
 /** Returns undefined if the query asks for no collection. @throws HttpError */
 function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
   const { query } = call;
-  const [key, secondKey] = query.getAll("key");
+  const key = keyOf(call);
   const sorted = flag(query, "sorted");
   const merge = flag(query, "merge");
   if (key === undefined && !query.has("as")) {
     const stray = sorted ? "sorted" : merge ? "merge" : query.has("path") ? "path" : undefined;
-    if (stray !== undefined) throw badRequest(`?${stray} needs ?key=FIELD or ?as=KIND`);
+    if (stray !== undefined) throw badRequest(`?${stray} needs ?key-field=FIELD or ?as=KIND`);
     return undefined;
   }
   const as = COLLECTION_KINDS.find(kind => kind === (query.get("as") ?? "map"));
   if (as === undefined) throw badRequest(`as is ${query.get("as")}: expected ${COLLECTION_KINDS.join(", ")}`);
-  if (secondKey !== undefined) throw badRequest("a PUT takes one ?key: for a nested field, use ?key=a.b");
   const format = formatOfType(typeOf(call.request));
   if (format !== "json" && format !== "jsonLines" && format !== "arrow") throw notOneEntry();
   const maxExpanded = MAX_TABLE_EXPANSION * call.context.settings.maxBody;
@@ -118,8 +120,10 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
     sorted,
     format,
     source: "the body",
-    option: (name, value) => (value === undefined ? `?${name}` : `?${name}=${encodeURIComponent(value)}`),
-    howToRead: format => (format === "jsonLines" ? howToSend(format) : `${howToSend(format)}, without ?key or ?as`),
+    option: (name, value) =>
+      `?${name === "key" ? "key-field" : name}${value === undefined ? "" : `=${encodeURIComponent(value)}`}`,
+    howToRead: format =>
+      format === "jsonLines" ? howToSend(format) : `${howToSend(format)}, without ?key-field or ?as`,
     howToConvert: (command, output) =>
       `Convert it, then send ${output} as ${output === "OUT.arrow" ? ARROW_FILE : JSON_LINES}: ${command}`,
     onExpand(bytes) {
@@ -141,7 +145,7 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
 function notOneEntry(warning?: string): HttpError {
   const needed = `a JSON array, Arrow, or JSON Lines sent as ${JSON_LINES}`;
   return badRequest(
-    `this PUT cannot change one entry: that needs an existing map or set, and ?key=KEY without ?replace or options for records. Records must be ${needed}${warning === undefined ? "" : `; ${warning}`}`,
+    `this PUT cannot change one entry: that needs an existing map or set, and ?entry=KEY. Records must be ${needed}${warning === undefined ? "" : `; ${warning}`}`,
   );
 }
 

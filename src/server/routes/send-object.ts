@@ -9,6 +9,7 @@ import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
+import { entryKeys } from "../http/query.ts";
 import { type Body, bodyOf } from "../http/response-formats.ts";
 import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
@@ -34,7 +35,7 @@ interface MissingPart {
   readonly part: string;
 }
 
-/** Sends an object, or its entry for `?key`, in the client's preferred format. Small objects are sent synchronously. */
+/** Sends an object, or its entry for `?entry`, in the client's preferred format. Small objects are sent synchronously. */
 export function sendObject(
   call: ServerCall,
   store: Store,
@@ -56,7 +57,7 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
   };
   let body: Body | Promise<Body>;
   try {
-    body = bodyOf(entryAt(leased.lease.value, call.query.getAll("key")), call.request.headers.accept);
+    body = bodyOf(entryAt(leased.lease.value, entryKeys(call.query)), call.request.headers.accept);
   } catch (error) {
     return fail(error);
   }
@@ -71,7 +72,7 @@ function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void
   const { bodies } = call.context;
   let hasViews = false;
   try {
-    const etag = etagOf(ref, body, lease.buffers, call.query.getAll("key"));
+    const etag = etagOf(ref, body, lease.buffers, entryKeys(call.query));
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
     if (bytesIn(pieces) > SMALL_BODY_BYTES) bodies.cacheTag(keyOf(call, store, ref), etag);
     if (sendNotModified(call, ref, etag)) return undefined;
@@ -133,7 +134,7 @@ function leaseOf(store: Store, text: string): Leased | MissingPart {
 
 /** Returns the key under which a response body is shared. Responses with the same key have the same body. */
 function keyOf({ request, query }: ServerCall, store: Store, ref: ObjectRef): string {
-  return `${store.name}/${idText(ref)}/${JSON.stringify(query.getAll("key"))}/${request.headers.accept ?? "*/*"}`;
+  return `${store.name}/${idText(ref)}/${JSON.stringify(entryKeys(query))}/${request.headers.accept ?? "*/*"}`;
 }
 
 /** Sends 304 if the client's copy is current, and returns whether it did. @throws HttpError if If-Match fails */

@@ -77,7 +77,7 @@ function valueSection({ store, query, signal }: ViewContext, { ref }: ObjectRow,
   const entryOf = async (key: string) => {
     try {
       // Use the ref, so that the entry is of the version that the page describes.
-      const { value } = await get<ObjectDetails>(storePath(store, "preview", { name: ref, key }), signal);
+      const { value } = await get<ObjectDetails>(storePath(store, "preview", { name: ref, entry: key }), signal);
       return valueElements(store, value);
     } catch (error) {
       const isGone =

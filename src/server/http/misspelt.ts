@@ -1,0 +1,37 @@
+import { isTypo } from "../../base/option-names.ts";
+import { badRequest, type HttpError } from "./http-error.ts";
+import type { RouteMatch } from "./router.ts";
+
+/** What other APIs call a parameter that selects a part. Ignoring one would apply the request to the whole. */
+const SELECTOR =
+  /^(key.*|entr.*|(k|id|name|field|member|item|element|record|row|path|prefix|filter|where|only|state|offset|limit|count)s?|index|property)$/;
+
+/** Typos of these are refused on every route, because a client may take any of them for a request about one entry. */
+const ENTRY_NAMES = ["key", "keys", "entry", "entries", "field"];
+
+/**
+ * Returns the error for a query parameter that the route would ignore, although the client seems to rely on it. Others,
+ * such as cache busters and trace IDs, are allowed.
+ */
+export function misspeltParameter<Context>({ route, path, query }: RouteMatch<Context>): HttpError | undefined {
+  const known = route.query?.map(({ name }) => name) ?? [];
+  for (const [name, value] of query) {
+    if (known.includes(name) || value === path[name] || !looksIntended(name, known)) continue;
+    const accepted = known.length === 0 ? "it has none" : `it accepts ?${known.join(", ?")}`;
+    return badRequest(
+      `this request has no parameter ${JSON.stringify(name)}, so nothing was changed: ${accepted}. Correct or remove it`,
+    );
+  }
+  return undefined;
+}
+
+function looksIntended(name: string, known: readonly string[]): boolean {
+  // `amp;` is what remains of an `&` that was escaped for HTML.
+  const words = name.replace(/^amp;/, "").match(/[A-Z]?[a-z]+|[A-Z]+|\d{3,}/g) ?? [];
+  const [whole, first] = [words.join("").toLowerCase(), words[0]?.toLowerCase() ?? ""];
+  // A shorter first word could be the beginning of a random string.
+  const isPrefixed = first.length > 2 && (SELECTOR.test(first) || known.includes(first));
+  const stems = [whole, whole.replace(/(.)\1/g, "$1")];
+  const isNear = (ours: string) => stems.some(stem => isTypo(stem, ours.replace("-", "")));
+  return isPrefixed || SELECTOR.test(whole) || [...known, ...ENTRY_NAMES].some(isNear);
+}
