@@ -1,8 +1,11 @@
 import { expect, test } from "bun:test";
 import { copyFileSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
+import { PROTOCOL_HEADER, TASK_PROTOCOL } from "../../src/tasks/protocol/messages.ts";
 import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
+import { until } from "../support/until.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
 const TOKENS = ["a-token-of-this-test", "another-token-of-this-test"] as const;
@@ -65,6 +68,52 @@ test.skipIf(withoutOpenssl)(
   },
   60_000,
 );
+
+test("SIGHUP closes the open requests that a token no longer permits, and no others", async () => {
+  using folder = new TestFolder();
+  const file = join(folder.path, "tokens");
+  const names = ["removed", "narrowed", "kept"] as const;
+  const tokenOf = (name: string) => `${name}-token-of-this-test`;
+  writeFileSync(file, names.map(name => `write ${tokenOf(name)}\n`).join(""), { mode: 0o600 });
+  const tcp = ["--listen", "127.0.0.1:0", "--token-file", file];
+  await using server = await ServeProcess.start(folder.path, ["--capacity", "32MiB", "--workers", "1", ...tcp]);
+  using store = Store.open("main", { directory: folder.path });
+  const port = Number(/127\.0\.0\.1:(\d+)/.exec(server.log)![1]);
+  /** Resolves once the server has authorized the request, which its first response or 100 Continue shows. */
+  const open = async (name: string, method: string, path: string, ...headers: string[]) => {
+    const socket = connect(port, "127.0.0.1").on("error", () => {});
+    const state = { socket, text: "", closed: new Promise(resolve => socket.once("close", resolve)) };
+    socket.on("data", part => (state.text += part));
+    const head = [`${method} /v1/stores/main/${path} HTTP/1.1`, "host: localhost", ...headers];
+    socket.write(`${head.join("\r\n")}\r\nauthorization: Bearer ${tokenOf(name)}\r\n\r\n`);
+    await until(() => state.text !== "");
+    expect(state.text).toMatch(/^HTTP.1.1 (100|101|200)/);
+    return state;
+  };
+  const [CONTINUE, protocol] = ["expect: 100-continue", `${PROTOCOL_HEADER}: ${TASK_PROTOCOL}`];
+  const openAll = async (name: string) => ({
+    reads: [await open(name, "GET", "events"), await open(name, "GET", "objects/late?wait=1h", CONTINUE)],
+    writes: [
+      await open(name, "PUT", `objects/${name}`, CONTINUE, "content-length: 2"),
+      await open(name, "POST", "tasks", protocol, "connection: upgrade", "upgrade: plasmid-rpc"),
+      await open(name, "POST", "tasks", protocol, "content-length: 1000000"),
+    ],
+  });
+  const [removed, narrowed, kept] = [await openAll("removed"), await openAll("narrowed"), await openAll("kept")];
+
+  writeFileSync(file, `read ${tokenOf("narrowed")}\nwrite ${tokenOf("kept")}\n`);
+  server.child.kill("SIGHUP");
+  await Promise.all([...removed.reads, ...removed.writes, ...narrowed.writes].map(({ closed }) => closed));
+  store.put("late value", { name: "late", pin: true });
+  kept.writes[0]!.socket.write("ok");
+  await until(() => [...narrowed.reads, ...kept.reads].every(({ text }) => text.includes("late")));
+  await until(() => kept.writes[0]!.text.includes("201 Created"));
+  expect(kept.writes.map(({ socket }) => socket.destroyed)).toEqual([false, false, false]);
+  expect(names.map(name => store.contains(name))).toEqual([false, false, true]);
+  await server.logged(" reloaded");
+  expect(server.log).not.toContain("failed");
+  for (const { socket } of [...narrowed.reads, ...kept.reads, ...kept.writes]) socket.destroy();
+}, 60_000);
 
 test("SIGHUP applies new options from the configuration file, and the log names those that need a restart", async () => {
   using folder = new TestFolder();

@@ -7,7 +7,7 @@ import { createSecureContext } from "node:tls";
 import { routeUpgrades } from "../rpc/accept.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { postponeBody } from "./http/body.ts";
-import { type Guard, hostsOf } from "./http/guard.ts";
+import { closeRevoked, type Guard, hostsOf } from "./http/guard.ts";
 import { watchIdle } from "./http/idle-watch.ts";
 import { Tokens } from "./http/tokens.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
@@ -17,8 +17,12 @@ import { OccupiedError, SettingsError } from "./settings/settings-error.ts";
 export interface Listener {
   /** Display form: `unix:/path` or a URL. */
   readonly address: string;
-  /** Reloads the tokens, certificate and allowed hosts. @throws (rejects) SettingsError, leaving the old ones in use */
-  reload(allowHost: readonly string[]): Promise<void>;
+  /**
+   * Reloads the tokens, certificate and allowed hosts. Returns the changes that need a restart.
+   *
+   * @throws (rejects) SettingsError, leaving the old ones in use
+   */
+  reload(allowHost: readonly string[]): Promise<string[]>;
   /** Closes all connections and removes the socket file. */
   close(): void;
 }
@@ -61,7 +65,7 @@ export async function listenOnSocket(settings: ServeSettings, handle: Handle): P
     end();
     rmSync(path, { force: true });
   };
-  return { address: `unix:${path}`, reload: async () => {}, close };
+  return { address: `unix:${path}`, reload: async () => [], close };
 }
 
 /** Listens on TCP. @throws SettingsError without a token file, or for a non-loopback address without TLS */
@@ -76,7 +80,8 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
   }
   const advertised = settings.advertise === undefined ? [] : [new URL(`http://${settings.advertise}`).hostname];
   const hosts = (allowed: readonly string[]) => hostsOf(host, [...allowed, ...advertised]);
-  const guard: Guard = { tokens: new Tokens(tokenFile!), hosts: hosts(allowHost) };
+  const guard: Guard = { tokens: new Tokens(tokenFile!), hosts: hosts(allowHost), granted: new Map() };
+  const { nodeSecret } = guard.tokens!;
   const options = { maxHeaderSize: MAX_HEADER_BYTES };
   const read = () => (tlsCert === undefined ? undefined : certificateOf(tlsCert, tlsKey!));
   const open = async (port: number, certificate = read()) => {
@@ -101,8 +106,12 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
     const tokens = new Tokens(tokenFile!);
     const certificate = read();
     Object.assign(guard, { tokens, hosts: hosts(allowed) });
+    closeRevoked(guard);
+    // The secret may be a write token that has just been removed, and still lets its holder act as a node.
+    const needRestart = settings.cluster !== undefined && tokens.nodeSecret !== nodeSecret ? ["node secret"] : [];
     const { server, end } = current;
-    if (certificate === undefined || (server.listening && isSame(certificate, current.certificate!))) return;
+    if (certificate === undefined || (server.listening && isSame(certificate, current.certificate!)))
+      return needRestart;
     // Bun cannot change the certificate of a listening server, so replace the server.
     old.add(end);
     server.once("close", () => {
@@ -111,6 +120,7 @@ export async function listenOnTcp(settings: ServeSettings & { listen: string }, 
     });
     server.close();
     current = await open(port, certificate);
+    return needRestart;
   };
   const close = () => {
     for (const end of [...old, current.end]) end();

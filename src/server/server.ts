@@ -9,7 +9,7 @@ import type { ServerContext, ServerRoute } from "./context.ts";
 import { EventFeeds } from "./event-feeds.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { sendContinue } from "./http/body.ts";
-import { checkAccess, checkSender, type Guard } from "./http/guard.ts";
+import { authorize, checkSender, type Guard } from "./http/guard.ts";
 import { httpErrorOf, stoppingError } from "./http/http-error.ts";
 import { checkFraming, normalizeTarget, stripBasePath } from "./http/message.ts";
 import { misspeltParameter } from "./http/misspelt.ts";
@@ -138,16 +138,17 @@ export class PlasmidServer {
   }
 
   /**
-   * Reloads the tokens, certificate and reloadable settings without interrupting requests. Returns the changed settings
-   * that need a restart.
+   * Reloads the tokens, certificate and reloadable settings, and closes the requests of revoked tokens. Returns the
+   * changed settings that need a restart.
    *
    * @throws (rejects) SettingsError, leaving everything unchanged
    */
   async reload(next: ServeSettings): Promise<string[]> {
     if (this.#stopping.signal.aborted) return [];
     const { settings, housekeeping } = this.#context;
-    for (const listener of this.#listeners) await listener.reload(next.allowHost);
-    const needRestart = applyReloadable(settings, next);
+    const needRestart: string[] = [];
+    for (const listener of this.#listeners) needRestart.push(...(await listener.reload(next.allowHost)));
+    needRestart.push(...applyReloadable(settings, next));
     housekeeping.reload();
     return needRestart;
   }
@@ -203,7 +204,7 @@ export class PlasmidServer {
         const match = this.#router.find(request);
         const { route, path, query } = match;
         if (route.access !== null) {
-          checkAccess(request, guard, route.access);
+          authorize(response, guard, route.access, route.isEndless);
           if (this.#stopping.signal.aborted) throw stoppingError();
         }
         store = path.store;

@@ -1,4 +1,4 @@
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { isIP } from "node:net";
 import { canonicalHost } from "../settings/address.ts";
 import { HttpError } from "./http-error.ts";
@@ -9,6 +9,13 @@ export interface Guard {
   tokens?: Tokens;
   /** Allowed Host header names; undefined on a Unix socket. */
   hosts?: ReadonlySet<string>;
+  /** The open requests that a token has authorized. Set together with `tokens`. */
+  granted?: Map<ServerResponse, Grant>;
+}
+
+interface Grant {
+  needed: Access;
+  isEndless: boolean;
 }
 
 const LOOPBACK = ["localhost", "127.0.0.1", "[::1]"];
@@ -53,8 +60,29 @@ export function checkSender({ headers, url }: IncomingMessage, { hosts }: Guard)
   }
 }
 
+/** Checks a request's token, and remembers the request for `closeRevoked`. @throws HttpError */
+export function authorize(response: ServerResponse, guard: Guard, needed: Access, isEndless = false): void {
+  checkAccess(response.req, guard, needed);
+  const { granted } = guard;
+  if (granted === undefined) return;
+  granted.set(response, { needed, isEndless });
+  response.once("close", () => granted.delete(response));
+}
+
+/** Closes the open requests that the current tokens would refuse. A finite response that has begun may finish. */
+export function closeRevoked(guard: Guard): void {
+  for (const [response, { needed, isEndless }] of guard.granted ?? []) {
+    if (response.headersSent && !isEndless) continue;
+    try {
+      checkAccess(response.req, guard, needed);
+    } catch {
+      response.destroy();
+    }
+  }
+}
+
 /** @throws HttpError unless the request's token grants the `needed` access */
-export function checkAccess({ headers }: IncomingMessage, { tokens }: Guard, needed: Access): void {
+function checkAccess({ headers }: IncomingMessage, { tokens }: Guard, needed: Access): void {
   if (tokens === undefined) return;
   const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "")?.[1];
   const access = token === undefined ? undefined : tokens.accessOf(token);

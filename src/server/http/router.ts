@@ -16,6 +16,8 @@ export interface Route<Context> {
   about: string;
   /** Required access; null if no token is needed. */
   access: Access | null;
+  /** Whether the response continues until the client closes it. */
+  isEndless?: boolean;
   query?: readonly Parameter[];
   headers?: readonly Parameter[];
   /** For a route with write access: whether a request can neither delete nor replace anything. Default: it can. */

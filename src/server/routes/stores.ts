@@ -71,6 +71,7 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
     about:
       "Streams the store's events as server-sent events, resuming from Last-Event-ID if given. Missed events are reported as one `gap`.",
     access: "read",
+    isEndless: true,
     gives: ["text/event-stream"],
     answers: { 200: "the events, until the client closes" },
     handle: sendEvents,

@@ -16,6 +16,7 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
     path: "/v1/stores/{store}/tasks",
     about: "Accepts a client's task requests, one JSON message per line, until it closes the connection.",
     access: "write",
+    isEndless: true,
     accepts: ["application/x-ndjson"],
     gives: ["application/x-ndjson"],
     answers: {
