@@ -1,6 +1,7 @@
 /** Tasks for the tests of the server's record of recent tasks. */
 import { existsSync } from "node:fs";
-import { task } from "../tasks/package.ts";
+import { writeAll } from "../../src/base/write-all.ts";
+import { actor, task } from "../tasks/package.ts";
 
 /** Prints its lines, the last one as a warning. Then it waits for a time or for a file, and throws if `error` is set. */
 export const chatty = task(import.meta, "chatty", async (lines: string[], error?: string, wait?: number | string) => {
@@ -9,3 +10,20 @@ export const chatty = task(import.meta, "chatty", async (lines: string[], error?
   while (typeof wait === "string" && !existsSync(wait)) await Bun.sleep(1);
   if (error !== undefined) throw new RangeError(error);
 });
+
+/** Prints without the console, as native code or a subprocess does. */
+function write(fd: number, text: string): void {
+  writeAll(fd, Buffer.from(text));
+}
+
+export const writeRaw = task(import.meta, "writeRaw", write);
+
+export const RawWriter = actor(
+  import.meta,
+  "RawWriter",
+  class {
+    write(fd: number, text: string): void {
+      write(fd, text);
+    }
+  },
+);

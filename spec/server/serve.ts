@@ -51,7 +51,7 @@ export class ServeProcess implements AsyncDisposable {
     env: Env,
   ): Promise<ServeProcess> {
     const server = new ServeProcess(program, directory, args, env);
-    await server.logged(" ready ");
+    await server.logged(args.includes("json") ? '"event":"ready"' : " ready ");
     return server;
   }
 

@@ -15,8 +15,10 @@ export interface SpawnOptions {
   readonly cwd?: string;
   readonly argv0?: string;
   readonly env: Record<string, string | undefined>;
-  /** The socket for the child's stderr, which the call closes. The child has no input, and shares this process's stdout. */
+  /** The socket for the child's stderr, which the call closes. The child has no input. */
   readonly stderr: number;
+  /** Like `stderr`, but only for a server, and so only on Bun. Default: the child shares this process's stdout. */
+  readonly stdout?: number | undefined;
   /** The child's descriptors from 3 on. */
   readonly descriptors: readonly number[];
   ipc(message: object): void;
@@ -24,9 +26,10 @@ export interface SpawnOptions {
 }
 
 /** In a process group of its own, the child does not get the terminal's Ctrl-C, and can be killed with its subprocesses. */
-export function spawnWithIpc(command: string[], { stderr, descriptors, ...options }: SpawnOptions): Subprocess {
+export function spawnWithIpc(command: string[], { stdout, stderr, descriptors, ...options }: SpawnOptions): Subprocess {
   using _stderr = { [Symbol.dispose]: () => closeSync(stderr) };
-  const stdio = ["ignore", "inherit", stderr, ...descriptors] as ["ignore", "inherit", number];
+  using _stdout = stdout === undefined ? undefined : { [Symbol.dispose]: () => closeSync(stdout) };
+  const stdio = ["ignore", stdout ?? "inherit", stderr, ...descriptors] as ["ignore", "inherit", number];
   return Bun.spawn(command, { ...options, detached: true, stdio, serialization: "json" });
 }
 
@@ -40,12 +43,15 @@ export interface DescriptorReader {
   cancel(): void;
 }
 
-/** Reads a socket until it ends, then closes it. `onClose` is called before the descriptor can be reused. */
-export function readToEnd(fd: number, onData: (part: Uint8Array) => void, onClose: () => void): DescriptorReader {
+/**
+ * Reads a socket until it ends, then closes it. `onClose` is called before the descriptor can be reused. While the writer
+ * keeps the socket full, Bun does not return to the event loop, unless `onData` returns a promise that does.
+ */
+export function readToEnd(fd: number, onData: (part: Uint8Array) => unknown, onClose: () => void): DescriptorReader {
   const reader = Bun.file(fd).stream().getReader();
   const copy = async () => {
     try {
-      for (let part = await reader.read(); !part.done; part = await reader.read()) onData(part.value);
+      for (let part = await reader.read(); !part.done; part = await reader.read()) await onData(part.value);
     } finally {
       onClose();
       closeSync(fd);

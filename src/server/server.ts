@@ -83,7 +83,7 @@ export class PlasmidServer {
       settings,
       log,
       stores,
-      tasks: tasksOf(stores, settings),
+      tasks: tasksOf(stores, settings, log),
       stalls: new StallWatch(settings.stallTimeout),
       bodies: new Bodies(),
       feeds: new EventFeeds(),
@@ -239,9 +239,9 @@ function checkBasePath(basePath: string, routes: readonly ServerRoute[]): void {
     throw new SettingsError(`base-path is "${basePath}", but the server uses /${first} itself: choose another prefix`);
 }
 
-function tasksOf(stores: ServedStores, settings: ServeSettings): ServedTasks {
+function tasksOf(stores: ServedStores, settings: ServeSettings, log: Log): ServedTasks {
   try {
-    return new ServedTasks(stores, settings);
+    return new ServedTasks(stores, settings, log);
   } catch (error) {
     stores.removeCreated();
     stores.close();

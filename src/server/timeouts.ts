@@ -66,3 +66,6 @@ export const CANCEL_WAIT_MS = 5000;
 
 /** How long a request to stop an actor waits for the node that has its name. */
 export const ACTOR_SEARCH_TIMEOUT_MS = 5000;
+
+/** How long a server that has stopped waits for the reader of its log. */
+export const LOG_DRAIN_TIMEOUT_MS = 5000;

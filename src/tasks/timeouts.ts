@@ -26,6 +26,9 @@ export const WORKER_EXIT_TIMEOUT_MS = 1000;
 /** How long a host waits for the end of an exited worker's stderr, which a detached subprocess may keep open. */
 export const STDERR_DRAIN_TIMEOUT_MS = 100;
 
+/** How long a server waits for the end of a line that a worker has begun, before it logs what it has. */
+export const PARTIAL_LINE_MS = 1000;
+
 // Starting the workers of a bundle
 
 /** Beyond `timeouts.bundleStartMs`, a worker gets this many times as long to start as its host took. */

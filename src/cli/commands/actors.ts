@@ -1,6 +1,7 @@
+import { printable } from "../../base/printable.ts";
 import type { StoppedActor } from "../../server/routes/stop-work.ts";
 import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { printableTable } from "../shared/text.ts";
 
 interface Options extends TaskOptions {

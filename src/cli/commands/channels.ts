@@ -1,3 +1,4 @@
+import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import type { Channel, MessageInfo } from "../../channel/index.ts";
 import { MESSAGE_STATES } from "../../channel/peek.ts";
@@ -12,7 +13,7 @@ import { toJson } from "../../formats/to-json.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { count, Failure, UsageError } from "../shared/command.ts";
 import { withDecoded } from "../shared/decode.ts";
-import { explainEmpty, heading, jsonText, print, printable, printJson } from "../shared/output.ts";
+import { explainEmpty, heading, jsonText, print, printJson } from "../shared/output.ts";
 import { readableLine } from "../shared/readable.ts";
 import { AS_IS, type StoreOptions, storeCommand, storeNameOf } from "../shared/store-options.ts";
 import { counted, formatAge } from "../shared/text.ts";

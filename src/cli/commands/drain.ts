@@ -1,4 +1,5 @@
 import { now } from "../../base/clock.ts";
+import { printable } from "../../base/printable.ts";
 import { ProgressLine } from "../../base/progress-line.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
@@ -7,7 +8,7 @@ import type { LocalServer } from "../../store/cluster-client/local-server.ts";
 import { type ClusterOptions, clusterCommand, serverOf } from "../shared/cluster-server.ts";
 import { Failure, time } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printable, printJson, writeError } from "../shared/output.ts";
+import { print, printJson, writeError } from "../shared/output.ts";
 import { counted } from "../shared/text.ts";
 
 const PATH = "/v1/cluster/drain";

@@ -1,9 +1,10 @@
 import { CorruptError, type DamagedObject } from "../../base/errors.ts";
+import { printable } from "../../base/printable.ts";
 import { maintenanceOf } from "../../store/access.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, STORE_OPTION } from "../shared/command.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { type StoreOptions, storeNameOf, storeNamesOf, withEachStore } from "../shared/store-options.ts";
 import { counted } from "../shared/text.ts";
 

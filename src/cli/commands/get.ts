@@ -1,4 +1,5 @@
 import { BadNameError, NotSealedError } from "../../base/errors.ts";
+import { printable, printableLines } from "../../base/printable.ts";
 import { DecodeError } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../formats/arrow.ts";
 import { isCollection } from "../../formats/collections.ts";
@@ -26,7 +27,7 @@ import { withDecoded } from "../shared/decode.ts";
 import { extensionOf, type FileFormat, formatOfFile, plainBytes } from "../shared/file-extensions.ts";
 import { writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printable, printableLines, report } from "../shared/output.ts";
+import { print, report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
 import { readable } from "../shared/readable.ts";
 import { openEncoded, type StoreOptions } from "../shared/store-options.ts";

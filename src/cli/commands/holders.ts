@@ -1,9 +1,10 @@
+import { printable } from "../../base/printable.ts";
 import { isThisProcess, type ProcessId } from "../../base/process-id.ts";
 import { processCommand } from "../../base/procfs.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand, targetOf } from "../shared/store-options.ts";
 import { formatAge, namespaceNote } from "../shared/text.ts";
 

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { printable } from "../../base/printable.ts";
 import { grouped, treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
@@ -11,7 +12,7 @@ import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
 import { useCommandFor } from "../shared/files.ts";
-import { jsonText, print, printable, report } from "../shared/output.ts";
+import { jsonText, print, report } from "../shared/output.ts";
 import { readableLine } from "../shared/readable.ts";
 
 interface Options {

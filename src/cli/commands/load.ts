@@ -1,5 +1,6 @@
 import { statSync } from "node:fs";
 import { CapacityError, NameTakenError, SpillOptionsError, StoreNotFoundError } from "../../base/errors.ts";
+import { printable } from "../../base/printable.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { loadCacheState } from "../../cache/saved-state.ts";
 import { explainFormat } from "../../formats/file-formats.ts";
@@ -14,7 +15,7 @@ import type { StoreHeader } from "../../transfer/save-format.ts";
 import { collect, command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { print, printable, printJson, report } from "../shared/output.ts";
+import { print, printJson, report } from "../shared/output.ts";
 import { showSnapshotProgress } from "../shared/progress.ts";
 import { AS_IS, type StoreOptions } from "../shared/store-options.ts";
 import { contentsText } from "../shared/text.ts";

@@ -1,3 +1,4 @@
+import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { parseEntryName } from "../../cache/names.ts";
@@ -8,7 +9,7 @@ import { type ObjectInfo, patternsOf, type Scan } from "../../store/admin/object
 import { Store } from "../../store/store.ts";
 import { type CacheOptions, isAboutKeys, NAMESPACE_OPTION, withCacheStore } from "../shared/cache-key.ts";
 import { count, UsageError } from "../shared/command.ts";
-import { explainEmpty, heading, jsonText, printable, printLines } from "../shared/output.ts";
+import { explainEmpty, heading, jsonText, printLines } from "../shared/output.ts";
 import { noStores, openStore, type StoreOptions, storeCommand, withEachStore } from "../shared/store-options.ts";
 import { counted, formatAge, keyLabel, objectLabel } from "../shared/text.ts";
 

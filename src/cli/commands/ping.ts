@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { now, timeoutSignal } from "../../base/clock.ts";
 import { hidePassword } from "../../base/hide-password.ts";
+import { printable } from "../../base/printable.ts";
 import { decodeText } from "../../base/text-file.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import {
@@ -13,7 +14,7 @@ import {
   time,
   UsageError,
 } from "../shared/command.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 
 interface Options extends CommonOptions {
   socket?: string;

@@ -1,6 +1,7 @@
+import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { Store } from "../../store/store.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
 export const resize = storeCommand("resize", {

@@ -1,9 +1,10 @@
+import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { saveFile, writeSnapshot } from "../../snapshot/save.ts";
 import { openMessages } from "../../store/store.ts";
 import { isStream, writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
-import { jsonText, printable } from "../shared/output.ts";
+import { jsonText } from "../shared/output.ts";
 import { showSnapshotProgress } from "../shared/progress.ts";
 import { AS_IS, parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 import { contentsText } from "../shared/text.ts";

@@ -1,3 +1,5 @@
+import { startTimeout } from "../../base/clock.ts";
+import { printableLines } from "../../base/printable.ts";
 import { Log } from "../../server/log.ts";
 import { PlasmidServer } from "../../server/server.ts";
 import { keyOf, SETTINGS, type Setting } from "../../server/settings/list.ts";
@@ -11,9 +13,10 @@ import {
 } from "../../server/settings/resolve.ts";
 import { OccupiedError, SettingsError } from "../../server/settings/settings-error.ts";
 import { Supervisor } from "../../server/supervisor.ts";
+import { LOG_DRAIN_TIMEOUT_MS } from "../../server/timeouts.ts";
 import { VERSION_INFO } from "../../server/version.ts";
 import { collect, command, Failure, UsageError } from "../shared/command.ts";
-import { printableLines, printJson, write, writeError } from "../shared/output.ts";
+import { printJson, sanitized, write } from "../shared/output.ts";
 
 export const serve = command("serve", {
   usage: "NAME...",
@@ -65,9 +68,11 @@ function aboutOf({ about, defaultValue }: Setting): string {
 
 /** Starts the server, and resolves once a signal has stopped it. `read` reloads the settings. */
 async function run(settings: ServeSettings, read: () => ServeSettings): Promise<void> {
-  const log = new Log(settings.log, writeError);
+  const log = new Log(settings.log, (text, stream, onWritten) => process[stream].write(sanitized(text), onWritten));
   // Without a listener, writing to a closed log pipe would set the exit code to 1.
-  process.stderr.on("error", () => {});
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
+  // The runtime's own listener would print lines that are not in the log's format.
+  process.removeAllListeners("warning").on("warning", ({ message }) => log.write("warning", { reason: message }));
   const signal = Promise.withResolvers<string>();
   // Use `once`, so that sending the same signal again kills the process immediately.
   for (const name of ["SIGTERM", "SIGINT"] as const) process.once(name, () => signal.resolve(name));
@@ -95,4 +100,6 @@ async function run(settings: ServeSettings, read: () => ServeSettings): Promise<
   supervisor.stopping();
   await server.stop();
   log.write("stopped");
+  // Output that nobody reads would keep the process alive.
+  if (log.hasBacklog) startTimeout(() => process.exit(), LOG_DRAIN_TIMEOUT_MS).unref();
 }

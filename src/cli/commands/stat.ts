@@ -1,6 +1,7 @@
+import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";
 
 const BYTES = new Set<keyof StoreStats>([

@@ -1,7 +1,8 @@
 import { isAbsolute } from "node:path";
+import { printable } from "../../base/printable.ts";
 import { sweepStores } from "../../store/admin/sweep.ts";
 import { type CommonOptions, collect, command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 
 interface Options extends CommonOptions {
   spill?: string[];

@@ -1,8 +1,9 @@
+import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import type { CancelledTask } from "../../server/routes/stop-work.ts";
 import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { count, UsageError } from "../shared/command.ts";
-import { print, printable, printJson } from "../shared/output.ts";
+import { print, printJson } from "../shared/output.ts";
 import { formatAge, printableTable } from "../shared/text.ts";
 
 interface Options extends TaskOptions {

@@ -1,3 +1,4 @@
+import { printable } from "../../base/printable.ts";
 import { isThisProcess, pidLabel, processKey } from "../../base/process-id.ts";
 import { pause } from "../../base/race.ts";
 import { formatBytes } from "../../base/size-text.ts";
@@ -11,7 +12,7 @@ import { Store } from "../../store/store.ts";
 import { formatNodes, serverOf } from "../shared/cluster-server.ts";
 import { command, DIRECTORY_OPTION, JSON_OPTION, time, UsageError } from "../shared/command.ts";
 import { untilInterrupted } from "../shared/interrupt.ts";
-import { explainEmpty, heading, jsonText, print, printable } from "../shared/output.ts";
+import { explainEmpty, heading, jsonText, print } from "../shared/output.ts";
 import { Screen } from "../shared/screen.ts";
 import { noStores, type StoreOptions, storeNamesOf, withEachStore } from "../shared/store-options.ts";
 import { counted, formatAge, namespaceNote, printableTable } from "../shared/text.ts";

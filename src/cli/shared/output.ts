@@ -1,6 +1,7 @@
 import { styleText } from "node:util";
 import { messageFor } from "../../base/advice.ts";
 import { hideRedisPassword } from "../../base/hide-password.ts";
+import { printable, printableLines } from "../../base/printable.ts";
 import { STDOUT, writeAll } from "../../base/write-all.ts";
 
 /** Writes to standard output synchronously, so nothing is lost on exit. */
@@ -63,24 +64,6 @@ export function writeError(text: string): void {
 export function sanitized(text: string): string {
   const hide = (text: string, argument: string) => text.replaceAll(argument, () => hideRedisPassword(argument));
   return printableLines(process.argv.reduce(hide, text));
-}
-
-/** Control and bidirectional formatting characters, with which an untrusted name could manipulate the terminal. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose
-const CONTROLS = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
-
-const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-
-/** Escapes control characters, including line breaks, in the form `\u001b`. */
-export function printable(text: string): string {
-  return text.replace(CONTROLS, escaped);
-}
-
-/** Like `printable`, but preserves line breaks and tabs. */
-export function printableLines(text: string): string {
-  return text.replace(CONTROLS, character =>
-    character === "\n" || character === "\t" ? character : escaped(character),
-  );
 }
 
 /** Serializes to JSON with all control characters escaped, so that it is safe to print on a terminal. */

@@ -1,8 +1,8 @@
 import { now, startInterval } from "../../base/clock.ts";
+import { printable } from "../../base/printable.ts";
 import { ProgressLine } from "../../base/progress-line.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import type { SnapshotProgress } from "../../snapshot/options.ts";
-import { printable } from "./output.ts";
 
 /** Delay before progress is shown, so that quick commands print nothing. */
 const QUIET_MS = 500;

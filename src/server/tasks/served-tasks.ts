@@ -58,7 +58,7 @@ export class ServedTasks {
    *
    * @throws SettingsError if a module directory is missing or contains an incompatible copy of this package
    */
-  constructor(stores: ServedStores, settings: ServeSettings) {
+  constructor(stores: ServedStores, settings: ServeSettings, log: Log) {
     const { workers, modules, allowCode, directory, cluster, resources, workerTasks, workerMemory } = settings;
     this.#stores = stores;
     this.#scaleUpMs = settings.scaleUpWait * 1000;
@@ -75,6 +75,7 @@ export class ServedTasks {
       maxMemory: workerMemory,
       code: allowCode,
       forwardsLines: true,
+      onOutput: log.relay.bind(log),
       ownsResults: true,
     };
     for (const name of stores.names) {

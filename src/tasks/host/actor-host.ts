@@ -238,14 +238,10 @@ export class ActorHost {
   #start(made: ObjectRef, isRestart: boolean): ActorProcess {
     const onMessage = (message: FromWorker) => this.#receive(message, child);
     const onExit = () => gateOf(this.#store).run(store => this.#onExit(store, child));
-    const { program, open, code, inlineStore } = this.#workers;
+    const { program, open, code, inlineStore, onOutput } = this.#workers;
     const child: ActorProcess = isInProcess()
       ? new InlineActor(inlineStore!, onMessage, onExit)
-      : new Child(program, { forwardsLines: open.forwardsLines, directory: open.directory }).open(
-          open,
-          onMessage,
-          onExit,
-        );
+      : new Child(program, { onOutput, directory: open.directory }).open(open, onMessage, onExit);
     const { args, restarts: _, detached, ...settings } = this.#settings;
     settings.module = code?.rules.successorOf(settings.module) ?? settings.module;
     // A restart loads the current files. A bundle from another node has no files here to compare it with.

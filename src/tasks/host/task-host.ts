@@ -12,6 +12,7 @@ import type { ActorId } from "../client/actor-proxy.ts";
 import type { Progress } from "../client/progress.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
+import type { OutputListener } from "../process/output-relay.ts";
 import { hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import {
@@ -45,6 +46,8 @@ export interface HostOptions extends SchedulerOptions {
   readonly served?: ServedCode;
   /** Whether workers forward their console output to clients. Default: false. */
   readonly forwardsLines?: boolean;
+  /** See `WorkerSettings`. */
+  readonly onOutput?: OutputListener;
   /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
   readonly ownsResults?: boolean;
   /** Whether the host is a cluster node. Default: false. */
@@ -163,6 +166,7 @@ export class TaskHost {
         ...this.welcome,
       },
       inlineStore,
+      onOutput: options.onOutput,
       code: served,
       get program() {
         return served?.program;
@@ -187,6 +191,7 @@ export class TaskHost {
       onAllowance: (owner, count) => this.onAllowance(owner, count),
       onFetchError: (job, error) => this.clients.onFetchError(job, error),
       versions: served && {
+        onOutput: options.onOutput,
         code: served,
         setVersion: (call, version) => this.setVersion(call, version),
         onLacksCode: job => this.placement!.onLacksCode(job),

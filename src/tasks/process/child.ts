@@ -22,7 +22,7 @@ import {
 import { createSharedFile } from "../protocol/shared-file.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
 import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
-import { flushRelays, StderrRelay } from "./stderr-relay.ts";
+import { flushRelays, type OutputListener, OutputRelay } from "./output-relay.ts";
 import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
 /** For a store that a pool creates. Each worker and each actor is one client. */
@@ -50,6 +50,8 @@ export interface WorkerSettings {
   readonly inlineStore?: Store | undefined;
   /** Default: this package's worker script or bundle, with the command-line arguments of this process. */
   readonly program?: WorkerProgram | undefined;
+  /** Receives the stdout and stderr of workers and actors. Default: they go to those of this process, unchanged. */
+  readonly onOutput?: OutputListener | undefined;
 }
 
 const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");
@@ -167,7 +169,7 @@ function isAlive(pid: number): boolean {
 const THREAD_COUNT_FIELD = 16;
 
 interface ChildOptions {
-  readonly forwardsLines?: boolean | undefined;
+  readonly onOutput?: OutputListener | undefined;
   /** Where to create the memory of the link. Default: it has none. */
   readonly directory?: string;
   /** A descriptor that the process inherits as fd 3. */
@@ -182,9 +184,9 @@ export class Child {
     onMessage: message => this.#receive(message),
     onDamage: () => this.kill(),
   });
-  readonly #stderr: StderrRelay;
+  readonly #stderr: OutputRelay;
   /** Resolves once the process has exited and its output is copied. */
-  readonly #outputEnded: Promise<void>;
+  readonly #outputEnded: Promise<unknown>;
   readonly #inherited: Inherited;
   #onMessage: ((message: FromWorker) => void) | undefined;
   #onExit: (() => void) | undefined;
@@ -195,7 +197,7 @@ export class Child {
   /** See `onWorkerStop`. */
   hasStopHooks = false;
 
-  constructor(program: WorkerProgram = ownProgram(), { forwardsLines = false, directory, file }: ChildOptions = {}) {
+  constructor(program: WorkerProgram = ownProgram(), { onOutput, directory, file }: ChildOptions = {}) {
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
     const linkFile = directory === undefined ? undefined : this.#attachLink(directory);
     using _link = { [Symbol.dispose]: () => void (linkFile !== undefined && closeSync(linkFile)) };
@@ -206,11 +208,13 @@ export class Child {
       ...(program.sharesPackage && { sharesPackage: true }),
       ...(linkFile !== undefined && { linkFile: STDERR + descriptors.length }),
     };
-    this.#stderr = new StderrRelay(forwardsLines);
+    this.#stderr = new OutputRelay(onOutput && (lines => onOutput(this.pid, "stderr", lines)));
+    const stdout = onOutput && this.#relayStdout(onOutput);
     this.#child = spawnWithIpc(command, {
       ...(cwd !== undefined && { cwd }),
       ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
       env: { ...env, ...program.environment, [WORKER_VARIABLE]: childMark },
+      stdout: stdout?.sink,
       stderr: this.#stderr.sink,
       descriptors,
       ipc: this.#link.receive,
@@ -222,14 +226,25 @@ export class Child {
         this.#startTimer?.cancel();
         // The error that reports this exit quotes the last lines.
         this.#stderr.flush();
+        stdout?.flush();
         this.#onExit?.();
       },
     });
-    this.#outputEnded = this.#child.exited.then(() => this.#stderr.finish());
+    this.#outputEnded = this.#child.exited.then(() => Promise.all([this.#stderr.finish(), stdout?.finish()]));
     // The application's code runs before a bundle's worker is ready, and may wait for something that never happens there.
     if (program.kind !== undefined) this.#startTimer = startTimeout(() => this.#giveUp(), bundleStartTimeoutMs());
     if (running.size === 0) process.off("exit", killRunning).on("exit", killRunning);
     running.add(this);
+  }
+
+  #relayStdout(onOutput: OutputListener): OutputRelay {
+    try {
+      return new OutputRelay(lines => onOutput(this.pid, "stdout", lines));
+    } catch (error) {
+      // There will be no spawn to close it.
+      closeSync(this.#stderr.sink);
+      throw error;
+    }
   }
 
   /** Returns the descriptor of the link's memory, or undefined if there is no room. The link also works without it. */

@@ -2,6 +2,7 @@ import { availableParallelism } from "node:os";
 import { nearestExisting } from "../../base/nearest-existing.ts";
 import { WorkerState } from "../protocol/worker-state.ts";
 import { Child, type WorkerProgram } from "./child.ts";
+import type { OutputListener } from "./output-relay.ts";
 import { workerVersionError } from "./worker-version.ts";
 
 /** A worker process that has not opened its store yet, and the memory that it shares with its host. */
@@ -11,10 +12,10 @@ export interface SpawnedWorker {
 }
 
 /** `directory` is that of the store. */
-export function spawnWorker(directory: string, program?: WorkerProgram, forwardsLines?: boolean): SpawnedWorker {
+export function spawnWorker(directory: string, program?: WorkerProgram, onOutput?: OutputListener): SpawnedWorker {
   const state = new WorkerState(directory);
   try {
-    return { child: new Child(program, { forwardsLines, directory, file: state.file }), state };
+    return { child: new Child(program, { onOutput, directory, file: state.file }), state };
   } finally {
     state.close();
   }

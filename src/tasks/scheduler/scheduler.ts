@@ -399,7 +399,7 @@ export class Scheduler {
   }
 
   #spawn(worker: Worker): void {
-    const { open, program, inlineStore } = this.#settings;
+    const { open, program, inlineStore, onOutput } = this.#settings;
     const { onRequest, versions } = this.#events;
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults, versions };
@@ -414,7 +414,7 @@ export class Scheduler {
       return;
     }
     try {
-      const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, open.forwardsLines);
+      const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, onOutput);
       this.#executors.set(worker, new WorkerProcess(this.#store, spawned, open, worker, host));
     } catch (error) {
       this.#spawnErrors.set(worker, { pid: 0, exitSummary: String(error) });

@@ -1,10 +1,12 @@
 import { readSync } from "node:fs";
+import { nextTurn } from "../../base/clock.ts";
 import { race } from "../../base/race.ts";
 import { STDERR, writeOutput } from "../../base/write-all.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
 import { type DescriptorReader, readToEnd } from "../../runtime/subprocess.ts";
 import { STDERR_DRAIN_TIMEOUT_MS } from "../timeouts.ts";
+import { LineSplitter } from "./line-splitter.ts";
 
 /** How much of a worker's stderr is included in the error that reports its death. */
 const TAIL_LINES = 20;
@@ -13,37 +15,49 @@ const TAIL_LENGTH = 10_000;
 /** More than a socket buffers, so that one read empties it. */
 const FLUSH_BYTES = 2 ** 20;
 
-const openRelays = new Set<StderrRelay>();
+/** How much output is passed to a listener before the event loop runs, because a server must keep serving. */
+const BYTES_PER_TURN = 65_536;
+
+const openRelays = new Set<OutputRelay>();
 
 /** Copies the output that the event loop has not seen yet. A task's result can arrive before it. */
 export function flushRelays(): void {
   for (const relay of openRelays) relay.flush();
 }
 
+export type OutputListener = (pid: number, stream: "stdout" | "stderr", lines: string[]) => void;
+
 /**
- * Copies a child's stderr to that of this process, and retains its last lines. It has its own sockets, because the pipes
- * of a subprocess cannot be read synchronously.
+ * Copies a child's output to a listener, or else to this process's stderr, and retains its last lines. It has its own
+ * sockets, because the pipes of a subprocess cannot be read synchronously.
  */
-export class StderrRelay {
-  /** The child's stderr. The spawn closes it. */
+export class OutputRelay {
+  /** The child's end. The spawn closes it. */
   readonly sink: number;
   readonly #source: number;
-  readonly #isServer: boolean;
+  readonly #lines: LineSplitter | undefined;
   readonly #reader: DescriptorReader;
   readonly #decoder = new TextDecoder();
   #tail = "";
+  #bytesSinceTurn = 0;
 
-  constructor(isServer: boolean) {
+  constructor(onLines?: (lines: string[]) => void) {
     const ends = new Int32Array(2);
     const code = symbols().plasmid_output_pair(ends);
     if (code < 0) throw failure(code);
     this.#source = ends[0]!;
     this.sink = ends[1]!;
-    this.#isServer = isServer;
+    this.#lines = onLines && new LineSplitter(onLines);
     this.#reader = readToEnd(
       this.#source,
-      part => this.#write(part),
-      () => openRelays.delete(this),
+      part => {
+        this.#write(part);
+        return this.#yieldIfDue(part.length);
+      },
+      () => {
+        openRelays.delete(this);
+        this.#lines?.flush();
+      },
     );
     openRelays.add(this);
   }
@@ -67,13 +81,22 @@ export class StderrRelay {
     } catch {
       // EAGAIN: the socket is empty.
     }
+    this.#lines?.flush();
+  }
+
+  #yieldIfDue(bytes: number): Promise<void> | undefined {
+    this.#bytesSinceTurn += bytes;
+    if (this.#lines === undefined || this.#bytesSinceTurn < BYTES_PER_TURN) return undefined;
+    this.#bytesSinceTurn = 0;
+    return nextTurn();
   }
 
   #write(part: Uint8Array): void {
     if (part.length === 0) return;
-    // An application waits for a slow reader, as its console does. A server buffers, because it must keep serving.
-    if (this.#isServer) process.stderr.write(part);
-    else writeOutput(STDERR, part);
-    this.#tail = (this.#tail + this.#decoder.decode(part, { stream: true })).slice(-TAIL_LENGTH);
+    const text = this.#decoder.decode(part, { stream: true });
+    // An application waits for a slow reader, as its console does.
+    if (this.#lines === undefined) writeOutput(STDERR, part);
+    else this.#lines.write(text);
+    this.#tail = (this.#tail + text).slice(-TAIL_LENGTH);
   }
 }
