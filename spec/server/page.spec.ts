@@ -552,6 +552,23 @@ describe.skipIf(EXECUTABLE === undefined)("the page in a browser", () => {
     expect(faults).toEqual([]);
   }, 60_000);
 
+  test("spells out bidirectional controls wherever it shows a user's text", async () => {
+    const name = "bidi\u202e\u202d\u202b\u202a\u202c\u2066\u2067\u2068\u2069\u200e\u200f\u061c";
+    using store = Store.open("main", { directory: server.directory });
+    store.put({ [name]: name }, { name, pin: true });
+    new SharedCounter(store, name).add(1);
+    await pool!.run(chatty, [name], name).catch(() => {});
+    const views = ["objects?prefix=bidi", `object?name=${encodeURIComponent(name)}`, "counters", "tasks"];
+    for (const view of views) {
+      await using opened = await open({}, READ, `#/main/${view}`);
+      const { page, faults } = opened;
+      await page.getByText("bidi\\u202e\\u202d").first().waitFor();
+      expect(await page.content()).not.toMatch(/\p{Bidi_Control}/u);
+      expect(faults).toEqual([]);
+    }
+    store.free(name);
+  }, 60_000);
+
   test("shows the call site of an object as text", async () => {
     using store = Store.open("main", { directory: server.directory, callSites: true });
     const makeAt = join(folder.path, "<img src=x onerror=alert(1)>.ts");

@@ -1,6 +1,6 @@
 import { get, poll } from "./api.ts";
 import type { Cluster, ClusterNode } from "./data.ts";
-import { el, facts, failure, setRows, table } from "./elements.ts";
+import { el, escapeBidi, facts, failure, setRows, table } from "./elements.ts";
 import { bytesText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
@@ -56,7 +56,9 @@ export function holdersOf(ref: string, signal: AbortSignal): HTMLElement {
   const list = el("div", {}, "Loading…");
   get<ClusterNode[]>(`v1/cluster/objects?ref=${encodeURIComponent(ref)}`, signal).then(
     nodes =>
-      list.replaceChildren(nodes.length === 0 ? "No live node holds this object." : nodes.map(nameOf).join(", ")),
+      list.replaceChildren(
+        nodes.length === 0 ? "No live node holds this object." : escapeBidi(nodes.map(nameOf).join(", ")),
+      ),
     error => signal.aborted || list.replaceChildren(failure(error)),
   );
   return list;

@@ -1,6 +1,12 @@
 type Child = Node | string;
 type Rows = readonly (readonly Child[])[];
 
+/** Spells out bidirectional controls, with which a name could reverse the text beside it. Use it for all shown text. */
+export function escapeBidi<T extends Child>(child: T): T | string {
+  if (typeof child !== "string") return child;
+  return child.replace(/\p{Bidi_Control}/gu, mark => `\\u${mark.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
 /** Creates an element. String children become text nodes and are never parsed as HTML. */
 export function el<K extends keyof HTMLElementTagNameMap>(
   tag: K,
@@ -8,8 +14,9 @@ export function el<K extends keyof HTMLElementTagNameMap>(
   ...children: Child[]
 ): HTMLElementTagNameMap[K] {
   const element = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  element.append(...children);
+  for (const [name, value] of Object.entries(attributes))
+    element.setAttribute(name, name === "title" ? escapeBidi(value) : value);
+  element.append(...children.map(escapeBidi));
   return element;
 }
 

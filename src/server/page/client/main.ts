@@ -5,7 +5,7 @@ import { channel, channels } from "./channels.ts";
 import { cluster } from "./cluster.ts";
 import { counters } from "./counters.ts";
 import type { StoreSummary } from "./data.ts";
-import { el, failure } from "./elements.ts";
+import { el, escapeBidi, failure } from "./elements.ts";
 import { events } from "./events.ts";
 import { object } from "./object.ts";
 import { objects } from "./objects.ts";
@@ -56,7 +56,7 @@ async function show(): Promise<void> {
   const { signal } = viewController;
   const { store, view, query } = parseAddress();
   select.value = store;
-  document.title = `${view.title} · ${store} · Plasmid`;
+  document.title = `${view.title} · ${escapeBidi(store)} · Plasmid`;
   const current = view.parent ?? view.id;
   const links = [...IN_NAVIGATION, ...(hasTasks ? [tasks] : []), ...(isNode ? [cluster] : [])].map(({ id, title }) =>
     el("a", { href: addressOf(store, id), ...(id === current && { "aria-current": "page" }) }, title),

@@ -1,5 +1,5 @@
 import type { RecentTask } from "./data.ts";
-import { el } from "./elements.ts";
+import { el, escapeBidi } from "./elements.ts";
 import { clockText, durationText, plural } from "./units.ts";
 
 const SVG = "http://www.w3.org/2000/svg";
@@ -39,7 +39,7 @@ export interface TimelineOptions {
 function svg(tag: string, attributes: Record<string, string | number>, ...children: (Node | string)[]): SVGElement {
   const element = document.createElementNS(SVG, tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
-  element.append(...children);
+  element.append(...children.map(escapeBidi));
   return element;
 }
 
