@@ -5,6 +5,7 @@ import { load, save } from "../snapshot/index.ts";
 import type { Store } from "../store/store.ts";
 import type { Log } from "./log.ts";
 import { SettingsError } from "./settings/settings-error.ts";
+import { exposureOf } from "./writable-path.ts";
 
 /** Implements `--snapshot`: loads the stores at start, and saves them regularly and at stop. */
 export class Snapshots {
@@ -33,6 +34,9 @@ export class Snapshots {
     }
     for (const store of this.#stores) {
       const file = this.#fileOf(store);
+      const exposure = exposureOf(file);
+      if (exposure !== undefined)
+        this.#log.write("warning", { reason: `the snapshot ${file} could be forged, because ${exposure}` });
       const start = now();
       const { loaded, ...counts } = await load(store, file, { once: true });
       if (loaded) this.#log.write("snapshot loaded", { store: store.name, file, ...counts, ms: msSince(start) });
