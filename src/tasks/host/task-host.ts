@@ -191,7 +191,6 @@ export class TaskHost {
       onAllowance: (owner, count) => this.onAllowance(owner, count),
       onFetchError: (job, error) => this.clients.onFetchError(job, error),
       versions: served && {
-        onOutput: options.onOutput,
         code: served,
         setVersion: (call, version) => this.setVersion(call, version),
         onLacksCode: job => this.placement!.onLacksCode(job),
