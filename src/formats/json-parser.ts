@@ -1,3 +1,5 @@
+import { setProperty } from "../codec/types/property.ts";
+
 /** Maximum nesting of arrays and objects, because each level costs several hundred bytes of memory. */
 export const MAX_JSON_DEPTH = 100_000;
 /** Maximum number of digits in an integer, because converting one to a BigInt takes superlinear time. */
@@ -49,7 +51,7 @@ export class JsonParser {
         if (parent === undefined) return this.#peek() === undefined ? value : this.#expected("nothing after the value");
         const isArray = Array.isArray(parent);
         if (isArray) parent.push(value);
-        else setOwn(parent, keys.pop()!, value);
+        else setProperty(parent, keys.pop()!, value);
         if (this.#skip(",")) {
           if (!isArray) keys.push(this.#key());
           break;

@@ -4,6 +4,13 @@ import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 /** Matches a line. Splitting at carriage returns is safe, because JSON strings cannot contain them unescaped. */
 const LINES = /[^\r\n]+/g;
 
+/** A key for which JavaScriptCore allocates that many array slots, which cost more than the hash table that it uses from 1000 on. */
+const INDEX_KEY = /"([5-9]\d|[1-9]\d\d)"\s*:/g;
+
+/** Beyond this count, arrays and objects must not be nearly all empty or only nested: `[0],` has 4 characters. */
+const MAX_DENSE_CONTAINERS = 1_000_000;
+const MIN_CHARACTERS_PER_CONTAINER = 3.5;
+
 /** Reads a JSON file. Integers beyond the safe range become BigInts. @throws SyntaxError with the line and column */
 export function parseJson(bytes: Uint8Array): unknown {
   const text = decodeText(bytes);
@@ -14,6 +21,7 @@ export function parseJson(bytes: Uint8Array): unknown {
 /** Reads JSON Lines: a value on each line, as `parseJson` reads it. Empty lines are skipped. @throws SyntaxError with the line and column */
 export function parseJsonLines(bytes: Uint8Array): unknown[] {
   const text = decodeText(bytes);
+  checkDensity(text);
   const values: unknown[] = [];
   for (const { 0: line, index } of text.matchAll(LINES))
     if (line.trim() !== "") values.push(parseRange(text, index, index + line.length));
@@ -40,9 +48,10 @@ function parseRange(text: string, start: number, end: number): unknown {
   return parseText(text.slice(start, end), offset => positionText(advance(START, text, start + offset)));
 }
 
-/** Tries `JSON.parse` first, which is three times as fast. Falls back to `JsonParser` for large integers and errors. */
+/** Tries `JSON.parse` first, which is three times as fast. Falls back to `JsonParser` for large integers, index keys and errors. */
 export function parseText(json: string, positionOf: (offset: number) => string): unknown {
-  if (!isTooDeep(json)) {
+  checkDensity(json);
+  if (!isTooDeep(json) && !hasManyIndexKeys(json)) {
     try {
       const value: unknown = JSON.parse(json);
       if (!hasUnsafeNumber(value)) return value;
@@ -53,14 +62,42 @@ export function parseText(json: string, positionOf: (offset: number) => string):
   return new JsonParser(json, positionOf).parse();
 }
 
+/** Refuses at once what a memory limit would refuse only after seconds. @throws SyntaxError */
+function checkDensity(json: string): void {
+  if (json.length <= MAX_DENSE_CONTAINERS) return;
+  const limit = Math.max(MAX_DENSE_CONTAINERS, json.length / MIN_CHARACTERS_PER_CONTAINER);
+  for (let at = 0, count = 0; at < json.length; at++) {
+    const code = json.charCodeAt(at);
+    if (code === QUOTE) at = stringEnd(json, at);
+    else if ((code === 0x5b || code === 0x7b) && ++count > limit)
+      throw new SyntaxError(
+        `it has more than ${MAX_DENSE_CONTAINERS} arrays and objects, and more than the limit of one per ${MIN_CHARACTERS_PER_CONTAINER} characters: split it`,
+      );
+  }
+}
+
+/** Whether `JSON.parse` would allocate far more empty array slots than the text has characters. */
+function hasManyIndexKeys(json: string): boolean {
+  let slots = 0;
+  INDEX_KEY.lastIndex = 0;
+  for (let key = INDEX_KEY.exec(json); key !== null && slots <= json.length; key = INDEX_KEY.exec(json))
+    slots += Number(key[1]);
+  return slots > json.length;
+}
+
+/** Returns the offset of the quote that closes the string at `at`. */
+function stringEnd(json: string, at: number): number {
+  while (++at < json.length && json.charCodeAt(at) !== QUOTE) if (json.charCodeAt(at) === BACKSLASH) at++;
+  return at;
+}
+
 function isTooDeep(json: string): boolean {
   if (json.length <= MAX_JSON_DEPTH || !hasManyOpenings(json)) return false;
   let depth = 0;
   for (let at = 0; at < json.length; at++) {
     const code = json.charCodeAt(at);
-    if (code === QUOTE) {
-      while (++at < json.length && json.charCodeAt(at) !== QUOTE) if (json.charCodeAt(at) === BACKSLASH) at++;
-    } else if (isClosing(code)) depth--;
+    if (code === QUOTE) at = stringEnd(json, at);
+    else if (isClosing(code)) depth--;
     else if ((code === 0x5b || code === 0x7b) && ++depth > MAX_JSON_DEPTH) return true;
   }
   return false;
