@@ -1,11 +1,33 @@
 /** Maximum characters per message. Arguments travel through the store, so even a large batch of calls is far shorter. */
 const MAX_LINE_LENGTH = 1 << 26;
 
+/** Shorter lines are harmless in any shape. */
+const CHECKED_FROM_LENGTH = 1 << 16;
+/** Maximum values in a client's message, apart from its refs. A full batch of calls has about 40,000. */
+const MAX_VALUES = 1 << 18;
+/** A key such as "999" makes `JSON.parse` allocate that many array slots. Only names of resources can be like that. */
+const MAX_INDEX_KEYS = 4096;
+
+const REF = /\[(?:-?\d+,){4}-?\d+\],?/g;
+const INDEX_KEY = /"(?:\d|\\u003\d){2,3}"\s*:/g;
+
+/** Refuses a line whose parsing would take far more time and memory than any real request. @throws RangeError */
+export function checkRequestLine(line: string): void {
+  if (line.length < CHECKED_FROM_LENGTH) return;
+  const rest = line.replace(REF, "");
+  const exceeds = (pattern: RegExp, limit: number) => !rest.matchAll(pattern).drop(limit).next().done;
+  if (exceeds(/[[{,]/g, MAX_VALUES) || exceeds(INDEX_KEY, MAX_INDEX_KEYS))
+    throw new RangeError(`a message exceeds ${MAX_VALUES} values or ${MAX_INDEX_KEYS} numeric keys`);
+}
+
 /**
  * Returns a function that parses the chunks of a newline-delimited JSON stream and calls `onMessage` for each line.
- * It throws a SyntaxError for invalid JSON and a RangeError for a line that is too long.
+ * It throws a SyntaxError for invalid JSON and a RangeError for a line that is too long, and any error of `check`.
  */
-export function readJsonLines(onMessage: (message: unknown) => void): (chunk: Uint8Array) => void {
+export function readJsonLines(
+  onMessage: (message: unknown) => void,
+  check?: (line: string) => void,
+): (chunk: Uint8Array) => void {
   const decoder = new TextDecoder();
   let unfinished = "";
   return chunk => {
@@ -13,7 +35,10 @@ export function readJsonLines(onMessage: (message: unknown) => void): (chunk: Ui
     lines[0] = unfinished + lines[0];
     unfinished = lines.pop()!;
     if (unfinished.length > MAX_LINE_LENGTH) throw new RangeError(`a message exceeds ${MAX_LINE_LENGTH} characters`);
-    for (const line of lines) if (line !== "") onMessage(JSON.parse(line));
+    for (const line of lines) {
+      check?.(line);
+      if (line !== "") onMessage(JSON.parse(line));
+    }
   };
 }
 

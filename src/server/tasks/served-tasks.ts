@@ -11,7 +11,7 @@ import { ClusterTasks } from "../../cluster/tasks/cluster-tasks.ts";
 import { checkRequest, type TaskPath } from "../../cluster/tasks/task-messages.ts";
 import { TaskNode } from "../../cluster/tasks/task-node.ts";
 import { accept } from "../../rpc/accept.ts";
-import { jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
+import { checkRequestLine, jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import type { Store } from "../../store/store.ts";
 import { ModuleRules } from "../../tasks/code/module-rules.ts";
@@ -158,7 +158,7 @@ export class ServedTasks {
       outbox.setUnhurried("isUnhurried" in message);
       host.receive(message, outbox, owner);
     };
-    connection.read(readJsonLines(receive));
+    connection.read(readJsonLines(receive, checkRequestLine));
     await connection.closed;
     this.#outboxes.delete(outbox);
     host.disconnect(owner);
