@@ -17,7 +17,7 @@ const RUNTIMES: Record<TargetName, string> = {
 };
 
 /** Workers are started by file path, so each needs its own entry point. */
-const ENTRIES = ["src/cli/main.ts", "src/server/housekeeping-worker.ts"];
+const ENTRIES = ["src/cli/main.ts", "src/server/housekeeping-worker.ts", "src/server/memory-worker-main.ts"];
 
 /** Compiles the executable from a directory that contains the package, including the core. */
 export async function compileBinary(target: TargetName, directory: string, file: string): Promise<void> {

@@ -15,6 +15,7 @@ const INTERNAL_ENTRIES = [
   "src/code-cache/compile-cache.js",
   "src/codec/functions/runtime.js",
   "src/server/housekeeping-worker.js",
+  "src/server/memory-worker-main.js",
   "src/tasks/worker/run-worker.js",
 ];
 

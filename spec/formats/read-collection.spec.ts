@@ -172,9 +172,3 @@ test("a single record that seems to hold the real ones causes a warning", async 
 test("a path can be written as for jq", () => {
   expect([[".a[0].b[]"], ["$.a"], ["a", "b"], ["."]].map(pathOf)).toEqual(["a.0.b", "a", "a.b", undefined]);
 });
-
-test("reading pauses whenever the caller asks for it, even without records", async () => {
-  let pauses = 0;
-  await read(`{"k":1}${" ".repeat(2 ** 20)}`, { key: "k", pause: async () => void pauses++ });
-  expect(pauses).toBeGreaterThan(16);
-});

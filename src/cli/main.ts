@@ -1,6 +1,7 @@
 #!/usr/bin/env bun
 import { CommanderError } from "commander";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
+import { CONVERTER_FLAG } from "../server/converter-messages.ts";
 import { COMMANDS } from "./commands.ts";
 import { program } from "./program.ts";
 import { Failure, UsageError } from "./shared/command.ts";
@@ -18,6 +19,10 @@ void run(process.argv.slice(2)).then(code => {
 
 /** Runs a command line. Returns the exit code. */
 async function run(line: string[]): Promise<number> {
+  if (line[0] === CONVERTER_FLAG) {
+    (await import("../server/routes/converter.ts")).runConverter();
+    return 0;
+  }
   // Treat `plasmid help get` as `plasmid get --help`.
   const args = line[0] === "help" ? [...line.slice(1, 2), "--help"] : commandFirst(line);
   const name = args[0] ?? "";

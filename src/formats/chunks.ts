@@ -20,10 +20,15 @@ export function isGzip(head: Uint8Array): boolean {
   return head[0] === 0x1f && head[1] === 0x8b;
 }
 
-/** Reads the start of the input, and decompresses the input if it is gzip. @throws GzipError, also from `chunks` */
-export async function openInput(chunks: Chunks): Promise<Input> {
+/**
+ * Reads the start of the input, and decompresses the input if it is gzip.
+ *
+ * @param onDecompress gets the size of each decompressed chunk
+ * @throws GzipError, also from `chunks`
+ */
+export async function openInput(chunks: Chunks, onDecompress?: (bytes: number) => void): Promise<Input> {
   const input = await peek(chunks, false);
-  return isGzip(input.head) ? await peek(gunzip(input.chunks), true) : input;
+  return isGzip(input.head) ? await peek(gunzip(input.chunks, onDecompress), true) : input;
 }
 
 async function peek(chunks: Chunks, isCompressed: boolean): Promise<Input> {
@@ -47,7 +52,7 @@ async function peek(chunks: Chunks, isCompressed: boolean): Promise<Input> {
 }
 
 /** Decompresses all members of a gzip file, no faster than the result is consumed. */
-async function* gunzip(chunks: Chunks): Chunks {
+async function* gunzip(chunks: Chunks, onDecompress?: (bytes: number) => void): Chunks {
   const [{ createGunzip }, { pipeline }] = await Promise.all([import("node:zlib"), import("node:stream/promises")]);
   const stream = createGunzip({ chunkSize: CHUNK_BYTES });
   /** The offset after the last byte that is not zero. */
@@ -65,7 +70,10 @@ async function* gunzip(chunks: Chunks): Chunks {
   // Without `return`, the pipeline can't close the source. An error of the source is thrown from the stream.
   const written = pipeline({ [Symbol.asyncIterator]: () => ({ next: () => source.next() }) }, stream).catch(() => {});
   try {
-    yield* stream;
+    for await (const chunk of stream) {
+      onDecompress?.(chunk.length);
+      yield chunk;
+    }
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (!code?.startsWith("Z_")) throw error;

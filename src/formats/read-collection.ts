@@ -24,8 +24,8 @@ export interface CollectionRequest extends MemberOptions, RecordAdvice {
   readonly source: string;
   /** Called with the size of each part of a table as it is expanded. Throws to set a limit. */
   onExpand?(bytes: number): void;
-  /** Called after each record and each chunk. If it returns a promise, reading waits for it. */
-  pause?(isChunkEnd: boolean): Promise<void> | undefined;
+  /** Called before a table is read, with the bytes that decompressing it will produce. */
+  readonly onDecompress?: ((bytes: number) => void) | undefined;
 }
 
 export interface ReadValue {
@@ -62,7 +62,7 @@ export function pathOf(steps: readonly string[]): string | undefined {
 
 /** @throws RecordError with a complete message if the input is invalid; any error of the input's chunks */
 export async function readCollection(input: Input, request: CollectionRequest): Promise<ReadValue> {
-  const { as, path, sorted, source, pause } = request;
+  const { as, path, sorted, source } = request;
   const isTable = request.format === "arrow" || isArrow(input.head);
   const reader = new JsonRecordReader({ path, holdsRecords: first => holdsRecords(request, first) });
   const members = new Members(request);
@@ -78,12 +78,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     const mayBeObject = as === "map" && request.key === undefined && request.format !== "jsonLines";
     try {
       for await (const records of isTable ? readTable() : mayBeObject ? spreadObject(json) : json) {
-        for (const record of records) {
-          yield members.of(record) as Member;
-          const paused = pause?.(false);
-          if (paused !== undefined) await paused;
-        }
-        await pause?.(true);
+        for (const record of records) yield members.of(record) as Member;
       }
     } catch (error) {
       const isSyntax = error instanceof SyntaxError || error instanceof TypeError;
@@ -147,7 +142,11 @@ async function* spreadObject(batches: AsyncIterable<Iterable<InputRecord>>): Asy
   for await (const records of batches) yield withoutObject(records);
   if (object === undefined) return;
   const { value, ...place } = object;
-  yield Object.entries(value as object).map(pair => ({ value: pair, ...place }));
+  const properties = value as Record<string, unknown>;
+  // Lazily, because the pairs would take more memory than the object.
+  yield Object.keys(properties)
+    .values()
+    .map(key => ({ value: [key, properties[key]], ...place }));
 }
 
 /** Whether the end marker is present. It is optional, but a schema without one suggests that the writer failed. */
@@ -156,10 +155,14 @@ function hasArrowEnd(bytes: Uint8Array): boolean {
   return end === "\xff\xff\xff\xff\0\0\0\0" || end.endsWith("ARROW1");
 }
 
-async function rowsIn(bytes: Uint8Array, { onExpand = () => {} }: CollectionRequest): Promise<Iterable<InputRecord>> {
+async function rowsIn(
+  bytes: Uint8Array,
+  { onExpand = () => {}, onDecompress }: CollectionRequest,
+): Promise<Iterable<InputRecord>> {
   await loadArrow();
   const { convertedBytes = 0, read } = asSyntax(() => openArrow(bytes));
   onExpand(convertedBytes);
+  onDecompress?.(convertedBytes);
   return tableRecords(asSyntax(read), onExpand);
 }
 

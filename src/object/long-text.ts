@@ -23,3 +23,18 @@ export class LongText {
     return new TextDecoder("utf-8", { ignoreBOM: true }).decode(this.bytes);
   }
 }
+
+/** Stands for a value that would take the server too long to decode. */
+export const LONG_MESSAGE: unique symbol = Symbol("long message");
+
+/** Decoding and converting this many bytes takes some tens of milliseconds. */
+export const LONG_MESSAGE_BYTES = 2 ** 18;
+
+/** False for a value that is nearly all buffers, because the server sends those without copying them. */
+export function isLongMessage(inbandBytes: number, buffers: readonly ArrayBuffer[]): boolean {
+  return inbandBytes >= LONG_MESSAGE_BYTES && 256 * inbandBytes > bufferBytes(buffers);
+}
+
+export function bufferBytes(buffers: readonly ArrayBuffer[]): number {
+  return buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
+}

@@ -1,4 +1,5 @@
 import { Budget, type Release } from "../base/budget.ts";
+import type { Converted } from "./converter-messages.ts";
 import type { Body } from "./http/response-formats.ts";
 
 /** Limit on the total bytes that responses in progress have copied out of the stores. */
@@ -42,6 +43,8 @@ export class Bodies {
   readonly reads = new Budget(MAX_READ_BYTES, MAX_READ_BYTES / MIN_BODIES);
   /** The bodies of large responses in progress. */
   readonly shared = new Map<string, SharedBody>();
+  /** The bodies that converters are building, by the same keys. */
+  readonly rendering = new Map<string, Promise<Converted>>();
   /** The ETags of recent large bodies, by the same keys. */
   readonly tags = new Map<string, string>();
 

@@ -1,6 +1,7 @@
 import type { Drain } from "../cluster/drain/drain.ts";
 import type { NodeService } from "../cluster/node-service.ts";
 import type { Bodies } from "./bodies.ts";
+import type { Converters } from "./converters.ts";
 import type { EventFeeds } from "./event-feeds.ts";
 import type { Housekeeping } from "./housekeeping.ts";
 import type { Call, Route } from "./http/router.ts";
@@ -17,6 +18,7 @@ export interface ServerContext {
   readonly stores: ServedStores;
   readonly stalls: StallWatch;
   readonly bodies: Bodies;
+  readonly converters: Converters;
   readonly feeds: EventFeeds;
   readonly housekeeping: Housekeeping;
   readonly startedMs: number;

@@ -1,17 +1,14 @@
 import { Budget } from "../base/budget.ts";
-import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import type { Converted } from "../transfer/convert.ts";
+import { entryPoint } from "./entry-point.ts";
 import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";
 import type { Log } from "./log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
 import { STORE_SWEEP_INTERVAL_MS } from "./timeouts.ts";
-
-/** Path of the worker module inside the executable built by scripts/release/binary.ts. */
-const COMPILED_WORKER_PATH = "/$bunfs/root/server/housekeeping-worker.js";
 
 /** Maximum concurrent object listings. They share one thread, so more would only use memory and delay the rest. */
 const MAX_LISTINGS = 4;
@@ -40,11 +37,7 @@ export class Housekeeping {
     const { stores, spill, spillFrom, spillTo, checkEvery } = this.#settings;
     const directory = directoryOf({ directory: this.#settings.directory });
     const configs = [...new Set(stores)].map(store => ({ store, directory, spillFrom, spillTo, checkEvery }));
-    const worker = new Worker(
-      import.meta.path.startsWith("/$bunfs/")
-        ? COMPILED_WORKER_PATH
-        : `${PACKAGE_ROOT}/src/server/housekeeping-worker.js`,
-    );
+    const worker = new Worker(entryPoint("housekeeping-worker"));
     worker.onerror = ({ message }) => {
       this.#log.write("housekeeping failed", { reason: message });
       this.stop();

@@ -6,6 +6,7 @@ import { Drain } from "../cluster/drain/drain.ts";
 import { loadArrow } from "../formats/arrow.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext, ServerRoute } from "./context.ts";
+import { Converters } from "./converters.ts";
 import { EventFeeds } from "./event-feeds.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { sendContinue } from "./http/body.ts";
@@ -86,6 +87,7 @@ export class PlasmidServer {
       tasks: tasksOf(stores, settings, log),
       stalls: new StallWatch(settings.stallTimeout),
       bodies: new Bodies(),
+      converters: new Converters(),
       feeds: new EventFeeds(),
       housekeeping: new Housekeeping(settings, log),
       startedMs: Date.now(),
@@ -176,6 +178,7 @@ export class PlasmidServer {
     this.#stopping.abort();
     this.#context.housekeeping.stop();
     for (const listener of this.#listeners) listener.close();
+    this.#context.converters.close();
     this.#context.feeds.stop();
     this.#context.stalls.stop();
     this.#context.stores.close();

@@ -67,5 +67,16 @@ export const CANCEL_WAIT_MS = 5000;
 /** How long a request to stop an actor waits for the node that has its name. */
 export const ACTOR_SEARCH_TIMEOUT_MS = 5000;
 
+// Converters
+
+/** How long an idle converter process waits for another job before it exits. */
+export const CONVERTER_IDLE_MS = 10_000;
+
+/** How long an idle converter waits before it collects its garbage. */
+export const CONVERTER_COLLECT_MS = 50;
+
+/** How often a process with a memory limit is measured. It can allocate about 10 MB in this time. */
+export const MEMORY_POLL_MS = 5;
+
 /** How long a server that has stopped waits for the reader of its log. */
 export const LOG_DRAIN_TIMEOUT_MS = 5000;

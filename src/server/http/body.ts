@@ -131,14 +131,19 @@ export async function readBody(
       413,
     );
   };
-  check(lengthOf(request) ?? 0);
+  const length = lengthOf(request) ?? 0;
+  check(length);
+  // Joining the chunks of a large body at the end would block the event loop, and need its memory twice.
+  const whole = length > SHORT_BYTES ? Buffer.allocUnsafeSlow(length) : undefined;
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   await forEachChunk(request, stalls, chunk => {
+    const at = bytes;
     bytes += chunk.length;
     check(bytes);
-    chunks.push(chunk);
-    return bytes > SHORT_BYTES && bytes - chunk.length <= SHORT_BYTES ? beforeRest?.() : undefined;
+    if (whole === undefined) chunks.push(chunk);
+    else copyChunk(chunk, whole, at);
+    return bytes > SHORT_BYTES && at <= SHORT_BYTES ? beforeRest?.() : undefined;
   });
-  return Buffer.concat(chunks);
+  return whole ?? Buffer.concat(chunks);
 }

@@ -2,6 +2,9 @@ import type { IncomingMessage } from "node:http";
 import { badRequest, HttpError } from "./http-error.ts";
 import { listOf } from "./media-types.ts";
 
+/** What remains of a request in a process that does not have its connection. */
+export type RequestHead = Pick<IncomingMessage, "method" | "headers">;
+
 /** Headers that close the connection. After a framing error, the server can't tell where the next request starts. */
 const CLOSE = { connection: "close" };
 

@@ -1,5 +1,5 @@
-import type { IncomingMessage } from "node:http";
 import { HttpError } from "./http-error.ts";
+import type { RequestHead } from "./message.ts";
 
 /** Matches entity tags, including their quotes, against an existing resource. */
 export interface Validators {
@@ -20,7 +20,7 @@ function tagsOf(header: string): string[] {
 }
 
 /** Whether a request has an ETag condition. Date conditions are ignored, because no resource has a Last-Modified. */
-export function isConditional({ headers }: IncomingMessage): boolean {
+export function isConditional({ headers }: RequestHead): boolean {
   return headers["if-match"] !== undefined || headers["if-none-match"] !== undefined;
 }
 
@@ -30,7 +30,7 @@ export function isConditional({ headers }: IncomingMessage): boolean {
  *
  * @throws HttpError 412
  */
-export function evaluatePreconditions(request: IncomingMessage, current: Validators | undefined): boolean {
+export function evaluatePreconditions(request: RequestHead, current: Validators | undefined): boolean {
   const unmet = unmetPrecondition(request, current);
   if (unmet === undefined) return false;
   if (unmet.startsWith("If-None-Match") && (request.method === "GET" || request.method === "HEAD")) return true;
@@ -38,7 +38,7 @@ export function evaluatePreconditions(request: IncomingMessage, current: Validat
 }
 
 /** Describes the first precondition that is not met, beginning with the name of its header. */
-export function unmetPrecondition({ headers }: IncomingMessage, current: Validators | undefined): string | undefined {
+export function unmetPrecondition({ headers }: RequestHead, current: Validators | undefined): string | undefined {
   const { "if-match": required, "if-none-match": excluded } = headers;
   if (required !== undefined) {
     if (current === undefined) return "If-Match is set, but no object has this name";
@@ -52,6 +52,6 @@ export function unmetPrecondition({ headers }: IncomingMessage, current: Validat
 }
 
 /** Whether the request may only create its resource. */
-export function isCreateOnly({ headers }: IncomingMessage): boolean {
+export function isCreateOnly({ headers }: RequestHead): boolean {
   return headers["if-none-match"] === "*" && headers["if-match"] === undefined;
 }

@@ -1,4 +1,3 @@
-import type { IncomingMessage } from "node:http";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { DecodeError, EncodeError } from "../../codec/index.ts";
 import { isTable, toArrow, toArrowPieces } from "../../formats/arrow.ts";
@@ -9,6 +8,7 @@ import { toJson } from "../../formats/to-json.ts";
 import { LongText } from "../../object/long-text.ts";
 import { HttpError } from "./http-error.ts";
 import { accepted, acceptedFormat, decodeExactly, essenceOf } from "./media-types.ts";
+import type { RequestHead } from "./message.ts";
 
 export const OCTETS = "application/octet-stream";
 export const JSON_TYPE = "application/json";
@@ -45,7 +45,7 @@ export const BODY_TYPES: readonly string[] = [...FORM_TYPES, JSON_LINES];
 const JSON_LINES_TYPES = /^(?:application|text)\/(?:x-)?(?:ndjson|jsonl|json-?lines|json-seq)$/;
 
 /** Decodes a request body. @throws HttpError if the media type is unsupported or the body doesn't match it */
-export function parseBody(request: IncomingMessage, body: Uint8Array): unknown {
+export function parseBody(request: RequestHead, body: Uint8Array): unknown {
   const type = typeOf(request);
   const form = DATA_FORMATS.find(form => form.type === type);
   if (form === undefined) {
@@ -85,7 +85,7 @@ export function howToSend(format: OwnFormat): string {
 }
 
 /** Returns the body's media type without parameters. Form data, which is curl's default, is treated as bytes. */
-export function typeOf({ headers }: IncomingMessage): string {
+export function typeOf({ headers }: RequestHead): string {
   const type = essenceOf(headers["content-type"] ?? OCTETS);
   if (type === "application/geo+json") return JSON_TYPE;
   if (JSON_LINES_TYPES.test(type)) return JSON_LINES;
@@ -149,6 +149,11 @@ export function bodyOf(value: unknown, accept: string | undefined): Body | Promi
       );
     return approximateJson(value);
   }
+}
+
+/** Whether `bodyOf` falls back to JSON for a table. */
+export function isSentAsJson(table: unknown, accept: string | undefined): boolean {
+  return !acceptedOffers(accept).some(({ fits }) => fits(table));
 }
 
 /** Maximum nested values converted to JSON for one response. More would block other requests for too long. */

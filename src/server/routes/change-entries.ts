@@ -2,32 +2,26 @@
 
 import { TimedOutError } from "../../base/errors.ts";
 import { SharedMap } from "../../collections/index.ts";
-import { checkKeyed } from "../../formats/change-collection.ts";
+import { checkKeyed, withoutSpelled } from "../../formats/change-collection.ts";
 import { isGzip } from "../../formats/chunks.ts";
 import { keyToSet } from "../../formats/entry.ts";
 import { fieldOf } from "../../formats/members.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
 import { valuesOf } from "../../store/access.ts";
-import type { Store } from "../../store/store.ts";
 import type { UpdateOptions } from "../../store/update/update-options.ts";
-import type { ServerCall } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { isConditional } from "../http/preconditions.ts";
+import { entryKeys } from "../http/query.ts";
 import { formatOfType, parseBody, typeOf } from "../http/response-formats.ts";
-import { requestSignal } from "./call.ts";
+import type { JobCall } from "./jobs.ts";
 import { ambiguousKey, keyOf, resemblesRecords } from "./key-meaning.ts";
 import { checkPreconditions } from "./object-tags.ts";
 
 export type Change = (old: unknown) => unknown;
 
 /** Updates a name atomically, if the request's preconditions hold. Returns the new version. @throws HttpError */
-export async function updateName(
-  call: ServerCall,
-  store: Store,
-  name: string,
-  change: Change,
-  pin?: UpdateOptions["pin"],
-): Promise<ObjectRef> {
+export async function updateName(call: JobCall, change: Change, pin?: UpdateOptions["pin"]): Promise<ObjectRef> {
+  const { store, name } = call;
   if (isRefText(name)) throw badRequest("a ref names one immutable version: to change entries, give the name");
   const checked = (old: unknown) => {
     // If the name already has a later version than `old`, the put fails and the update tries again.
@@ -35,16 +29,22 @@ export async function updateName(
     return change(old);
   };
   try {
-    return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: requestSignal(call) })).ref;
+    return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: call.signal() })).ref;
   } catch (error) {
     // Otherwise this would be a 404, as for a GET that has waited in vain.
     throw error instanceof TimedOutError ? new HttpError(503, error.code, error.message) : error;
   }
 }
 
+/** @throws (rejects) HttpError */
+export async function removeEntries(call: JobCall): Promise<void> {
+  const { query, store, name } = call;
+  await updateName(call, old => withoutSpelled(old, entryKeys(query), { store: store.name, name }));
+}
+
 /** Returns the change that sets one entry to a body. @throws (rejects) HttpError if `?key` may name a field of the body */
-export async function entryChange(call: ServerCall, store: Store, name: string, body: Uint8Array): Promise<Change> {
-  const { request, query } = call;
+export async function entryChange(call: JobCall, body: Uint8Array): Promise<Change> {
+  const { request, query, store, name } = call;
   const text = keyOf(call)!;
   const isJson = formatOfType(typeOf(request)) === "json";
   const mayBeField = query.has("key");

@@ -8,32 +8,32 @@ import { entryOf } from "../../formats/entry.ts";
 import { isArrow } from "../../formats/file-formats.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { ServerCall } from "../context.ts";
 import { badRequest, type HttpError } from "../http/http-error.ts";
 import { isCreateOnly } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
 import { formatOfType, JSON_LINES, typeOf } from "../http/response-formats.ts";
+import type { JobCall } from "./jobs.ts";
 
 /** How much of a body is searched for the field. */
 const HEAD_BYTES = 65_536;
 
 /** Returns the value of `?entry`, `?key-field` or `?key`. @throws HttpError if there are several */
-export function keyOf({ query }: ServerCall): string | undefined {
+export function keyOf({ query }: JobCall): string | undefined {
   const [key, second] = ["entry", "key-field", "key"].flatMap(name => query.getAll(name));
   if (second === undefined) return key;
   throw badRequest("a PUT takes one ?key, ?entry or ?key-field: for a nested field, use ?key-field=a.b");
 }
 
 /** Whether the query or the media type rules out that the body is the value of one entry. */
-function declaresRecords({ request, query }: ServerCall): boolean {
+function declaresRecords({ request, query }: JobCall): boolean {
   const format = formatOfType(typeOf(request));
   const hasOption = query.has("as") || query.has("path") || flag(query, "sorted") || flag(query, "merge");
   return hasOption || format === "jsonLines" || format === "arrow";
 }
 
 /** Whether a PUT sets one entry, unless its body makes `?key` ambiguous. @throws HttpError */
-export function setsEntry(call: ServerCall, store: Store, name: string): boolean {
-  const { request, query } = call;
+export function setsEntry(call: JobCall): boolean {
+  const { request, query, store, name } = call;
   const key = keyOf(call);
   const isRecords = declaresRecords(call);
   const isEncoded = request.headers["content-encoding"] !== undefined;
@@ -89,7 +89,7 @@ async function unpackedHead(body: Uint8Array): Promise<Uint8Array> {
   return body;
 }
 
-export function ambiguousKey(call: ServerCall): HttpError {
+export function ambiguousKey(call: JobCall): HttpError {
   const key = encodeURIComponent(keyOf(call)!);
   return badRequest(
     `?key=${key} could mean an entry or a field of the body's records, so nothing was changed. To set one entry, use ?entry=${key}. To build a map, use ?key-field=${key} with ?merge or ?replace, and send JSON, Arrow or ${JSON_LINES} with its Content-Type`,

@@ -1,9 +1,9 @@
-import type { IncomingMessage } from "node:http";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
+import type { RequestHead } from "../http/message.ts";
 import { evaluatePreconditions, type Validators } from "../http/preconditions.ts";
 import type { Body, Offer } from "../http/response-formats.ts";
 
@@ -58,7 +58,7 @@ export function objectValidators(ref: ObjectRef): Validators {
 }
 
 /** Evaluates the preconditions of a request that rebinds a name, against its current object. @throws HttpError */
-export function checkPreconditions(request: IncomingMessage, store: Store, name: string): void {
+export function checkPreconditions(request: RequestHead, store: Store, name: string): void {
   const owner = refsOf(store).lookUp(name);
   evaluatePreconditions(request, owner && objectValidators(owner));
 }

@@ -1,29 +1,22 @@
-import { FreedError, NameTakenError, ObjectNotFoundError } from "../../base/errors.ts";
-import { withoutSpelled } from "../../formats/change-collection.ts";
-import { isRefText, localText, type ObjectRef } from "../../object/ref.ts";
+import { FreedError, ObjectNotFoundError } from "../../base/errors.ts";
+import { isRefText, localText, ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
-import {
-  CONDITION,
-  type ConditionalPutOptions,
-  NEVER,
-  type PutCondition,
-  stillBoundTo,
-} from "../../store/write/put-condition.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
-import { evaluatePreconditions, isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
+import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { entryKeys, flag, seconds } from "../http/query.ts";
 import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { KEY_ALIAS, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
-import { updateName } from "./change-entries.ts";
+import { removeEntries } from "./change-entries.ts";
+import { convert, jobCallOf, storedValueOf } from "./jobs.ts";
 import { checkPreconditions, formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
-import { hasRecords, putRecords } from "./put-records.ts";
+import { hasRecords, putOptionsOf } from "./put-records.ts";
 import { sendObject } from "./send-object.ts";
 
 const NAME = { name: "name", about: 'the name; required for "." and "..", which clients strip from paths' } as const;
@@ -88,55 +81,39 @@ function read(call: ServerCall): Promise<void> | undefined {
 }
 
 async function write(call: ServerCall): Promise<void> {
-  const { request, response, query } = call;
-  const isRecords = hasRecords(call);
-  checkContent(request, isRecords ? "gzip" : undefined);
+  const { request, response } = call;
+  checkContent(request, hasRecords(call) ? "gzip" : undefined);
   const store = storeOf(call);
   const name = targetOf(call);
+  const job = jobCallOf(call, store, name);
+  const options = putOptionsOf(job);
   const onlyNew = isCreateOnly(request);
-  const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
-  const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
   const hasCondition = isConditional(request) && !onlyNew;
-  const condition = (): PutCondition => {
-    const owner = refsOf(store).lookUp(name);
-    return unmetPrecondition(request, owner && objectValidators(owner)) === undefined ? stillBoundTo(owner) : NEVER;
-  };
-  // Only a replacing put needs the condition. Without `replace`, the store already rejects a name that is taken.
-  const options = {
-    name,
-    replace,
-    pin,
-    [CONDITION]: hasCondition && replace ? condition : undefined,
-  } satisfies ConditionalPutOptions;
   // Check the preconditions before reading the body, so that the client doesn't upload it in vain.
   if (hasCondition) checkPreconditions(request, store, name);
-  let ref: ObjectRef;
-  let warning: string | undefined;
-  try {
-    if (isRecords) ({ ref, warning } = await putRecords(call, store, options));
-    else ref = await putBody(call, store, options);
-  } catch (error) {
-    if (onlyNew && error instanceof NameTakenError) throw new HttpError(412, error.code, error.message);
-    if (hasCondition && error instanceof NameTakenError) checkPreconditions(request, store, name);
+  const { ref: text, warning } = await putBody(call, job, options).catch(error => {
+    // Check the code, because an error from a converter has no class of its own.
+    if (error.code !== "ERR_PLASMID_NAME_TAKEN") throw error;
+    if (onlyNew) throw new HttpError(412, error.code, error.message);
+    if (hasCondition) checkPreconditions(request, store, name);
     throw error;
-  }
+  });
+  const ref = refsOf(store).borrow(ObjectRef.parse(text));
   const segment = /^\.\.?$/.test(name) ? `?name=${name}` : `/${encodeURIComponent(name)}`;
   const location = `${call.context.settings.basePath}/v1/stores/${encodeURIComponent(store.name)}/objects${segment}`;
-  // Drop the server's own ref, so that the object is evictable unless it is pinned.
-  refsOf(store).release([ref]);
   const form = OFFERS.find(({ type }) => type === typeOf(request))?.name ?? "json";
   sendJson(response, 201, { ref: ref.toString(), name, warning }, { location, etag: formTag(ref, form) });
 }
 
-async function removeEntries(call: ServerCall, store: Store): Promise<void> {
-  const name = targetOf(call);
-  await updateName(call, store, name, old => withoutSpelled(old, entryKeys(call.query), { store: store.name, name }));
+async function removeSome(call: ServerCall, store: Store): Promise<void> {
+  const job = jobCallOf(call, store, targetOf(call));
+  await (storedValueOf(job).isLong ? convert(call, job, "removeEntries") : removeEntries(job));
   call.response.writeHead(204).end();
 }
 
 function remove(call: ServerCall): Promise<void> | undefined {
   const store = storeOf(call);
-  if (entryKeys(call.query).length > 0) return removeEntries(call, store);
+  if (entryKeys(call.query).length > 0) return removeSome(call, store);
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {

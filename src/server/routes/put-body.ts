@@ -2,7 +2,9 @@ import type { Release } from "../../base/budget.ts";
 import { timeoutSignal } from "../../base/clock.ts";
 import { formatBytes } from "../../base/size-text.ts";
 import { Encoder } from "../../codec/index.ts";
-import { type ArrowInput, openArrow, StoredStream } from "../../formats/arrow.ts";
+import { StoredStream } from "../../formats/arrow.ts";
+import { isGzip } from "../../formats/chunks.ts";
+import { isArrow } from "../../formats/file-formats.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { placeholderBuffer } from "../../runtime/ffi.ts";
@@ -16,18 +18,35 @@ import type { Tensor } from "../../tensor/tensor.ts";
 import type { ServerCall } from "../context.ts";
 import { checkArrayBytes, copyChunk, forEachChunk, lengthOf, readBody } from "../http/body.ts";
 import { badBody, HttpError } from "../http/http-error.ts";
-import { ARROW, ARROW_FILE, asBodyOf, NPY, OCTETS, parseBody, typeOf } from "../http/response-formats.ts";
+import { ARROW, ARROW_FILE, asBodyOf, formatOfType, NPY, OCTETS, typeOf } from "../http/response-formats.ts";
 import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
+import { convert, type JobCall, storedValueOf } from "./jobs.ts";
+import { checkRecordsQuery, hasRecords, openTable, putWhole, released, type Stored } from "./put-records.ts";
 
-/** Stores a request body as an object. Binary bodies of known length stream directly into it. @throws HttpError */
-export function putBody(call: ServerCall, store: Store, options: ConditionalPutOptions): Promise<ObjectRef> {
+/** The server decodes a body up to this size itself. Whatever its shape, that takes at most some tens of milliseconds. */
+const SMALL_BYTES = 65_536;
+/** The exceptions: in a message, one byte can repeat a long string, and bytes and text have no shape. */
+const SMALL_BYTES_BY_FORMAT: Record<string, number> = { encoded: 8192, raw: 2 ** 22, text: 2 ** 22 };
+
+/** Stores a request body. Binary bodies of known length stream directly into the object. @throws (rejects) HttpError */
+export async function putBody(call: ServerCall, job: JobCall, options: ConditionalPutOptions): Promise<Stored> {
+  const { store, query } = job;
   const type = typeOf(call.request);
   const length = lengthOf(call.request) ?? 0;
-  if (type === OCTETS && length > 0) return putOctets(call, store, length, options);
-  if (type === NPY && length > 0) return putNpy(call, store, length, options);
-  if (type === ARROW || type === ARROW_FILE) return putArrow(call, store, length, options);
-  return withWholeBody(call, body => store.putAsync(parseBody(call.request, body), options));
+  if (hasRecords(job)) {
+    const readsOld = ["entry", "key", "merge"].some(name => query.has(name));
+    const isOldLong = readsOld && storedValueOf(job).isLong;
+    if (!isOldLong) checkRecordsQuery(job);
+    // The size of gzip or of a table says little about that of its records.
+    return await putBuffered(call, job, body => isOldLong || isGzip(body) || isArrow(body));
+  }
+  if (type === OCTETS && length > 0) return released(job, await putOctets(call, store, length, options));
+  if (type === NPY && length > 0) return released(job, await putNpy(call, store, length, options));
+  if (type !== ARROW && type !== ARROW_FILE) return await putBuffered(call, job);
+  // Small tables are encoded inline, without a separate buffer to stream the body into.
+  if (length >= BUFFER_THRESHOLD) return await putArrow(call, job, length, options);
+  return await putBuffered(call, job, body => openTable(job, body).convertedBytes !== undefined);
 }
 
 async function putOctets(
@@ -44,24 +63,21 @@ async function putOctets(
 }
 
 /**
- * Buffers a body of up to `max-body` bytes and passes it to `use`. A large body counts against the memory budget until
- * `use` settles. `use` can call `resize` to reserve a different amount, waiting if necessary.
+ * Buffers a body of up to `max-body` bytes and stores it. A large body counts against the memory budget meanwhile, and
+ * is decoded by a converter, as is a small one that `isSlow`.
  * @throws HttpError
  */
-export async function withWholeBody<T>(
-  call: ServerCall,
-  use: (body: Uint8Array, resize: (bytes: number) => Promise<void>) => Promise<T>,
-): Promise<T> {
+async function putBuffered(call: ServerCall, job: JobCall, isSlow?: (body: Uint8Array) => boolean): Promise<Stored> {
   const { request, context } = call;
-  const { maxBody } = context.settings;
   let release: Release | undefined;
-  const resize = async (bytes: number) => {
-    release?.();
-    release = await reserveBodyMemory(call, bytes);
+  const reserve = async () => {
+    release = await reserveBodyMemory(call, lengthOf(request) ?? job.maxBody);
   };
   try {
-    const body = await readBody(request, maxBody, context.stalls, () => resize(lengthOf(request) ?? maxBody));
-    return await use(body, resize);
+    const body = await readBody(request, job.maxBody, context.stalls, reserve);
+    const isLarge = body.length > (SMALL_BYTES_BY_FORMAT[formatOfType(typeOf(request))!] ?? SMALL_BYTES);
+    if (!isLarge && !isSlow?.(body)) return await putWhole(job, body);
+    return (await convert(call, job, "put", body)).result as Stored;
   } finally {
     release?.();
   }
@@ -106,53 +122,40 @@ function allocateAround(
   }
 }
 
-/** Stores a table from an Arrow IPC stream or file. `length` is 0 if unknown. @throws HttpError */
-async function putArrow(call: ServerCall, store: Store, length: number, options: PutOptions): Promise<ObjectRef> {
-  // Read a small body into memory. Small tables are encoded inline, without a separate buffer to stream the body into.
-  if (length < BUFFER_THRESHOLD) {
-    return await withWholeBody(call, async (body, resize) => {
-      const input = open(call, body);
-      if (input.convertedBytes !== undefined) await resize(memoryFor(call, body, input.convertedBytes));
-      return await store.putAsync(input.read(), options);
-    });
-  }
+/** Stores a table from an Arrow IPC stream or file. @throws HttpError */
+async function putArrow(call: ServerCall, job: JobCall, length: number, options: PutOptions): Promise<Stored> {
   checkArrayBytes(length);
   // Copy the body into the store unparsed, because the table's layout is unknown until the whole body has arrived.
-  using draft = await allocateAround(call, store, length, options, buffer => new StoredStream(new Uint8Array(buffer)));
+  using draft = await allocateAround(
+    call,
+    job.store,
+    length,
+    options,
+    buffer => new StoredStream(new Uint8Array(buffer)),
+  );
   await copyBody(call, draft.ownView);
-  const { convertedBytes, read } = open(call, draft.ownView);
-  if (convertedBytes === undefined) {
-    read();
-    return draft.seal();
-  }
+  const isInPlace =
+    length > SMALL_BYTES
+      ? (await convert(call, job, "checkArrow", draft.ownView)).result
+      : checkArrow(job, draft.ownView);
+  if (isInPlace) return released(job, draft.seal());
   // Readers use the columns in place, so a compressed or big-endian body must be converted. Dispose of the draft first,
   // to release its name and space.
-  const release = await reserveBodyMemory(call, memoryFor(call, draft.ownView, convertedBytes));
+  const release = await reserveBodyMemory(call, length);
   try {
     const body = draft.ownView.slice();
     draft[Symbol.dispose]();
-    return await store.putAsync(open(call, body).read(), options);
+    return (await convert(call, job, "put", body)).result as Stored;
   } finally {
     release();
   }
 }
 
-/** Like `openArrow`, but throws HttpError. */
-function open({ request }: ServerCall, body: Uint8Array): ArrowInput {
-  const type = typeOf(request);
-  const { convertedBytes, read } = asBodyOf(type, body, () => openArrow(body));
-  return { convertedBytes, read: () => asBodyOf(type, body, read) };
-}
-
-/** Process memory needed to convert a body. @throws HttpError if it exceeds `max-body` before or after conversion */
-function memoryFor({ context }: ServerCall, body: Uint8Array, convertedBytes: number): number {
-  const { maxBody } = context.settings;
-  const larger = Math.max(body.length, convertedBytes);
-  if (larger <= maxBody) return body.length + convertedBytes;
-  throw badBody(
-    `the Arrow body must be converted and has ${formatBytes(larger)}, more than ${formatBytes(maxBody)}: see --max-body, or send it uncompressed and little-endian, with a Content-Length`,
-    413,
-  );
+/** Returns whether the columns of an Arrow body can be used in place, and if so validates them. @throws HttpError */
+export function checkArrow(job: JobCall, body: Uint8Array): boolean {
+  const { convertedBytes, read } = openTable(job, body);
+  if (convertedBytes === undefined) read();
+  return convertedBytes === undefined;
 }
 
 /** The largest header in .npy version 1. Headers up to this size are accepted even if `max-body` is smaller. */

@@ -1,9 +1,9 @@
 import { NameTakenError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/size-text.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
+import { type ArrowInput, openArrow } from "../../formats/arrow.ts";
 import { merged } from "../../formats/change-collection.ts";
-import { chunksIn, GzipError, type Input, isGzip, limited, openInput, readAll } from "../../formats/chunks.ts";
+import { chunksIn, GzipError, type Input, limited, openInput, readAll } from "../../formats/chunks.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import {
@@ -14,75 +14,137 @@ import {
   readCollection,
   requestProblem,
 } from "../../formats/read-collection.ts";
-import type { ObjectRef } from "../../object/ref.ts";
-import type { Store } from "../../store/store.ts";
-import type { ConditionalPutOptions } from "../../store/write/put-condition.ts";
-import type { ServerCall } from "../context.ts";
-import { badBody, badRequest, type HttpError, stoppingError } from "../http/http-error.ts";
+import { localText, type ObjectRef } from "../../object/ref.ts";
+import { refsOf } from "../../store/access.ts";
+import {
+  CONDITION,
+  type ConditionalPutOptions,
+  NEVER,
+  type PutCondition,
+  stillBoundTo,
+} from "../../store/write/put-condition.ts";
+import { badBody, badRequest, type HttpError } from "../http/http-error.ts";
+import { isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
-import { ARROW_FILE, asBodyOf, formatOfType, howToSend, JSON_LINES, typeOf } from "../http/response-formats.ts";
-import { TIME_SLICE_MS } from "../timeouts.ts";
-import { disconnectSignal } from "./call.ts";
-import { entryChange, updateName } from "./change-entries.ts";
+import {
+  ARROW_FILE,
+  asBodyOf,
+  formatOfType,
+  howToSend,
+  JSON_LINES,
+  JSON_TYPE,
+  parseBody,
+  typeOf,
+} from "../http/response-formats.ts";
+import { type Change, entryChange, updateName } from "./change-entries.ts";
+import { type JobCall, storedValueOf } from "./jobs.ts";
 import { keyOf, setsEntry } from "./key-meaning.ts";
-import { withWholeBody } from "./put-body.ts";
+import { objectValidators } from "./object-tags.ts";
 
-const RECORDS_PER_CLOCK_READ = 16;
 /** A table's rows may take this many times `max-body`, since a table stores repeated values once. */
 const MAX_TABLE_EXPANSION = 4;
 
 /** Whether a PUT has JSON Lines, or is about a collection. */
-export function hasRecords({ request, query }: ServerCall): boolean {
+export function hasRecords({ request, query }: Pick<JobCall, "request" | "query">): boolean {
   const hasParameter = ["entry", "key-field", "key", "as"].some(name => query.has(name));
   return hasParameter || flag(query, "merge") || typeOf(request) === JSON_LINES;
 }
 
 type Options = ConditionalPutOptions & { readonly name: string };
 
-interface Stored {
-  readonly ref: ObjectRef;
+export interface Stored {
+  /** A string, so that it can come from a converter. It does not retain the object. */
+  readonly ref: string;
   readonly warning?: string | undefined;
 }
 
-/** Stores or merges a body's records as a collection, stores JSON Lines as an array, or sets one entry. @throws HttpError */
-export function putRecords(call: ServerCall, store: Store, options: Options): Promise<Stored> {
-  const { name, pin } = options;
-  if (setsEntry(call, store, name)) {
-    return withWholeBody(call, async body => ({
-      ref: await updateName(call, store, name, await entryChange(call, store, name, body), pin),
-    }));
-  }
-  // Check the query before the client uploads the body.
+/** @throws HttpError */
+export function putOptionsOf({ request, query, store, name }: JobCall): Options {
+  const onlyNew = isCreateOnly(request);
+  const pin = query.get("pin") === "name" ? "name" : flag(query, "pin", "true, false or name");
+  const replace = (flag(query, "replace") && !onlyNew) || request.headers["if-match"] !== undefined;
+  const condition = (): PutCondition => {
+    const owner = refsOf(store).lookUp(name);
+    return unmetPrecondition(request, owner && objectValidators(owner)) === undefined ? stillBoundTo(owner) : NEVER;
+  };
+  // JSON has no shared objects, and the table that looks for them can be as large as the value.
+  const identity = typeOf(request) !== JSON_TYPE && typeOf(request) !== JSON_LINES;
+  // Only a replacing put needs the condition. Without `replace`, the store already rejects a name that is taken.
+  return { name, replace, pin, identity, [CONDITION]: isConditional(request) && replace ? condition : undefined };
+}
+
+/** Drops this process's hold on a new object, so that it is evictable unless it is pinned. */
+export function released({ store }: JobCall, ref: ObjectRef, warning?: string): Stored {
+  refsOf(store).release([ref]);
+  return { ref: localText(ref), warning };
+}
+
+/** Checks the query of a request that `hasRecords`, before the client uploads the body. @throws HttpError */
+export function checkRecordsQuery(call: JobCall): void {
+  if (setsEntry(call)) return;
+  collectionRequestOf(call);
+  flag(call.query, "allow-empty");
+}
+
+/**
+ * Stores a buffered body: as a value, as one entry, or its records as a new or merged collection.
+ * @throws (rejects) HttpError
+ */
+export async function putWhole(call: JobCall, body: Uint8Array): Promise<Stored> {
+  const { store, name } = call;
+  const options = putOptionsOf(call);
+  if (!hasRecords(call)) return released(call, await store.putAsync(decoded(call, body), options));
+  const update = (change: Change) => {
+    // An update may rewrite the whole collection.
+    call.countInput?.(storedValueOf(call).bytes);
+    return updateName(call, change, options.pin);
+  };
+  if (setsEntry(call)) return released(call, await update(await entryChange(call, body)));
   const request = collectionRequestOf(call);
-  const allowsEmpty = flag(call.query, "allow-empty");
-  return withWholeBody(call, async (body, resize) => {
-    // What these expand to is unknown, so the body's own size is too little to reserve.
-    if (isGzip(body) || request?.format === "arrow") await resize(call.context.settings.maxBody);
-    const { value, isBlank, isOneValue, warning } = await readRecords(call, body, request);
-    if (flag(call.query, "merge")) {
-      const merge = (old: unknown) => merged(old, value as SharedMap | SharedSet, { store: store.name, name });
-      return { ref: await updateName(call, store, name, merge, pin), warning };
-    }
-    // The client meant to change one entry, and must not replace all of them.
-    if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry(warning);
-    const isRefused = isBlank && options.replace && !allowsEmpty;
-    try {
-      return { ref: await store.putAsync(value, isRefused ? { ...options, replace: false } : options), warning };
-    } catch (error) {
-      if (!(isRefused && error instanceof NameTakenError)) throw error;
-      throw badBody("the body is empty, so the object was not replaced: if that is intended, add ?allow-empty");
-    }
-  });
+  const { value, isBlank, isOneValue, warning } = await readRecords(call, body, request);
+  if (flag(call.query, "merge")) {
+    const merge = (old: unknown) => merged(old, value as SharedMap | SharedSet, { store: store.name, name });
+    return released(call, await update(merge), warning);
+  }
+  // The client meant to change one entry, and must not replace all of them.
+  if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry(warning);
+  const isRefused = isBlank && options.replace && !flag(call.query, "allow-empty");
+  try {
+    return released(call, await store.putAsync(value, isRefused ? { ...options, replace: false } : options), warning);
+  } catch (error) {
+    if (!(isRefused && error instanceof NameTakenError)) throw error;
+    throw badBody("the body is empty, so the object was not replaced: if that is intended, add ?allow-empty");
+  }
+}
+
+function decoded(call: JobCall, body: Uint8Array): unknown {
+  return formatOfType(typeOf(call.request)) === "arrow" ? openTable(call, body).read() : parseBody(call.request, body);
+}
+
+/** Like `openArrow`. @throws HttpError, also if the body must be converted and exceeds `max-body` before or after */
+export function openTable({ request, maxBody, countInput }: JobCall, body: Uint8Array): ArrowInput {
+  const type = typeOf(request);
+  const { convertedBytes, read } = asBodyOf(type, body, () => openArrow(body));
+  if (convertedBytes !== undefined) {
+    const larger = Math.max(body.length, convertedBytes);
+    if (larger > maxBody)
+      throw badBody(
+        `the Arrow body must be converted and has ${formatBytes(larger)}, more than ${formatBytes(maxBody)}: see --max-body, or send it uncompressed and little-endian, with a Content-Length`,
+        413,
+      );
+    countInput?.(convertedBytes);
+  }
+  return { convertedBytes, read: () => asBodyOf(type, body, read) };
 }
 
 async function readRecords(
-  call: ServerCall,
+  call: JobCall,
   body: Uint8Array,
   request: CollectionRequest | undefined,
 ): Promise<ReadValue> {
-  const { maxBody } = call.context.settings;
+  const { maxBody } = call;
   try {
-    const opened = await openInput(chunksIn(body));
+    const opened = await openInput(chunksIn(body), call.countInput);
     const input: Input = { ...opened, chunks: limited(opened.chunks, maxBody, () => tooLarge(maxBody)) };
     if (request !== undefined) return await readCollection(input, request);
     const bytes = input.isCompressed ? await readAll(input.chunks) : body;
@@ -95,7 +157,7 @@ async function readRecords(
 }
 
 /** Returns undefined if the query asks for no collection. @throws HttpError */
-function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
+function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
   const { query } = call;
   const key = keyOf(call);
   const sorted = flag(query, "sorted");
@@ -109,10 +171,8 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
   if (as === undefined) throw badRequest(`as is ${query.get("as")}: expected ${COLLECTION_KINDS.join(", ")}`);
   const format = formatOfType(typeOf(call.request));
   if (format !== "json" && format !== "jsonLines" && format !== "arrow") throw notOneEntry();
-  const maxExpanded = MAX_TABLE_EXPANSION * call.context.settings.maxBody;
+  const maxExpanded = MAX_TABLE_EXPANSION * call.maxBody;
   let expanded = 0;
-  const slice = new TimeSlice(TIME_SLICE_MS, RECORDS_PER_CLOCK_READ);
-  const disconnected = disconnectSignal(call);
   const request: CollectionRequest = {
     as,
     key,
@@ -130,12 +190,7 @@ function collectionRequestOf(call: ServerCall): CollectionRequest | undefined {
       expanded += bytes;
       if (expanded > maxExpanded) throw tooLarge(maxExpanded);
     },
-    pause(isChunkEnd) {
-      if (!slice.isOver(isChunkEnd ? RECORDS_PER_CLOCK_READ : 1)) return undefined;
-      // No one reads this error: the client has gone, or the server has closed its connection to stop.
-      if (disconnected.aborted) throw stoppingError();
-      return slice.yield();
-    },
+    onDecompress: call.countInput,
   };
   const problem = requestProblem(request, { merge, replace: flag(query, "replace") });
   if (problem !== undefined) throw badRequest(problem);

@@ -1,19 +1,26 @@
 import type { Release } from "../../base/budget.ts";
 import { now } from "../../base/clock.ts";
 import { NotSealedError } from "../../base/errors.ts";
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
+import { isTable } from "../../formats/arrow.ts";
+import { isCollection } from "../../formats/collections.ts";
 import { entryAt } from "../../formats/entry.ts";
-import { bytesIn } from "../../formats/pieces.ts";
-import { idText, type ObjectRef } from "../../object/ref.ts";
+import { bytesIn, type Pieces } from "../../formats/pieces.ts";
+import { bufferBytes, LONG_MESSAGE, LONG_MESSAGE_BYTES } from "../../object/long-text.ts";
+import { idText, localText, type ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, maintenanceOf, valuesOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
+import type { Converted } from "../converter-messages.ts";
+import { acceptedFormat } from "../http/media-types.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
 import { entryKeys } from "../http/query.ts";
-import { type Body, bodyOf } from "../http/response-formats.ts";
+import { type Body, bodyOf, isSentAsJson } from "../http/response-formats.ts";
 import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { requestSignal } from "./call.ts";
+import { convert, type JobCall, jobCallOf } from "./jobs.ts";
 import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
 /** A GET of an object by its name or ref. */
@@ -57,7 +64,10 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
   };
   let body: Body | Promise<Body>;
   try {
-    body = bodyOf(entryAt(leased.lease.value, entryKeys(call.query)), call.request.headers.accept);
+    const { value } = leased.lease;
+    const entry = value === LONG_MESSAGE ? value : entryAt(value, entryKeys(call.query));
+    if (isSlowToRender(entry, leased.lease, call.request.headers.accept)) return sendRendered(get, leased);
+    body = bodyOf(entry, call.request.headers.accept);
   } catch (error) {
     return fail(error);
   }
@@ -66,17 +76,67 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
     : sendNewBody(get, leased, body);
 }
 
+/** Whether building the body could block the event loop. The others are small, or mostly views of the store. */
+function isSlowToRender(value: unknown, { buffers }: Lease<unknown>, accept: string | undefined): boolean {
+  // The rows of even a small table can expand enormously.
+  if (isTable(value)) return isSentAsJson(value, accept);
+  if (!isCollection(value)) return value === LONG_MESSAGE;
+  return bufferBytes(buffers) >= LONG_MESSAGE_BYTES && acceptedFormat(accept) < ENVELOPE_FORMAT;
+}
+
+interface Rendered extends Omit<Body, "bytes"> {
+  readonly etag: string;
+}
+
+/** Builds a body in a converter, and passes it to `send` while the object is leased. @throws (rejects) HttpError */
+export async function render(
+  { request, query, store, name }: JobCall,
+  send: (result: Rendered, output: Pieces) => Promise<void>,
+): Promise<void> {
+  const ref = lookUp(store, name);
+  using lease = store.lease(ref);
+  const body = await bodyOf(entryAt(lease.value, entryKeys(query)), request.headers.accept);
+  const { bytes, ...rest } = body;
+  const etag = etagOf(ref, body, lease.buffers, entryKeys(query));
+  await send({ ...rest, etag }, bytes instanceof Uint8Array ? [bytes] : bytes);
+}
+
+/** Has a converter build the body, once for all concurrent requests. Releases the lease. */
+async function sendRendered(get: Get, leased: Leased): Promise<void> {
+  const { call, store, name } = get;
+  const { rendering } = call.context.bodies;
+  const key = keyOf(call, store, leased.ref);
+  const start = () =>
+    convert(call, jobCallOf(call, store, localText(leased.ref)), "render", undefined, true).finally(() =>
+      rendering.delete(key),
+    );
+  let converted: Converted;
+  try {
+    converted = await rendering.getOrInsertComputed(key, start);
+  } catch (error) {
+    leased.lease.finish();
+    // A lease without views does not keep an object whose name was rebound meanwhile.
+    if (store.contains(leased.ref) || lookUp(store, name).equals(leased.ref)) throw error;
+    return await sendObject(call, store, name, get.reserved);
+  }
+  const { etag, ...body } = converted.result as Rendered;
+  await sendNewBody(get, leased, { ...body, bytes: converted.output }, etag);
+}
+
 /** Sends a newly built body and releases its lease. */
-function sendNewBody(get: Get, { ref, lease }: Leased, body: Body): Promise<void> | undefined {
+function sendNewBody(get: Get, { ref, lease }: Leased, body: Body, knownTag?: string): Promise<void> | undefined {
   const { call, store, reserved } = get;
   const { bodies } = call.context;
   let hasViews = false;
   try {
-    const etag = etagOf(ref, body, lease.buffers, entryKeys(call.query));
+    const etag = knownTag ?? etagOf(ref, body, lease.buffers, entryKeys(call.query));
     const pieces = body.bytes instanceof Uint8Array ? [body.bytes] : body.bytes;
     if (bytesIn(pieces) > SMALL_BODY_BYTES) bodies.cacheTag(keyOf(call, store, ref), etag);
     if (sendNotModified(call, ref, etag)) return undefined;
     if (!isLarge(call.request, body.bytes, etag)) return sendBody(call, body, etag);
+    // Another request may have got the same bytes from a converter.
+    const sharing = bodies.shared.get(keyOf(call, store, ref));
+    if (sharing?.body.bytes === body.bytes) return sharing.use(() => sendBody(call, body, etag));
     const leasedBuffers = new Set<ArrayBufferLike>(lease.buffers);
     const copies = pieces.filter(({ buffer }) => !leasedBuffers.has(buffer));
     // If the object is only on disk, its bytes were read into process memory, so count the whole body as copied.
@@ -124,7 +184,7 @@ async function fetchPartsAndSend(get: Get, missing: MissingPart): Promise<void> 
 function leaseOf(store: Store, text: string): Leased | MissingPart {
   const ref = lookUp(store, text);
   try {
-    return { ref, lease: valuesOf(store).codec.withLongTexts(() => store.lease(ref)) };
+    return { ref, lease: valuesOf(store).codec.withLongMessages(() => store.lease(ref)) };
   } catch (error) {
     if (error instanceof NotSealedError && store.contains(ref)) return { part: error.object! };
     if (lookUp(store, text).equals(ref)) throw error;

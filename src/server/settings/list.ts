@@ -1,3 +1,4 @@
+import { DEFAULT_MAX_EXPANSION } from "../memory-limit.ts";
 /** A `size` is a byte count or a string like "8GiB"; a `share` is a fraction of the capacity, like "80%". */
 export type Kind = "text" | "list" | "size" | "share" | "seconds" | "flag";
 
@@ -174,6 +175,13 @@ const DEFINITIONS = {
     value: "SIZE",
     about: "largest body that must be decoded; octet streams, .npy files and Arrow streams with a length have no limit",
     defaultValue: "64MiB",
+    reloads: true,
+  },
+  "max-expansion": {
+    kind: "text",
+    value: "FACTOR",
+    about: "memory that decoding a body may take, as a multiple of its decompressed size",
+    defaultValue: String(DEFAULT_MAX_EXPANSION),
     reloads: true,
   },
   "max-connections": {

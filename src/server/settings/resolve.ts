@@ -11,7 +11,13 @@ import { type Kind, keyOf, SETTINGS, type Setting, type SettingName, type Settin
 import { SettingsError } from "./settings-error.ts";
 
 /** The types of the settings that are read as strings and then narrowed or converted by `validate`. */
-type Validated = { log: "text" | "json"; workers: number; workerTasks: number; maxConnections: number };
+type Validated = {
+  log: "text" | "json";
+  workers: number;
+  workerTasks: number;
+  maxConnections: number;
+  maxExpansion: number;
+};
 
 /** The settings of a server. Sizes are in bytes, shares from 0 to 1, times in seconds. `basePath` has no trailing slash. */
 export type ServeSettings = Omit<SettingValues, keyof Validated> & Validated & { minWorkers: number };
@@ -127,6 +133,8 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   if (Boolean(settings.tlsCert) !== Boolean(settings.tlsKey)) fail("tls-cert and tls-key must be set together");
   settings.maxConnections = Number(settings.maxConnections);
   if (!isIntegerIn(settings.maxConnections, 1)) fail(`${from("max-connections")} must be a positive integer`);
+  settings.maxExpansion = Number(settings.maxExpansion);
+  if (!isIntegerIn(settings.maxExpansion, 1)) fail(`${from("max-expansion")} must be a positive integer`);
   const [, min, max] = /^(\d+)-(\d+)$/.exec(String(settings.workers)) ?? [];
   settings.workers = Number(max ?? settings.workers);
   settings.minWorkers = Number(min ?? settings.workers);

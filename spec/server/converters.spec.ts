@@ -1,0 +1,169 @@
+import { afterAll, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import * as flechette from "@uwdata/flechette";
+import { encode } from "../../src/codec/index.ts";
+import { parseJson, parseJsonLines } from "../../src/formats/parse-json.ts";
+import { Store } from "../../src/index.ts";
+import { checkRequestLine } from "../../src/rpc/json-lines.ts";
+import { CONVERTER_FLAG } from "../../src/server/converter-messages.ts";
+import { until } from "../support/until.ts";
+import { ServeProcess, TestFolder } from "./serve.ts";
+
+const OBJECTS = "/v1/stores/main/objects";
+const JSON_TYPE = "application/json";
+const JSON_LINES = "application/x-ndjson";
+const MESSAGE = "application/x-plasmid";
+
+const folder = new TestFolder();
+const server = await ServeProcess.start(folder.path, ["--capacity", "128MiB"]);
+const store = Store.open("main", { directory: folder.path });
+
+afterAll(async () => {
+  store.close();
+  await server[Symbol.asyncDispose]();
+  folder[Symbol.dispose]();
+});
+
+const arrayOf = (element: string, count: number) => `[${Array(count).fill(element)}]`;
+const records = Array.from({ length: 30_000 }, (_, id) => ({ id, name: `product number ${id}` }));
+const recordsJson = JSON.stringify(records);
+
+function put(target: string, type: string, body: string | Uint8Array, init: RequestInit = {}): Promise<Response> {
+  const headers = { "content-type": type, ...init.headers };
+  return server.fetch(`${OBJECTS}/${target}`, { method: "PUT", body, ...init, headers });
+}
+
+async function refusalOf(response: Response): Promise<[number, string, string]> {
+  const { error } = (await response.json()) as { error: { code: string; message: string } };
+  return [response.status, error.code, error.message];
+}
+
+function converters(): number[] {
+  const { pid } = server.child;
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean);
+  return children.map(Number).filter(child => {
+    try {
+      return readFileSync(`/proc/${child}/cmdline`, "utf8").includes(CONVERTER_FLAG);
+    } catch {
+      return false;
+    }
+  });
+}
+
+/** Stops the only converter, so that a job stays unfinished for as long as a test needs. */
+async function stopConverter(): Promise<number> {
+  for (const pid of converters()) process.kill(pid, "SIGKILL");
+  await until(() => readFileSync(`/proc/${server.child.pid}/task/${server.child.pid}/children`, "utf8") === "");
+  expect((await put("records?replace", JSON_TYPE, recordsJson)).status).toBe(201);
+  const [pid] = converters();
+  process.kill(pid!, "SIGSTOP");
+  return pid!;
+}
+
+const table = flechette.tableToIPC(flechette.tableFromArrays({ id: new Int32Array(30_000) }), {})!;
+
+test.each<[string, () => Promise<Response>, number]>([
+  ["a PUT of JSON", () => put("a?replace", JSON_TYPE, recordsJson), 201],
+  ["a PUT of a message", () => put("a?replace", MESSAGE, encode(records)), 201],
+  ["a PUT of a table", () => put("a?replace", "application/vnd.apache.arrow.stream", table), 201],
+  ["a PUT of a little gzip", () => put("a?replace", JSON_LINES, Bun.gzipSync("1\n")), 201],
+  ["a merge", () => put("map?key-field=id&merge", JSON_TYPE, recordsJson), 201],
+  ["a PUT of an entry", () => put("map?entry=1", JSON_TYPE, recordsJson), 201],
+  ["a GET of a large value", () => server.fetch(`${OBJECTS}/records`), 200],
+  ["a GET of a large map", () => server.fetch(`${OBJECTS}/map`, { headers: { accept: JSON_TYPE } }), 200],
+  ["a DELETE in a large value", () => server.fetch(`${OBJECTS}/records?entry=1`, { method: "DELETE" }), 400],
+])("the server answers other requests while a converter works on %s", async (_, send, status) => {
+  const pid = await stopConverter();
+  let isAnswered = false;
+  const answer = send().finally(() => {
+    isAnswered = true;
+  });
+  for (let i = 0; i < 20; i++) expect((await server.fetch("/healthz")).status).toBe(200);
+  expect((await put("small?replace", JSON_TYPE, "[1]")).status).toBe(201);
+  expect(isAnswered).toBe(false);
+  process.kill(pid, "SIGCONT");
+  expect((await answer).status).toBe(status);
+});
+
+test("concurrent large bodies are stored and read back unchanged", async () => {
+  const names = ["a", "b", "c", "d", "e", "f"];
+  const puts = await Promise.all(names.map(name => put(`many-${name}`, JSON_TYPE, recordsJson)));
+  expect(puts.map(({ status }) => status)).toEqual(names.map(() => 201));
+  expect(converters().length).toBeLessThanOrEqual(4);
+  const gets = await Promise.all(["a", "a", "a", "b"].map(name => server.fetch(`${OBJECTS}/many-${name}`)));
+  expect(gets[0]!.headers.get("etag")).toBe(puts[0]!.headers.get("etag"));
+  for (const response of gets) expect((await response.text()) === recordsJson).toBe(true);
+  expect(await (await server.fetch(`${OBJECTS}/many-a?entry=7`)).json()).toEqual(records[7]);
+});
+
+test("a converter obeys preconditions and pins, and words its errors for HTTP", async () => {
+  const etag = (await put("guarded?pin", JSON_TYPE, recordsJson)).headers.get("etag")!;
+  expect(store.objects().find(({ name }) => name === "guarded")).toMatchObject({ pins: 1, handles: 0 });
+  const taken = [409, "ERR_PLASMID_NAME_TAKEN", expect.stringContaining("Add ?replace")];
+  expect(await refusalOf(await put("guarded", JSON_TYPE, recordsJson))).toEqual(taken as never);
+  expect((await put("guarded", JSON_TYPE, recordsJson, { headers: { "if-none-match": "*" } })).status).toBe(412);
+  const racing = [1, 2, 3].map(() => put("guarded", JSON_TYPE, recordsJson, { headers: { "if-match": etag } }));
+  expect((await Promise.all(racing)).map(({ status }) => status).sort()).toEqual([201, 412, 412]);
+});
+
+test("a converter that dies fails at most its own request", async () => {
+  const pid = await stopConverter();
+  const answer = put("lost", JSON_TYPE, recordsJson);
+  for (let i = 0; i < 20; i++) await server.fetch("/healthz");
+  process.kill(pid, "SIGKILL");
+  // The body may still have been on its way to the server.
+  expect([500, 201]).toContain((await answer).status);
+  expect((await put("lost?replace", JSON_TYPE, recordsJson)).status).toBe(201);
+});
+
+/** A MessagePack array of one-byte values. */
+function messageOf(byte: number, count: number): Uint8Array {
+  const message = Buffer.alloc(5 + count, byte);
+  message[0] = 0xdd;
+  message.writeUint32BE(count, 1);
+  return message;
+}
+
+test.each<[string, string, string, string | Uint8Array]>([
+  ["empty maps", "refused", MESSAGE, messageOf(0x80, 4_000_000)],
+  ["empty maps for one entry", "map?entry=refused", MESSAGE, messageOf(0x80, 4_000_000)],
+  ["escaped index keys in gzip", "refused", JSON_LINES, Bun.gzipSync('{"\\u003999":0}\n'.repeat(100_000))],
+  ["escaped index keys in one record", "refused?as=list", JSON_LINES, arrayOf('{"\\u003999":0}', 100_000)],
+])("a body of %s is refused at the memory limit", async (_, target, type, body) => {
+  const message = expect.stringContaining("limit of 24 times its decompressed size");
+  expect(await refusalOf(await put(target, type, body))).toEqual([413, "ERR_PLASMID_BODY", message]);
+  expect(store.find("refused")).toBeUndefined();
+});
+
+test("--max-expansion raises the limit", async () => {
+  using own = new TestFolder();
+  await using generous = await ServeProcess.start(own.path, ["--max-expansion", "1000"]);
+  const init = { method: "PUT", headers: { "content-type": MESSAGE }, body: messageOf(0x80, 2_000_000) };
+  expect((await generous.fetch(`${OBJECTS}/a`, init)).status).toBe(201);
+});
+
+const nested = "[".repeat(99_000) + "]".repeat(99_000);
+
+test("JSON that is nearly all brackets is refused before it is parsed, unless it is small", async () => {
+  const limit = "one per 3.5 characters";
+  const refused = await refusalOf(await put("refused", JSON_LINES, Bun.gzipSync(`${nested}\n`.repeat(11))));
+  expect(refused).toEqual([400, "ERR_PLASMID_BODY", expect.stringContaining(limit)]);
+  expect(() => parseJson(Buffer.from(arrayOf("{}", 1_000_000)))).toThrow(limit);
+  expect(() => parseJsonLines(Buffer.from("[]\n".repeat(1_000_001)))).toThrow(limit);
+  expect(parseJson(Buffer.from(arrayOf("[0]", 1_000_001)))).toHaveLength(1_000_001);
+  expect(parseJson(Buffer.from(`"${"[".repeat(1_000_001)}"`))).toHaveLength(1_000_001);
+  expect((await put("nested", JSON_TYPE, nested)).status).toBe(201);
+  expect((await put("indexes", JSON_TYPE, arrayOf('{"999":0}', 50_000))).status).toBe(201);
+  expect((store.peek("indexes") as unknown[]).at(-1)).toEqual({ 999: 0 });
+});
+
+test("a task request may have any number of refs, but not of other values", () => {
+  expect(() => checkRequestLine(`{"needs":${arrayOf("[1,-2,3,4,5]", 500_000)}}`)).not.toThrow();
+  for (const [element, count] of [
+    ["{}", 200_000],
+    ["0", 300_000],
+    ['{"999":0}', 10_000],
+    ['{"\\u003999":0}', 10_000],
+  ] as const)
+    expect(() => checkRequestLine(arrayOf(element, count))).toThrow("a message exceeds");
+});

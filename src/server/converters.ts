@@ -1,0 +1,130 @@
+import { availableParallelism } from "node:os";
+import { Budget } from "../base/budget.ts";
+import { startTimeout, type Timeout } from "../base/clock.ts";
+import { PACKAGE_ROOT } from "../base/package-root.ts";
+import { whenAborted } from "../base/race.ts";
+import { cutPieces } from "../formats/pieces.ts";
+import { launchOf } from "../runtime/launch.ts";
+import { ownBundle } from "../tasks/process/bundle.ts";
+import { CONVERTER_FLAG, type Converted, type Job, OVER_LIMIT_EXIT_CODE, type Reply } from "./converter-messages.ts";
+import { copyChunk } from "./http/body.ts";
+import { badBody, HttpError, stoppingError } from "./http/http-error.ts";
+import { expansionProblem } from "./memory-limit.ts";
+import { CONVERTER_IDLE_MS } from "./timeouts.ts";
+
+/** At least two, so that one long job does not delay all others. */
+const MAX_CONVERTERS = Math.min(4, Math.max(2, availableParallelism()));
+const WRITE_BYTES = 2 ** 20;
+
+/**
+ * Child processes that decode and encode large values, so that the server's event loop stays free. Unlike a thread, a
+ * process can be stopped at any point, and then returns all of its memory.
+ */
+export class Converters {
+  readonly #slots = new Budget(MAX_CONVERTERS);
+  readonly #idle = new Map<Converter, Timeout>();
+  readonly #closed = new AbortController();
+
+  /** Runs a job once a converter is free. `signal` cancels it at any time. @throws HttpError, AbortedError */
+  async run(job: Job, body: Uint8Array, signal: AbortSignal | undefined): Promise<Converted> {
+    const cancelled = AbortSignal.any([this.#closed.signal, signal ?? this.#closed.signal]);
+    const release = await this.#slots.take(1, cancelled);
+    let converter: Converter | undefined;
+    const unwatch = whenAborted(cancelled, () => converter?.kill());
+    try {
+      if (cancelled.aborted) throw stoppingError();
+      converter = this.#takeIdle() ?? new Converter();
+      const { result, error, output, isSpent } = await converter.run(job, body);
+      if (!isSpent) this.#keep(converter);
+      else converter.retire();
+      if (error === undefined) return { result, output };
+      // An unexpected error is logged, and hidden from the client.
+      throw error.code === "ERR_PLASMID_SERVER"
+        ? new Error(error.message)
+        : new HttpError(error.status, error.code, error.message);
+    } catch (error) {
+      throw cancelled.aborted ? stoppingError() : error;
+    } finally {
+      unwatch();
+      release();
+    }
+  }
+
+  close(): void {
+    this.#closed.abort();
+    while (this.#idle.size > 0) this.#takeIdle()?.retire();
+  }
+
+  #keep(converter: Converter): void {
+    const retire = () => this.#idle.delete(converter) && converter.retire();
+    this.#idle.set(converter, startTimeout(retire, CONVERTER_IDLE_MS));
+  }
+
+  #takeIdle(): Converter | undefined {
+    for (const [converter, timeout] of this.#idle) {
+      timeout.cancel();
+      this.#idle.delete(converter);
+      if (converter.isAlive) return converter;
+    }
+    return undefined;
+  }
+}
+
+/** The server's side of one converter process; see routes/converter.ts. */
+class Converter {
+  readonly #child: Bun.Subprocess<"pipe", "pipe", "ignore">;
+  readonly #output: AsyncIterator<Uint8Array>;
+  #reply = Promise.withResolvers<Reply | undefined>();
+
+  constructor() {
+    const { file = `${PACKAGE_ROOT}/src/cli/plasmid.js`, kind } = ownBundle() ?? {};
+    const { command, cwd, env } = launchOf(file, [CONVERTER_FLAG], kind);
+    this.#child = Bun.spawn(command, {
+      cwd,
+      // With little RAM, JavaScriptCore collects earlier. Otherwise garbage would use up a third of the memory limit.
+      env: { ...env, BUN_JSC_forceRAMSize: String(2 ** 26) },
+      stdio: ["pipe", "pipe", "ignore"],
+      // Ctrl-C must reach only the server, which lets running requests finish.
+      detached: true,
+      serialization: "json",
+      ipc: (reply: Reply) => this.#reply.resolve(reply),
+      onExit: () => this.#reply.resolve(undefined),
+    });
+    this.#output = this.#child.stdout[Symbol.asyncIterator]();
+  }
+
+  get isAlive(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
+  }
+
+  /** @throws HttpError if the job exceeds the memory limit; Error if the process dies for another reason */
+  async run(job: Job, body: Uint8Array): Promise<Reply & Converted> {
+    this.#reply = Promise.withResolvers();
+    const { stdin } = this.#child;
+    try {
+      this.#child.send(job);
+      for (const piece of cutPieces([body], 0, body.length, WRITE_BYTES)) {
+        await stdin.write(piece);
+        await stdin.flush();
+      }
+      const reply = (await this.#reply.promise)!;
+      const output = new Uint8Array(reply.outputBytes);
+      for (let at = 0; at < output.length; ) at = copyChunk((await this.#output.next()).value, output, at);
+      return { result: undefined, ...reply, output };
+    } catch (cause) {
+      this.kill();
+      const code = await this.#child.exited;
+      if (code === OVER_LIMIT_EXIT_CODE) throw badBody(expansionProblem("the body", job.settings.maxExpansion), 413);
+      throw new Error(`a converter process has failed: ${this.#child.signalCode ?? `exit code ${code}`}`, { cause });
+    }
+  }
+
+  /** Lets the process close its store and exit. */
+  retire(): void {
+    this.#child.disconnect();
+  }
+
+  kill(): void {
+    this.#child.kill("SIGKILL");
+  }
+}
