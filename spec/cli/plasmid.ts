@@ -15,6 +15,7 @@ export interface Ran {
 }
 
 const main = join(root, "src/cli/main.ts");
+const memoryThread = join(root, "src/server/memory-worker-main.ts");
 /** The tests must not depend on these variables. */
 const env = { ...process.env, PLASMID_DIRECTORY: directory, PLASMID_STORE: undefined, NO_COLOR: undefined };
 
@@ -31,7 +32,7 @@ export function precompileProgram(): void {
     folder = temporaryFolder("cli");
     const file = join(folder.path, "plasmid");
     const options = ["--compile", "--bytecode", "--splitting", "--format=esm", `--outfile=${file}`];
-    await Bun.$`${process.execPath} build ${main} ${options}`.cwd(folder.path).quiet();
+    await Bun.$`${process.execPath} build ${main} ${memoryThread} ${options}`.cwd(folder.path).quiet();
     const [library] = libraryPaths();
     program = { command: [file], env: { ...env, PLASMID_LIBRARY: library } };
   }, 60_000);

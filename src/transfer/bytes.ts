@@ -18,6 +18,8 @@ export class ByteReader {
   #taken = 0;
   /** The bytes read so far. */
   position = 0;
+  /** Gets the number of bytes that each system call has read. */
+  onRead: ((bytes: number) => void) | undefined;
   /** Where the next system call reads, or null for the descriptor's own position. */
   #offset: number | null;
 
@@ -78,6 +80,7 @@ export class ByteReader {
     const length = Math.min(MAX_IO_BYTES, target.length);
     const { bytesRead } = await retryOnEagain(() => readSome(this.#fd, target, 0, length, this.#offset));
     if (this.#offset !== null) this.#offset += bytesRead;
+    this.onRead?.(bytesRead);
     return bytesRead;
   }
 }

@@ -11,11 +11,12 @@ import { isPlainObject } from "../../formats/entry.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
-import { useCommandFor } from "../shared/files.ts";
+import { limitMemory, MAX_EXPANSION_OPTION, useCommandFor } from "../shared/files.ts";
 import { jsonText, print, report } from "../shared/output.ts";
 import { readableLine } from "../shared/readable.ts";
 
 interface Options {
+  maxExpansion?: number;
   depth: number;
   items: number;
   lines: number;
@@ -37,14 +38,16 @@ export const inspect = command("inspect", {
   .option("--items <N>", "number of parts to print per level", count("--items"), 10)
   .option("--lines <N>", "total number of lines to print", count("--lines"), 500)
   .option("--json", "print the tree as one JSON value, ignoring --lines")
+  .option(...MAX_EXPANSION_OPTION)
   .action(async (file: string, options: Options) => {
     print((await treeOf(file, options)).join("\n"));
   });
 
-async function treeOf(file: string, { depth, items, lines, json }: Options): Promise<string[]> {
+async function treeOf(file: string, { depth, items, lines, json, maxExpansion }: Options): Promise<string[]> {
   let message = new Uint8Array(0);
   try {
     message = readFileSync(file === "-" ? 0 : file);
+    limitMemory(file, maxExpansion).count(message.length);
     const tree = readTree(message, { depth, items });
     const collections = await collectionsOf(message, depth, items);
     const format = formatOf(message);

@@ -13,7 +13,7 @@ import { openMessages, Store } from "../../store/store.ts";
 import { SavedStore } from "../../transfer/load.ts";
 import type { StoreHeader } from "../../transfer/save-format.ts";
 import { collect, command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
-import { readingFile, useCommandFor } from "../shared/files.ts";
+import { limitMemory, MAX_EXPANSION_OPTION, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { print, printJson, report } from "../shared/output.ts";
 import { showSnapshotProgress } from "../shared/progress.ts";
@@ -25,6 +25,7 @@ interface Options extends StoreOptions {
   spill?: string[];
   replace?: true;
   once?: true;
+  maxExpansion?: number;
 }
 
 export const loadCommand = command("load", {
@@ -51,6 +52,7 @@ export const loadCommand = command("load", {
     "--once",
     "load the file only once in the life of the store; a missing file is fine, and existing names are kept",
   )
+  .option(...MAX_EXPANSION_OPTION)
   .option("--store <NAME>", "alternative to STORE")
   .option(...DIRECTORY_OPTION)
   .option(...JSON_OPTION)
@@ -59,6 +61,7 @@ export const loadCommand = command("load", {
     const isPipe = file === "-" || statSync(file, { throwIfNoEntry: false })?.isFile() === false;
     if (options.once && options.replace) throw new UsageError("--once never replaces an object: omit --replace");
     if (options.once && isPipe) throw new UsageError("--once needs a regular file, which another loader can resume");
+    if (!isPipe) limitMemory(file, options.maxExpansion).count(statSync(file, { throwIfNoEntry: false })?.size ?? 0);
     const load = options.once ? loadOnce : isPipe ? loadPipe : loadRegularFile;
     const { store, loaded, objects, counters, messages } = await interruptible(signal => load(file, options, signal));
     const outcome = loaded ? `${contentsText({ objects, counters, messages })} loaded` : "nothing to load";
@@ -104,6 +107,7 @@ async function loadRegularFile(path: string, options: Options, signal: AbortSign
 
 function loadPipe(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
   return readingFile(path, async reader => {
+    reader.onRead = limitMemory(path, options.maxExpansion).count;
     const saved = await SavedStore.open(reader, explain);
     const load = (store: Store, settings: LoadSettings) => loadRecords(store, saved, 0, settings);
     return await loadOrUndo(saved.header, options, signal, load, () => saved.cacheState);

@@ -2,7 +2,7 @@ import { fstatSync } from "node:fs";
 import { Option } from "commander";
 import { NameTakenError, StoreNotFoundError } from "../../base/errors.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
-import { loadArrow } from "../../formats/arrow.ts";
+import { loadArrow, openArrow } from "../../formats/arrow.ts";
 import { merged } from "../../formats/change-collection.ts";
 import {
   CHUNK_BYTES,
@@ -20,6 +20,7 @@ import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../formats/json-parser.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../formats/read-collection.ts";
+import type { MemoryLimit } from "../../server/memory-limit.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
@@ -27,7 +28,7 @@ import { MAX_VIEW_BYTES } from "../../store/write/drafts.ts";
 import type { ByteReader } from "../../transfer/bytes.ts";
 import { type CollectionFlags, collectionRequestOf } from "../shared/collection-request.ts";
 import { collect, command, DIRECTORY_OPTION, Failure, formatOption, STORE_OPTION } from "../shared/command.ts";
-import { inputName, optionOf, readingFile, useCommandFor } from "../shared/files.ts";
+import { inputName, limitMemory, MAX_EXPANSION_OPTION, optionOf, readingFile, useCommandFor } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { report } from "../shared/output.ts";
 import { showProgress } from "../shared/progress.ts";
@@ -48,6 +49,7 @@ interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>
   pin?: true;
   pinName?: true;
   create?: true;
+  maxExpansion?: number;
 }
 
 export const put = command("put", {
@@ -93,13 +95,20 @@ put
   .option("--allow-empty", "with --replace: rebind the name even if the input is empty")
   .option("--pin", "keep the object until it is unpinned or removed")
   .option("--pin-name", "keep the object as long as the name is bound to it")
+  .option(...MAX_EXPANSION_OPTION)
   .option("--create", "create the store if it does not exist")
   .action(async (name: string, file = "-", options: Options) => {
     const kind = formatOption(KINDS, options);
     const request = collectionRequestOf(name, file, kind, options);
+    const limit = limitMemory(file, options.maxExpansion);
     const { store, isNew } = openTarget(options);
     using _ = store;
-    const putOptions: PutOptions = { name, replace: options.replace, pin: options.pinName ? "name" : options.pin };
+    const putOptions: PutOptions = {
+      name,
+      replace: options.replace,
+      pin: options.pinName ? "name" : options.pin,
+      identity: kind !== "json" && kind !== "jsonLines",
+    };
     let warning: string | undefined;
     const putting = interruptible(signal =>
       readingFile(file, async (reader, fd) => {
@@ -107,12 +116,20 @@ put
         using _ = showProgress(name, () => ({ bytes: reader.position, of }));
         if (request === undefined && kind === undefined && of !== undefined && of < MAX_VIEW_BYTES)
           return await putBytes(store, reader, of, putOptions);
+        reader.onRead = limit.count;
+        const onDecompress = (bytes: number) => {
+          limit.count(bytes);
+          // The rows of even a small table can expand enormously.
+          limit.watch();
+        };
         const read =
           request === undefined
-            ? await readValue(kind, reader, file)
-            : await readCollection(await openInput(chunksOf(reader)), request);
+            ? await readValue(kind, reader, file, limit)
+            : await readCollection(await openInput(chunksOf(reader), limit.count), { ...request, onDecompress });
         warning = read.warning;
         if (options.merge) {
+          // An update may rewrite the whole collection, however small the input is.
+          limit.end();
           const changes = read.value as SharedMap | SharedSet;
           const change = (old: unknown) => merged(old, changes, { store: store.name, name });
           return await updateName(store, name, change, { pin: putOptions.pin, signal });
@@ -191,20 +208,32 @@ async function* chunksOf(reader: ByteReader): Chunks {
 }
 
 /** Reads the whole input, as bytes or as a value of this kind. */
-async function readValue(kind: Kind | undefined, reader: ByteReader, file: string): Promise<ReadValue> {
+async function readValue(
+  kind: Kind | undefined,
+  reader: ByteReader,
+  file: string,
+  limit: MemoryLimit,
+): Promise<ReadValue> {
   const tooLarge = () => new Failure("the input must be smaller than 4 GiB");
   let bytes = await reader.take(MAX_VIEW_BYTES);
   if (bytes.length === MAX_VIEW_BYTES) throw tooLarge();
   if (kind === undefined) return { value: bytes, isBlank: bytes.length === 0 };
   if (isGzip(bytes))
-    bytes = await readAll(limited((await openInput(chunksIn(bytes))).chunks, MAX_VIEW_BYTES - 1, tooLarge));
-  const value = await parse(kind, bytes, file);
+    bytes = await readAll(
+      limited((await openInput(chunksIn(bytes), limit.count)).chunks, MAX_VIEW_BYTES - 1, tooLarge),
+    );
+  const value = await parse(kind, bytes, file, limit);
   return { value, isBlank: (kind === "text" || kind === "jsonLines") && (value as string | unknown[]).length === 0 };
 }
 
-async function parse(kind: Kind, bytes: Uint8Array, file: string): Promise<unknown> {
+async function parse(kind: Kind, bytes: Uint8Array, file: string, limit: MemoryLimit): Promise<unknown> {
   if (kind === "arrow") await loadArrow();
   try {
+    if (kind === "arrow") {
+      const { convertedBytes = 0, read } = openArrow(bytes);
+      limit.count(convertedBytes);
+      return read();
+    }
     return kind === "jsonLines" ? parseJsonLines(bytes) : DATA_FORMATS.find(({ name }) => name === kind)!.read(bytes);
   } catch (error) {
     const explanation = explainFormat(bytes, kind, format =>

@@ -1,8 +1,23 @@
 import { closeSync, fstatSync, openSync, statSync } from "node:fs";
+import { printable } from "../../base/printable.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
+import { DEFAULT_MAX_EXPANSION, expansionProblem, MemoryLimit } from "../../server/memory-limit.ts";
 import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
 import { replaceFile } from "../../transfer/replace-file.ts";
-import { Failure } from "./command.ts";
+import { count, Failure } from "./command.ts";
+
+export const MAX_EXPANSION_OPTION = [
+  "--max-expansion <FACTOR>",
+  `memory that decoding may take, as a multiple of the decompressed size (default: ${DEFAULT_MAX_EXPANSION})`,
+  count("--max-expansion"),
+] as const;
+
+/** Makes the command fail if its memory grows far beyond the input that is counted on the result. */
+export function limitMemory(file: string, maxExpansion = DEFAULT_MAX_EXPANSION): MemoryLimit {
+  const limit = new MemoryLimit(1, `plasmid: ${expansionProblem(printable(inputName(file)), maxExpansion)}\n`);
+  limit.begin(maxExpansion);
+  return limit;
+}
 
 /** Opens a file for reading; `-` is standard input. */
 export async function readingFile<T>(file: string, work: (reader: ByteReader, fd: number) => Promise<T>): Promise<T> {

@@ -1,0 +1,41 @@
+import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { START, wordOf } from "../../src/transfer/save-format.ts";
+import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
+import { temporaryFolder } from "../support/program.ts";
+import { output, run } from "./plasmid.ts";
+
+cleanUpAfterEach();
+
+const LIMIT = "needs more memory than the limit of 24 times its decompressed size";
+const refused = { code: 1, out: "", err: expect.stringContaining(LIMIT) };
+
+/** A MessagePack array of empty maps, each of which takes 70 times its size. */
+function emptyMaps(count: number): Uint8Array {
+  const message = Buffer.alloc(5 + count, 0x80);
+  message[0] = 0xdd;
+  message.writeUint32BE(count, 1);
+  return message;
+}
+
+test("put refuses input at the memory limit, which --max-expansion raises", async () => {
+  const store = freshStore({ capacity: "16MiB" });
+  const put = ["put", "a", "--store", store.name];
+  const record = `[[${Array(100_000).fill('{"\\u003999":0}')}]]`;
+  expect(await run([...put, "--encoded"], Bun.gzipSync(emptyMaps(4_000_000) as Uint8Array<ArrayBuffer>))).toEqual(
+    refused,
+  );
+  expect(await run([...put, "--as", "list"], record)).toEqual(refused);
+  expect(store.find("a")).toBeUndefined();
+  await output([...put, "--encoded", "--max-expansion", "1000"], emptyMaps(2_000_000));
+});
+
+test("load refuses a file or pipe whose header exceeds the memory limit", async () => {
+  using folder = temporaryFolder("save");
+  const header = emptyMaps(8_000_000);
+  const save = Buffer.concat([START, wordOf(header.length), header]);
+  const file = join(folder.path, "main.save");
+  writeFileSync(file, save);
+  expect([await run(["load", file]), await run(["load", "-"], save)]).toEqual([refused, refused]);
+});
