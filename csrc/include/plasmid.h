@@ -140,7 +140,8 @@ enum plasmid_open_flag {
 	/* Nobody chose this option: it is only used to create the store, and yields to an open that states another value. */
 	PLASMID_OPEN_DEFAULT_CAPACITY = 512,
 	PLASMID_OPEN_DEFAULT_OBJECTS = 1024,
-	PLASMID_OPEN_DEFAULT_CLIENTS = 2048
+	PLASMID_OPEN_DEFAULT_CLIENTS = 2048,
+	PLASMID_OPEN_CONFIRM_VIEWS = 4096 /* the caller calls plasmid_confirm_view for each view of this store */
 };
 
 /* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while the store was in
@@ -445,8 +446,14 @@ PLASMID_API int32_t plasmid_retain(plasmid_store *store, uint32_t slot, uint32_t
 PLASMID_API void plasmid_release(void *bytes, void *context);
 
 /* Lets a second buffer represent the same token, so that the token lasts until both buffers are released. The first
- * buffer must still be alive. Call this at most once per token. Lock-free. */
+ * buffer must still be alive, in this thread. Call this at most once per token, and call plasmid_confirm_view again once
+ * the second buffer exists. Lock-free. */
 PLASMID_API void plasmid_share(void *context);
+
+/* Confirms that a buffer now exists whose deallocator releases this lease or draft. Call it before anything else can see
+ * the buffer. It is for threads that can be terminated between two calls: with PLASMID_OPEN_CONFIRM_VIEWS, the leases
+ * that are unconfirmed when the thread exits end with it. Lock-free. */
+PLASMID_API void plasmid_confirm_view(plasmid_store *store, uint32_t token);
 
 /* Returns the `context` to pass to plasmid_release for a token: a number from 1 to 2^53 - 1. */
 PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token);

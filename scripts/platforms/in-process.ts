@@ -33,6 +33,7 @@ const FILES: ExceptedFiles = {
   "spec/store/spill.spec.ts": DISK,
   "spec/store/spill-large.spec.ts": DISK,
   "spec/store/sweep.spec.ts": OTHERS,
+  "spec/store/termination.spec.ts": OTHERS,
   "spec/store/update-processes.spec.ts": OTHERS,
   "spec/store/workers.spec.ts": OTHERS,
   "spec/sync/list-locks.spec.ts": OTHERS,

@@ -71,6 +71,7 @@ export const OpenFlag = {
   DEFAULT_CAPACITY: 512,
   DEFAULT_OBJECTS: 1024,
   DEFAULT_CLIENTS: 2048,
+  CONFIRM_VIEWS: 4096,
 } as const;
 
 /** The values of the C enum `plasmid_receive_flag` in plasmid.h. */

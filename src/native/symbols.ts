@@ -61,6 +61,7 @@ export const SIGNATURES = {
   plasmid_retain: { args: ["ptr", ...id], returns: "i32" },
   plasmid_release: { args: ["ptr", "ptr"], returns: "void" },
   plasmid_share: { args: ["ptr"], returns: "void" },
+  plasmid_confirm_view: { args: ["ptr", "i32"], returns: "void" },
   plasmid_context: { args: ["ptr", "i32"], returns: "ptr" },
   plasmid_forget: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_pin: { args: ["ptr", ...id], returns: "i32" },

@@ -3,7 +3,7 @@
  *   plasmid_open    Creates a store for this thread. The first store on a segment attaches the process as a client.
  *   plasmid_close   Releases the store's drafts and handles. After the last store, the client detaches if it has no
  *                   leases. Otherwise it lingers, and the notifier thread detaches it once the last view is released.
- *   thread exit     Closes the thread's stores.
+ *   thread exit     Closes the thread's stores, and ends the leases for which it had not created views yet.
  *   fork            The child inherits no stores: mappings and descriptors are dropped, and every call fails.
  *                   Accessing one of the parent's views kills the child with a message. */
 #include <errno.h>
@@ -387,6 +387,8 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 		r = add_sums(client);
 	if (r == 0)
 		r = new_store(client, store);
+	if (r == 0)
+		(*store)->confirms = (options->flags & PLASMID_OPEN_CONFIRM_VIEWS) != 0;
 	if (r == 0 && (options->flags & PLASMID_OPEN_TRAP) != 0)
 		pm_store(&client->write_faults.trap, 1);
 	/* If the open failed, detach a client that was attached only for this store. */
@@ -411,8 +413,8 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
 	return (copied ? PLASMID_COPIED_IN_USE : 0) | (unmet[0] != 0 ? pm_fail(PLASMID_OPTIONS_UNMET, "%s", unmet) : 0);
 }
 
-/* Releases the store's handles, drafts and subscriptions. Leases are left alone, because they last as long as their
- * views. */
+/* Releases the store's handles, drafts and subscriptions. Leases last as long as their views, so only those
+ * that will never get a view end here. */
 static int32_t end_tokens(plasmid_store *store) {
 	pm_client *client = store->client;
 	if (pm_load(&client->refused) != 0)
@@ -422,6 +424,8 @@ static int32_t end_tokens(plasmid_store *store) {
 		return pm_load(&client->refused) != 0 ? 0 : r;
 	pm_preallocation_end(store);
 	pm_subscriptions_end(store);
+	/* Not if the application closes the store, because a call further up its stack may still read under such a lease. */
+	const bool ends_unconfirmed = store->confirms && store->being_closed;
 	for (uint32_t token = 1, steps = 0; token < client->tokens.high; token++) {
 		pm_token *at = pm_token_at(client, token);
 		if (++steps >= STEPS_PER_SECTION) {
@@ -431,8 +435,11 @@ static int32_t end_tokens(plasmid_store *store) {
 				return r;
 		}
 		/* Test `at->store` first: the thread that owns a token may be changing its other fields without the lock. */
-		if (at->store != store->index || at->slot == 0 || at->kind == PM_TOKEN_FREE || at->kind == PM_TOKEN_LEASE ||
-		    at->kind == PM_TOKEN_COPY)
+		if (at->store != store->index)
+			continue;
+		if (ends_unconfirmed)
+			pm_token_end_unconfirmed(client, token);
+		if (at->slot == 0 || at->kind == PM_TOKEN_FREE || at->kind == PM_TOKEN_LEASE || at->kind == PM_TOKEN_COPY)
 			continue;
 		bool bufferless = (at->kind == PM_TOKEN_DRAFT || at->kind == PM_TOKEN_SUBSCRIPTION) && !at->buffered;
 		steps += at->kind == PM_TOKEN_GROUP ? at->count : 0;

@@ -148,8 +148,15 @@ PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token) {
 
 static void share(uint64_t number) {
 	pm_client *client = pm_registry_at((uint32_t)(number >> 32));
-	if (client != NULL)
-		pm_store(&pm_token_at(client, (uint32_t)number)->shared, PM_TOKEN_SHARED);
+	if (client == NULL)
+		return;
+	pm_token *at = pm_token_at(client, (uint32_t)number);
+	pm_store_relaxed(&at->buffered, PM_TOKEN_BUFFERED); /* the second buffer may never be created */
+	pm_store(&at->shared, PM_TOKEN_SHARED);
+}
+
+PLASMID_API void plasmid_confirm_view(plasmid_store *store, uint32_t token) {
+	pm_store_relaxed(&pm_token_at(store->client, token)->buffered, PM_TOKEN_CONFIRMED);
 }
 
 static void release(uint64_t number) {

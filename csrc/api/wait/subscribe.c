@@ -168,7 +168,7 @@ PLASMID_API int32_t plasmid_subscription_token(plasmid_store *store, uint32_t su
 	const pm_subscription *at = subscription_of(store, subscription);
 	if (at == NULL)
 		return PLASMID_E_INVALID;
-	pm_token_at(store->client, at->token)->buffered = 1;
+	pm_token_at(store->client, at->token)->buffered = PM_TOKEN_BUFFERED;
 	return (int32_t)at->token;
 }
 

@@ -142,7 +142,7 @@ PLASMID_API int32_t plasmid_attach_buffer(plasmid_store *store, uint32_t draft) 
 	pm_token *at = pm_token_at(store->client, draft);
 	if (at->kind != PM_TOKEN_DRAFT)
 		return pm_fail(PLASMID_E_NOT_DRAFT, "token %u is not a draft", draft);
-	pm_store(&at->buffered, 1);
+	pm_store(&at->buffered, PM_TOKEN_BUFFERED);
 	return 0;
 }
 

@@ -181,6 +181,16 @@ void pm_token_end(pm_client *client, uint32_t token) {
 	}
 }
 
+void pm_token_end_unconfirmed(pm_client *client, uint32_t token) {
+	const pm_token *at = pm_token_at(client, token);
+	bool is_view = at->kind == PM_TOKEN_LEASE || at->kind == PM_TOKEN_COPY || at->viewed != 0;
+	/* The application has seen the first buffer of a shared token, so that must have been released. */
+	if (!is_view || at->buffered == PM_TOKEN_CONFIRMED || pm_load(&at->shared) == PM_TOKEN_SHARED)
+		return;
+	end_view(client, token);
+	pm_token_end(client, token);
+}
+
 static void mark_free(pm_token *at, uint32_t next) {
 	PM_ASSERT(at->slot == 0 && at->viewed == 0 && at->kind != PM_TOKEN_FREE);
 	at->kind = PM_TOKEN_FREE;

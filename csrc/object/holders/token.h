@@ -29,6 +29,10 @@ uint32_t pm_token_take(pm_client *client, uint8_t kind, uint32_t slot, uint32_t 
 /* Drops the token's lease, handle or draft. No-op if that has already happened. */
 void pm_token_end(pm_client *client, uint32_t token);
 
+/* Ends a view that its thread, which has exited, did not confirm. No-op for other tokens. The token is not recycled,
+ * because a buffer may have been created, and its deallocator may have yet to run. */
+void pm_token_end_unconfirmed(pm_client *client, uint32_t token);
+
 /* Marks a token as ended after its lease, handle or draft was disposed of by other means. */
 void pm_token_retire(pm_client *client, uint32_t token);
 

@@ -54,9 +54,15 @@ typedef struct pm_token {
 	uint32_t viewed; /* for a draft, the slot that its view points into, until the view's deallocator has run */
 	uint8_t kind;
 	uint8_t flags;    /* PM_TOKEN_DRAFT: the draft's plasmid_item flags, plus PM_TOKEN_WRITABLE */
-	uint8_t buffered; /* for a draft or subscription, set if its buffer's deallocator will recycle this token */
+	uint8_t buffered; /* enum pm_token_buffering */
 	uint8_t shared;   /* enum pm_token_sharing */
 } pm_token;
+
+enum pm_token_buffering {
+	PM_TOKEN_UNBUFFERED = 0,
+	PM_TOKEN_BUFFERED = 1, /* for a draft or subscription: its buffer's deallocator will recycle this token */
+	PM_TOKEN_CONFIRMED = 2 /* for a view: all of its buffers were created; see plasmid_confirm_view */
+};
 
 enum pm_token_sharing {
 	PM_TOKEN_SINGLE = 0,
@@ -404,6 +410,7 @@ struct plasmid_store {
 	uint32_t closed;
 	bool late;         /* closed, but its tokens are not ended yet because the lock was busy */
 	bool kept;         /* if set, closing the store does not recycle its `exchange` buffer */
+	bool confirms;     /* PLASMID_OPEN_CONFIRM_VIEWS */
 	bool being_closed; /* a thread is about to close it; pm_registry_mutex guards this and the next four fields */
 	bool dropped;      /* the application no longer references it; see process/closed_stores.h */
 	bool finished;     /* closed and fully cleaned up */
