@@ -18,6 +18,8 @@ const folder = new TestFolder();
 const server = await ServeProcess.start(folder.path, ["--capacity", "128MiB"]);
 const store = Store.open("main", { directory: folder.path });
 
+store.put(Array(1000).fill(Array(100).fill(0)), { name: "repeated", pin: true });
+
 afterAll(async () => {
   store.close();
   await server[Symbol.asyncDispose]();
@@ -71,6 +73,7 @@ test.each<[string, () => Promise<Response>, number]>([
   ["a PUT of an entry", () => put("map?entry=1", JSON_TYPE, recordsJson), 201],
   ["a GET of a large value", () => server.fetch(`${OBJECTS}/records`), 200],
   ["a GET of a large map", () => server.fetch(`${OBJECTS}/map`, { headers: { accept: JSON_TYPE } }), 200],
+  ["a GET of a small value that repeats its parts", () => server.fetch(`${OBJECTS}/repeated`), 200],
   ["a DELETE in a large value", () => server.fetch(`${OBJECTS}/records?entry=1`, { method: "DELETE" }), 400],
 ])("the server answers other requests while a converter works on %s", async (_, send, status) => {
   const pid = await stopConverter();

@@ -6,8 +6,8 @@ import { isTable } from "../../formats/arrow.ts";
 import { isCollection } from "../../formats/collections.ts";
 import { entryAt } from "../../formats/entry.ts";
 import { bytesIn, type Pieces } from "../../formats/pieces.ts";
-import { bufferBytes, LONG_MESSAGE, LONG_MESSAGE_BYTES } from "../../object/long-text.ts";
-import { idText, localText, type ObjectRef } from "../../object/ref.ts";
+import { bufferBytes, LONG_MESSAGE, LONG_MESSAGE_BYTES, LongText } from "../../object/long-text.ts";
+import { idText, isRef, localText, type ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, maintenanceOf, valuesOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
@@ -76,12 +76,36 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
     : sendNewBody(get, leased, body);
 }
 
-/** Whether building the body could block the event loop. The others are small, or mostly views of the store. */
-function isSlowToRender(value: unknown, { buffers }: Lease<unknown>, accept: string | undefined): boolean {
-  // The rows of even a small table can expand enormously.
-  if (isTable(value)) return isSentAsJson(value, accept);
-  if (!isCollection(value)) return value === LONG_MESSAGE;
-  return bufferBytes(buffers) >= LONG_MESSAGE_BYTES && acceptedFormat(accept) < ENVELOPE_FORMAT;
+/** The server converts a value itself up to this many parts, counting 16 characters as one. */
+const MAX_OWN_PARTS = 50_000;
+/** A value with this many bytes in arrays stays with the server, which can send them without copying. */
+const MIN_UNCOPIED_BYTES = 2 ** 26;
+
+/** Whether building the body could block the event loop. A part counts each time it occurs, as it does in JSON. */
+function isSlowToRender(value: unknown, lease: Lease<unknown>, accept: string | undefined): boolean {
+  if (typeof value !== "object") return value === LONG_MESSAGE;
+  const bytes = bufferBytes(lease.buffers);
+  const parts = [value as unknown];
+  for (let left = MAX_OWN_PARTS; parts.length > 0; ) {
+    const part = parts.pop();
+    if (typeof part === "string") left -= part.length / 16;
+    else if (typeof part !== "object" || part === null || ArrayBuffer.isView(part) || part instanceof LongText)
+      continue;
+    else if (isTable(part)) {
+      // The rows of even a small table can expand enormously.
+      if (isSentAsJson(part, accept)) return true;
+    } else if (isCollection(part)) {
+      if (bytes >= LONG_MESSAGE_BYTES && acceptedFormat(accept) < ENVELOPE_FORMAT) return true;
+    } else if (!isRef(part)) {
+      const isIterable = Array.isArray(part) || part instanceof Map || part instanceof Set;
+      for (const child of isIterable ? part : Object.entries(part).flat()) {
+        if (--left < 0) break;
+        parts.push(child);
+      }
+    }
+    if (left < 0) return bytes < MIN_UNCOPIED_BYTES;
+  }
+  return false;
 }
 
 interface Rendered extends Omit<Body, "bytes"> {
