@@ -28,6 +28,8 @@ import { checkRecordsQuery, hasRecords, openTable, putWhole, released, type Stor
 const SMALL_BYTES = 65_536;
 /** The exceptions: in a message, one byte can repeat a long string, and bytes and text have no shape. */
 const SMALL_BYTES_BY_FORMAT: Record<string, number> = { encoded: 8192, raw: 2 ** 22, text: 2 ** 22 };
+/** Likewise for the collection into which a body is merged, because a merge may rewrite all of it. */
+const SMALL_MERGED_BYTES = 2 ** 22;
 
 /** Stores a request body. Binary bodies of known length stream directly into the object. @throws (rejects) HttpError */
 export async function putBody(call: ServerCall, job: JobCall, options: ConditionalPutOptions): Promise<Stored> {
@@ -36,10 +38,11 @@ export async function putBody(call: ServerCall, job: JobCall, options: Condition
   const length = lengthOf(call.request) ?? 0;
   if (hasRecords(job)) {
     const readsOld = ["entry", "key", "merge"].some(name => query.has(name));
-    const isOldLong = readsOld && storedValueOf(job).isLong;
-    if (!isOldLong) checkRecordsQuery(job);
+    const old = readsOld ? storedValueOf(job) : { bytes: 0, isLong: false };
+    if (!old.isLong) checkRecordsQuery(job);
+    const isOldSlow = old.isLong || (query.has("merge") && old.bytes > SMALL_MERGED_BYTES);
     // The size of gzip or of a table says little about that of its records.
-    return await putBuffered(call, job, body => isOldLong || isGzip(body) || isArrow(body));
+    return await putBuffered(call, job, body => isOldSlow || isGzip(body) || isArrow(body));
   }
   if (type === OCTETS && length > 0) return released(job, await putOctets(call, store, length, options));
   if (type === NPY && length > 0) return released(job, await putNpy(call, store, length, options));
