@@ -35,6 +35,10 @@ test("the binary serves a store without the package, and its commands use the st
   // The housekeeping thread does this work. It is a separate entry in the binary.
   const evicted = await server.fetch("/v1/stores/main/objects/greeting/evict", { method: "POST" });
   expect(evicted.status).toBe(204);
+  // A converter is the binary itself, and the thread that limits its memory is another entry.
+  const body = `[${Array(100_000).fill('{"\\u003999":0}')}]`;
+  const hostile = { method: "PUT", headers: { "content-type": "application/json" }, body };
+  expect((await server.fetch("/v1/stores/main/objects/large", hostile)).status).toBe(413);
   // Messages contain names of classes, which the compiler could shorten.
   using store = Store.open("main", { directory });
   store.put([store.put(1)], { name: "containing", pin: true });
