@@ -138,7 +138,7 @@ export interface CurrentOptions {
   /**
    * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
    * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
-   * by then. Default: a version lasts until it is garbage collected.
+   * by then. On Node.js, large arrays stay valid, and a collection releases them. Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
 }
@@ -198,7 +198,7 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
   #private;
   /** @internal */
   constructor(internal: never);
-  /** The array to fill, or the named arrays of a layout. Their length is 0 once the draft is sealed or aborted. */
+  /** The array to fill, or the named arrays of a layout. Returns empty ones once the draft is sealed or aborted. */
   get view(): V;
   /**
    * The object's ref. `store.get` on it waits until the draft is sealed.
@@ -210,7 +210,7 @@ export declare class Draft<V extends View | Views = View> implements Disposable 
   get sealed(): boolean;
   /**
    * Makes the object readable and immutable, and detaches the view. All writes, including those by native code, must be
-   * finished.
+   * finished. On Node.js, the view stays attached, but writes to it no longer reach the object.
    *
    * @throws DraftBusyError if the view can't be detached (its buffer was transferred, or I/O is in flight); the draft
    * is unchanged. NameTakenError: the view is detached, and `seal` may be retried once the name is free.
@@ -418,6 +418,8 @@ export declare class InvalidArgumentError extends StoreError {
  * Native code (sharp, bun:ffi) may still be reading a detached view, so its memory is only reused after the view is
  * garbage collected. `use` frees the memory immediately.
  *
+ * Node.js releases only collections in this way. There, arrays stay valid until they are garbage collected.
+ *
  * @example
  * ```ts
  * using lease = store.lease(ref);
@@ -433,8 +435,8 @@ export declare class Lease<T = unknown> implements Disposable {
   /** Whether the lease has been released. */
   get released(): boolean;
   /**
-   * Calls `work` with the value, and releases the lease when `work` returns or its promise resolves. The memory can be
-   * reused immediately, so all access to the views, including by native code, must be finished by then. If `work` fails
+   * Calls `work` with the value, and releases the lease when `work` returns or its promise resolves. On Bun, the memory
+   * can be reused immediately, so all access to the views, including by native code, must be finished by then. If `work` fails
    * or `value` was also read, the memory is held until the views are collected. If the lease is released during `work`,
    * the views remain valid until `work` is done.
    *
@@ -1159,7 +1161,7 @@ export declare class Store implements Disposable {
   peek<T>(target: Target<T>): T | undefined;
   /**
    * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
-   * block). `lease.use(work)` frees the space as soon as the work is done.
+   * block). `lease.use(work)` frees the space as soon as the work is done. On Node.js, arrays stay valid until they are collected.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -1502,7 +1504,7 @@ export interface StoreStats {
   maxClients: number;
   /** Number of processes that have the store open. */
   clients: number;
-  /** Objects on which this process has a lease or a view, excluding views detached by `using` or `seal`. */
+  /** Objects on which this process has a lease or a view, excluding views whose lease, draft or version has ended. */
   leases: number;
   /** Number of objects that this process retains through refs. */
   handles: number;

@@ -445,15 +445,19 @@ PLASMID_API int32_t plasmid_retain(plasmid_store *store, uint32_t slot, uint32_t
 /* Deallocator for a buffer that represents a view or a handle. Lock-free; may run on any thread at any time. */
 PLASMID_API void plasmid_release(void *bytes, void *context);
 
-/* Lets a second buffer represent the same token, so that the token lasts until both buffers are released. The first
- * buffer must still be alive, in this thread. Call this at most once per token, and call plasmid_confirm_view again once
- * the second buffer exists. Lock-free. */
-PLASMID_API void plasmid_share(void *context);
+/* Lets one more buffer represent a token, which then lasts until all of them are released. One of the others must still
+ * be alive, in this thread. Call plasmid_confirm_view again once the new buffer exists. Lock-free. In this and the next
+ * two functions, `context` is a double, because a pointer of WebAssembly cannot hold it. */
+PLASMID_API void plasmid_share(double context);
+
+/* Declares that the application has ended its use of a view. The lease lasts until its buffers are released, but
+ * plasmid_stats no longer counts it. Lock-free. */
+PLASMID_API void plasmid_end_use(double context);
 
 /* Confirms that a buffer now exists whose deallocator releases this lease or draft. Call it before anything else can see
  * the buffer. It is for threads that can be terminated between two calls: with PLASMID_OPEN_CONFIRM_VIEWS, the leases
  * that are unconfirmed when the thread exits end with it. Lock-free. */
-PLASMID_API void plasmid_confirm_view(plasmid_store *store, uint32_t token);
+PLASMID_API void plasmid_confirm_view(double context);
 
 /* Returns the `context` to pass to plasmid_release for a token: a number from 1 to 2^53 - 1. */
 PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token);

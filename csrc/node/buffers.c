@@ -8,6 +8,9 @@
 #include <stdlib.h>
 
 #include "node/values.h"
+#include "platform/time/clock.h"
+
+#define SWEEP_POLL_NS 20000u
 
 typedef void deallocator(void *bytes, void *context);
 
@@ -32,16 +35,22 @@ typedef struct shared_ptr {
 	owner *control;
 } shared_ptr;
 
-/* C++ returns a std::unique_ptr through a hidden pointer. C does that only for a struct of more than two words. */
+/* C++ returns its smart pointers through a hidden pointer. C does that only for a struct of more than two words. */
 typedef struct unique_ptr {
 	void *pointer;
 	void *unused[2];
 } unique_ptr;
 
+typedef struct returned_shared_ptr {
+	shared_ptr value;
+	void *unused;
+} returned_shared_ptr;
+
 PM_IMPORT unique_ptr v8_new_backing_store(void *bytes, size_t length, void (*deleter)(void *, size_t, void *),
                                           void *data) __asm__("_ZN2v811ArrayBuffer15NewBackingStoreEPvmPFvS1_mS1_ES1_");
 PM_IMPORT napi_value v8_new_array_buffer(void *isolate, shared_ptr *backing_store) __asm__(
 		"_ZN2v811ArrayBuffer3NewEPNS_7IsolateESt10shared_ptrINS_12BackingStoreEE");
+PM_IMPORT returned_shared_ptr v8_get_backing_store(napi_value buffer) __asm__("_ZN2v811ArrayBuffer15GetBackingStoreEv");
 PM_IMPORT void v8_destroy_backing_store(void *backing_store) __asm__("_ZN2v812BackingStoreD1Ev");
 /* V8 does not count the bytes of a buffer with this deleter. Otherwise every 64 MiB start a full collection. */
 PM_IMPORT void v8_empty_deleter(void *, size_t, void *) __asm__("_ZN2v812BackingStore12EmptyDeleterEPvmS1_");
@@ -89,6 +98,37 @@ static napi_value wrap_in_v8(owner *self, size_t length, bool is_counted) {
 	return buffer;
 }
 
+static void drop_weak_use(owner *self) {
+	if (__atomic_sub_fetch(&self->weak_uses, 1, __ATOMIC_ACQ_REL) == 0)
+		self->methods->destroy(self);
+}
+
+/* The destructor of a std::shared_ptr. The control block may be V8's, which has only the first three fields. */
+static void drop_use(void *bytes, void *control) {
+	(void)bytes;
+	owner *self = control;
+	if (__atomic_sub_fetch(&self->uses, 1, __ATOMIC_ACQ_REL) != 0)
+		return;
+	self->methods->dispose(self);
+	drop_weak_use(self);
+}
+
+/* Returns a buffer over a part of another, which keeps the other's backing store alive. */
+static napi_value part_of(napi_env env, napi_value buffer, size_t offset, size_t length) {
+	void *bytes = NULL;
+	napi_get_arraybuffer_info(env, buffer, &bytes, NULL);
+	owner *self = new_owner((uint8_t *)bytes + offset, NULL, drop_use);
+	if (self == NULL)
+		return pm_throw_no_memory(env);
+	self->context = v8_get_backing_store(buffer).value.control;
+	return wrap_in_v8(self, length, false);
+}
+
+static napi_value sub_buffer(napi_env env, napi_callback_info info) {
+	PM_ARGUMENTS(3);
+	return part_of(env, args[0], (size_t)pm_to_f64(env, args[1]), (size_t)pm_to_f64(env, args[2]));
+}
+
 static void finalize(napi_env env, void *bytes, void *data) {
 	(void)env, (void)bytes;
 	deallocate(data);
@@ -119,30 +159,61 @@ static napi_value deferred_buffer(napi_env env, napi_callback_info info) {
 	return buffer;
 }
 
+/* Creates a buffer that is garbage at once. A weak use keeps its control block for await_release. */
+static napi_value create_garbage(napi_env env, napi_callback_info info) {
+	(void)info;
+	owner *self = new_owner(NULL, NULL, NULL);
+	if (self == NULL)
+		return pm_throw_no_memory(env);
+	self->weak_uses++;
+	wrap_in_v8(self, 1, false);
+	return pm_from_ptr(env, self);
+}
+
+static napi_value await_release(napi_env env, napi_callback_info info) {
+	PM_ARGUMENTS(2);
+	owner *self = pm_to_ptr(env, args[0]);
+	const uint64_t deadline_ms = pm_monotonic_ms() + pm_to_u32(env, args[1]);
+	while (__atomic_load_n(&self->uses, __ATOMIC_ACQUIRE) != 0 && pm_monotonic_ms() < deadline_ms)
+		pm_sleep_ns(SWEEP_POLL_NS);
+	const bool is_released = __atomic_load_n(&self->uses, __ATOMIC_ACQUIRE) == 0;
+	drop_weak_use(self);
+	return pm_from_i32(env, is_released);
+}
+
 static void count_call(void *bytes, void *count) {
 	(void)bytes;
 	++*(uint32_t *)count;
 }
 
-/* Tests that V8 creates a buffer over the given memory, and releases it when the buffer is detached. */
+/* Tests that V8 creates a buffer over the given memory, and releases it once that and a part of it are detached. */
 static bool v8_buffers_work(napi_env env) {
 	/* Not on the stack, because a V8 that fails the test may call the deallocator later. */
 	static _Thread_local uint32_t calls;
-	if (!v8_current_isolate || !v8_new_backing_store || !v8_new_array_buffer || !v8_destroy_backing_store || !cxx_delete)
+	if (!v8_current_isolate || !v8_new_backing_store || !v8_new_array_buffer || !v8_get_backing_store ||
+	    !v8_destroy_backing_store || !cxx_delete)
 		return false;
 	owner *self = new_owner(zeros, &calls, count_call);
 	if (self == NULL)
 		return false;
 	calls = 0;
-	napi_value buffer = wrap_in_v8(self, 8, false);
-	void *bytes = NULL;
-	size_t length = 0;
-	napi_get_arraybuffer_info(env, buffer, &bytes, &length);
-	return bytes == zeros && length == 8 && calls == 0 && napi_detach_arraybuffer(env, buffer) == NAPI_OK && calls == 1;
+	const napi_value first = wrap_in_v8(self, 8, false), buffers[] = {first, part_of(env, first, 0, 8)};
+	for (size_t i = 0; i < 2; i++) {
+		void *bytes = NULL;
+		size_t length = 0;
+		napi_get_arraybuffer_info(env, buffers[i], &bytes, &length);
+		if (bytes != zeros || length != 8 || calls != 0 || napi_detach_arraybuffer(env, buffers[i]) != NAPI_OK)
+			return false;
+	}
+	return calls == 1;
 }
 
 void pm_export_buffers(napi_env env, napi_value exports) {
 	pm_export_function(env, exports, "deferredBuffer", deferred_buffer);
-	if (v8_buffers_work(env))
-		pm_export_function(env, exports, "promptBuffer", prompt_buffer);
+	if (!v8_buffers_work(env))
+		return;
+	pm_export_function(env, exports, "promptBuffer", prompt_buffer);
+	pm_export_function(env, exports, "subBuffer", sub_buffer);
+	pm_export_function(env, exports, "createGarbage", create_garbage);
+	pm_export_function(env, exports, "awaitRelease", await_release);
 }

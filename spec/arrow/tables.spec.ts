@@ -1,10 +1,11 @@
+import { ptr } from "bun:ffi";
 import { afterAll, beforeEach, describe, expect, test } from "bun:test";
 import * as flechette from "@uwdata/flechette";
 import * as arrow from "apache-arrow";
 import { tableOf, useArrow } from "../../src/arrow/index.ts";
 import { DecodeError, decode, Encoder, encode } from "../../src/codec/index.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, freshStore } from "../store/fresh.ts";
+import { cleanUpAfterEach, collected, freshStore, ON_BUN } from "../store/fresh.ts";
 import { runText, well } from "../support/program.ts";
 
 cleanUpAfterEach();
@@ -29,14 +30,16 @@ describe("a table of 200,000 flights", () => {
     // Every get returns the same memory, so the memory is the store's.
     const shared = (table: arrow.Table) => table.batches[0]!.data.children.map(({ values }) => values.buffer);
     expect(shared(store.peek(ref)!.flights)).toEqual(shared(back));
-    expect(shared(back)[0]).toBe(shared(store.peek(ref)!.flights)[0]!);
+    const isShared = (buffer: ArrayBufferLike) =>
+      ON_BUN ? buffer === shared(back)[0] : ptr(buffer as ArrayBuffer) === ptr(shared(back)[0] as ArrayBuffer);
+    expect(isShared(shared(store.peek(ref)!.flights)[0]!)).toBe(true);
     expect(store.stats().leases).toBe(1);
 
     useArrow(flechette);
     const other = store.peek(ref)!.flights as unknown as flechette.Table;
     expect(other).toBeInstanceOf(flechette.Table);
     expect(other.getChild("time").toArray()).toEqual(flights.getChild("time")!.toArray());
-    expect((other.getChild("time").toArray() as Float32Array).buffer).toBe(shared(back)[0] as ArrayBuffer);
+    expect(isShared((other.getChild("time").toArray() as Float32Array).buffer)).toBe(true);
     const again = store.peek(store.put(other)) as flechette.Table;
     expect(again.at(7)).toEqual(other.at(7));
   });

@@ -41,7 +41,7 @@ static void draft(plasmid_store *store, int how) {
 	WELL(token);
 	memset((void *)(uintptr_t)item.room, 5, span.bytes);
 	if (how == 0) {
-		plasmid_share((void *)(uintptr_t)item.context);
+		plasmid_share((double)item.context);
 		plasmid_release(NULL, (void *)(uintptr_t)item.context);
 		int32_t handle = plasmid_seal(store, (uint32_t)token);
 		WELL(handle);

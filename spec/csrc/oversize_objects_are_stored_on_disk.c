@@ -131,7 +131,7 @@ static void a_draft_is_written_in_place(void) {
 		room[i] = word_of(9, i);
 	}
 	/* The view is released but the draft stays, because another buffer now represents it. */
-	plasmid_share((void *)(uintptr_t)item.context);
+	plasmid_share((double)item.context);
 	release(store, item.context);
 	WELL(plasmid_check(store));
 	int32_t token = plasmid_seal(store, (uint32_t)draft);

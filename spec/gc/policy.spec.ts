@@ -9,7 +9,7 @@ const NOW = 1_000_000;
 const LONG_AGO = { endedAt: 0, costMs: 100 };
 const JUST_NOW = { endedAt: NOW, costMs: 100 };
 const PRESSURE: Cause[] = ["shortage", "last-resort", "queued", "waiter", "request"];
-const OTHERS: Cause[] = ["hint", "collectable", "write", "records", "proxies"];
+const OTHERS: Cause[] = ["hint", "collectable", "write", "views", "idle", "records", "proxies"];
 
 /** Returns the delay of a collection in a process with a large heap. */
 function delay(generation: Generation, cause: Cause, facts: Partial<Situation> = {}): number {
@@ -55,8 +55,8 @@ test.each([
   },
 );
 
-test("hints and decoded records never cause a full collection", () => {
-  for (const cause of ["hint", "records", "queued"] as const)
+test("hints, views and decoded records never cause a full collection", () => {
+  for (const cause of ["hint", "views", "records", "queued"] as const)
     expect(delay("full", cause, { held: promoted(900, 1024) })).toBe(Infinity);
 });
 

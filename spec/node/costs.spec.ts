@@ -34,12 +34,13 @@ test("no subpath loads the HTTP client or the cryptography of Node.js", async ()
   expect(await run([node, "all.cjs"], { cwd: project.path })).toMatchObject({ code: 0, output: "\n" });
 }, 30_000);
 
-test("a view counts towards V8's next collection, but a lease does not", async () => {
+test("views count towards V8's next collection only if Plasmid may not force one", async () => {
   const store = freshStore();
   store.put(new Uint8Array(4 << 20), { name: "large", pin: "name" });
   const program = `
     import { Store } from "plasmid-store";
-    const store = Store.open(${JSON.stringify(store.name)}, { directory: ${JSON.stringify(directory)} });
+    const [store, never] = ["auto", "never"].map(gc =>
+      Store.open(${JSON.stringify(store.name)}, { directory: ${JSON.stringify(directory)}, gc }));
     const held = [];
     function isCounted(read) {
       const before = process.memoryUsage().external;
@@ -48,7 +49,7 @@ test("a view counts towards V8's next collection, but a lease does not", async (
     }
     gc();
     gc();
-    console.log(JSON.stringify([isCounted(() => store.lease("large")), isCounted(() => store.getSync("large"))]));`;
+    console.log(JSON.stringify([() => store.lease("large"), () => store.getSync("large"), () => never.getSync("large")].map(isCounted)));`;
   const { output } = await run([node, "--expose-gc", "--input-type=module", "-e", program], { cwd: project.path });
-  expect(output.trim()).toBe("[false,true]");
+  expect(output.trim()).toBe("[false,false,true]");
 }, 30_000);

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import { CachedViews, ViewCache } from "../../src/object/cached-views.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
+import { ON_BUN } from "../store/fresh.ts";
 
 function refOf(slot: number, a = 1): ObjectRef {
   return new ObjectRef(slot, a, 2, 3, 4, null, null);
@@ -34,7 +35,7 @@ test("the cache keeps a limited number of objects", () => {
 });
 
 test("only small values with buffers and without refs are cached", () => {
-  expect(CachedViews.fits(100, 1, 0)).toBe(true);
+  expect(CachedViews.fits(100, 1, 0)).toBe(ON_BUN);
   expect(CachedViews.fits(100, 0, 0)).toBe(false);
   expect(CachedViews.fits(100, 1, 1)).toBe(false);
   expect(CachedViews.fits(1 << 20, 1, 0)).toBe(false);

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { ObjectLostError, ObjectRef, type Store } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
-import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, collectOnNode, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -17,6 +17,7 @@ test("a publisher that disposes its refs keeps only the newest version", () => {
   for (let version = 0; version < 100; version++) {
     using ref = store.put(new Uint8Array(MIB).fill(version), { name: "model", replace: true, pin: "name" });
     expect(store.lease(ref).use(rows => rows[0])).toBe(version);
+    collectOnNode();
     const { objects, evictable, handles } = store.stats();
     expect([objects - evictable, handles]).toEqual([1, 1]);
   }

@@ -14,7 +14,7 @@ import {
   StoreFullError,
   type ViewConstructor,
 } from "../../src/index.ts";
-import { cleanUpAfterEach, collected, freshStore } from "./fresh.ts";
+import { cleanUpAfterEach, collected, freshStore, lengthAfterEnd } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -72,7 +72,7 @@ test("a seal detaches the view and makes the object readable, and a second seal 
   const pending = store.get("frame/17") as Promise<Float32Array>;
   const byRef = store.get(draft.ref);
   const frame = draft.seal();
-  expect(view.length).toBe(0);
+  expect(view.length).toBe(lengthAfterEnd(100_000));
   expect(draft.view.length).toBe(0);
   expect(draft.sealed).toBe(true);
   expect(draft.ref).toBe(frame);
@@ -94,7 +94,7 @@ test("a draft that is still unsealed at the end of its `using` block is aborted"
     return store.get(draft.ref);
   };
   await expect(leaveUnsealed()).rejects.toThrow(ObjectLostError);
-  expect(Array.from(views, view => view.length)).toEqual([0]);
+  expect(Array.from(views, view => view.length)).toEqual([lengthAfterEnd(1_000_000)]);
   // Native code may use the memory while the view is reachable: see native-readers.spec.ts.
   await collected(() => false, 3);
   expect(store.stats().used).toBeGreaterThan(before);
@@ -240,7 +240,7 @@ describe("the arrays of one draft", () => {
     more.half.fill(7);
     const waiting = store.get("table");
     const ref = draft.seal();
-    expect([time.length, id.length, more.half.length]).toEqual([0, 0, 0]);
+    expect([time.length, id.length, more.half.length]).toEqual([5001, 3, 9000].map(lengthAfterEnd));
     const expected = {
       time: new Float64Array(5001).fill(1.5),
       id: Int8Array.of(1, 2, 3),
@@ -290,7 +290,7 @@ describe("the arrays of one draft", () => {
       const aborted = store.allocate(layout);
       const { x, y } = aborted.view;
       aborted.abort();
-      expect([x.length, y.length, aborted.view.x.length]).toEqual([0, 0, 0]);
+      expect([x.length, y.length, aborted.view.x.length]).toEqual([50_000, 50_000, 0].map(lengthAfterEnd));
       store.allocate(layout).view.y.fill(1);
     };
     ended();

@@ -50,6 +50,17 @@ export function leasedCount(store: Store): number {
   return store.holders().find(({ pid }) => pid === process.pid)?.leasedCount ?? 0;
 }
 
+/** Node.js neither detaches an array that the application has seen, nor shares its buffer between gets. */
+export const ON_BUN = process.versions.bun !== undefined;
+
+/** The length of a view after its lease, draft or version has ended. */
+export const lengthAfterEnd = (length: number): number => (ON_BUN ? 0 : length);
+
+/** Releases the unreachable views that Bun has released without a collection. */
+export function collectOnNode(): void {
+  if (!ON_BUN) Bun.gc(true);
+}
+
 /** Collects until `done`, or a while has passed. */
 export async function collected(done: () => boolean, tries = 50): Promise<boolean> {
   for (let i = 0; i < tries; i++) {

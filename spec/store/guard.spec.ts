@@ -7,7 +7,17 @@ import { join } from "node:path";
 import { type ObjectRef, OutOfMemoryError, type Store } from "../../src/index.ts";
 import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
-import { cleanUpAfterEach, collected, directory, freshStore, leasedCount, repetitions, sameStore } from "./fresh.ts";
+import {
+  cleanUpAfterEach,
+  collected,
+  collectOnNode,
+  directory,
+  freshStore,
+  leasedCount,
+  ON_BUN,
+  repetitions,
+  sameStore,
+} from "./fresh.ts";
 import { type Child, startProcess, startWorker } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
@@ -162,7 +172,7 @@ test("each get returns the sealed bytes, whatever was written to earlier views",
   store.check();
 });
 
-test("gets without a write in between share their buffers", () => {
+test("gets without a write in between share their memory, and on Bun their buffers", () => {
   const store = freshStore();
   const one = store.put(new Uint8Array(100_000));
   const two = store.put(new Uint8Array(100_000));
@@ -172,7 +182,7 @@ test("gets without a write in between share their buffers", () => {
   expect(store.peek(two)!.buffer === clean.buffer).toBe(false);
   for (const ref of [one, two]) {
     const [a, b] = [store.peek(ref)!, store.peek(ref)!];
-    expect(a.buffer === b.buffer).toBe(true);
+    expect([ptr(a) === ptr(b), a.buffer === b.buffer]).toEqual([true, ON_BUN]);
   }
   expect(ptr(store.peek(two)!)).toBe(ptr(clean));
 });
@@ -289,7 +299,7 @@ test("at the limit for written views, an object larger than the store can be rea
   store.check();
 }, 60_000);
 
-test("repeated reads, writes and releases of views leak no memory", () => {
+test("repeated reads, writes and releases of views leak no memory", async () => {
   const store = freshStore();
   const ref = store.put(new Uint8Array(40_000).fill(1));
   const mappings = () => readFileSync("/proc/self/maps", "utf8").split("\n").length;
@@ -306,6 +316,7 @@ test("repeated reads, writes and releases of views leak no memory", () => {
   let good = 0;
   for (let i = 0; i < repetitions(scaled(1000, 10_000)); i++) if (cycle()) good++;
   expect(good).toBe(repetitions(scaled(1000, 10_000)));
+  if (!ON_BUN) await collected(() => store.stats().tokens <= 2);
   expect(ownMappings(store)).toBe(0);
   expect(Math.abs(mappings() - before)).toBeLessThan(100); // the runtime adds and removes mappings of its own
   expect(store.stats()).toMatchObject({ leases: 0 });
@@ -318,7 +329,7 @@ test("Atomics.wait refuses a view, and Atomics.notify wakes no thread", () => {
   const view = store.peek(ref)!;
   expect(() => Atomics.wait(view, 0, 6, 1)).toThrow(TypeError);
   expect(Atomics.notify(view, 0)).toBe(0);
-  expect(store.peek(ref)!.buffer).toBe(view.buffer);
+  expect(ptr(store.peek(ref)!)).toBe(ptr(view));
   expect(warnings).toEqual([]);
 });
 
@@ -348,10 +359,11 @@ for (const [where, step] of [
       ),
     );
     const gate = new Int32Array(new SharedArrayBuffer(4));
-    for (const worker of workers) {
+    // In a function, because on Node.js even the detached buffer retains the lease.
+    workers.forEach(worker => {
       const { value } = store.lease(ref);
       worker.send([value, gate], [value.buffer]);
-    }
+    });
     for (const worker of workers) expect(await worker.next<boolean>()).toBe(true);
     expect(store.peek(ref)!.every(value => value === 4)).toBe(true);
     expect(await seenElsewhere(store, "given")).toEqual([String(Bun.hash(new Int32Array(COUNT).fill(4)))]);
@@ -447,6 +459,8 @@ test("releasing a lease frees the written pages of its view", () => {
     view.fill(1);
     expect(ownMappings(store)).toBe(1);
   });
+  collectOnNode();
+  if (!ON_BUN) store.stats(); // processes what was released
   expect(ownMappings(store)).toBe(0);
   expect(store.peek(ref)![0]).toBe(0);
   expect(store.stats().tokens).toBe(2);

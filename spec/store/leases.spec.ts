@@ -3,7 +3,16 @@ import { promisify } from "node:util";
 import { deflate } from "node:zlib";
 import { InvalidArgumentError, NotSealedError } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
-import { cleanUpAfterEach, collected, freshStore, leasedCount, repetitions } from "./fresh.ts";
+import {
+  cleanUpAfterEach,
+  collected,
+  collectOnNode,
+  freshStore,
+  leasedCount,
+  lengthAfterEnd,
+  ON_BUN,
+  repetitions,
+} from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -17,7 +26,7 @@ test("the end of a `using` block detaches the views of a lease, which is release
     expect(rows[5]).toBe(2);
     expect(store.stats().leases).toBe(1);
   }
-  expect(rows.length).toBe(0);
+  expect(rows.length).toBe(lengthAfterEnd(100_000));
   // Native code may still read them: see native-readers.spec.ts.
   expect([store.stats().leases, leasedCount(store)]).toEqual([0, 1]);
   rows = new Float64Array(0);
@@ -50,7 +59,7 @@ test("releasing a lease does not affect other views of the object", () => {
   two.release();
   expect(got[99_999]).toBe(8);
   expect(store.stats().leases).toBe(1);
-  expect(store.peek(ref)!.buffer === got.buffer).toBe(true);
+  expect(store.peek(ref)!.buffer === got.buffer).toBe(ON_BUN);
 });
 
 test("a view that zlib reads stays valid and leased after its block has ended", async () => {
@@ -61,7 +70,7 @@ test("a view that zlib reads stays valid and leased after its block has ended", 
     using lease = store.lease(ref);
     compressed = promisify(deflate)(lease.value);
   }
-  expect(store.stats().leases).toBe(1);
+  expect([store.stats().leases, leasedCount(store)]).toEqual([ON_BUN ? 1 : 0, 1]);
   expect(Bun.inflateSync((await compressed).subarray(2, -4) as Uint8Array<ArrayBuffer>)[1_999_999]).toBe(8);
   expect(await collected(() => leasedCount(store) === 0)).toBe(true);
   store.check();
@@ -90,6 +99,7 @@ test("the space of a freed object is released when its last lease ends", () => {
   store.free(ref);
   expect(store.stats().used).toBeGreaterThan(before + 999_999);
   expect(lease.use(view => view[999_999])).toBe(1);
+  collectOnNode();
   expect(store.stats().used).toBeLessThan(before + 999_999);
   store.check();
 });
@@ -103,11 +113,14 @@ test(`${scaled("50,000", "10^6")} leases that are taken and released leak no mem
       if (store.lease(ref).use(view => view[17]) !== 1) throw new Error("wrong bytes");
     }
   };
+  const { tokens } = store.stats();
+  // A call processes a limited number of the views that a collection has released.
+  const settle = () => (ON_BUN ? Bun.gc(true) : collected(() => store.stats().tokens === tokens));
   cycle(cycles / 10);
-  Bun.gc(true);
+  await settle();
   const before = { ...store.stats(), rss: process.memoryUsage.rss() };
   cycle(cycles);
-  Bun.gc(true);
+  await settle();
   const after = { ...store.stats(), rss: process.memoryUsage.rss() };
   expect(after.tokens).toBe(before.tokens);
   expect(after.used).toBe(before.used);

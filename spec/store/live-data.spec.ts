@@ -4,7 +4,7 @@ import { realClock } from "../../src/base/real-clock.ts";
 import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts";
 import { longOnly } from "../support/long-only.ts";
 import { until } from "../support/until.ts";
-import { cleanUpAfterEach, freshStore } from "./fresh.ts";
+import { cleanUpAfterEach, collectOnNode, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -60,6 +60,7 @@ describe.each(["sieve", "lru"] as const)("a replaced version under %s", eviction
       }
       expect(view[MIB - 1]).toBe(1);
     });
+    collectOnNode();
     expect(isThere()).toBe(false);
     store.check();
   });

@@ -9,7 +9,7 @@ import {
 } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
-import { cleanUpAfterEach, freshStore, repetitions, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, freshStore, lengthAfterEnd, repetitions, sameStore } from "./fresh.ts";
 import { objectName, refText } from "./names-of-any-text.ts";
 
 cleanUpAfterEach();
@@ -61,7 +61,7 @@ test("a draft reserves its name, so a second draft with `replace` cannot be seal
   const { view } = two;
   expect(() => two.seal()).toThrow(NameTakenError);
   expect(two.sealed).toBe(false);
-  expect(view.length).toBe(0);
+  expect(view.length).toBe(lengthAfterEnd(100_000));
   one.abort();
   two.seal();
   expect((store.peek("n") as Uint8Array).length).toBe(100_000);

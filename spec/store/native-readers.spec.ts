@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { Lease, Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
-import { cleanUpAfterEach, collected, freshStore, leasedCount } from "./fresh.ts";
+import { cleanUpAfterEach, collected, collectOnNode, freshStore, leasedCount } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -61,6 +61,7 @@ test("a lease whose value is read only through use() ends as soon as the promise
   expect(lease.released).toBe(true);
   expect(leasedCount(store)).toBe(1);
   expect(await reading).toBe(0);
+  collectOnNode();
   expect(leasedCount(store)).toBe(0);
   expect(() => lease.use(() => 1)).toThrow("The lease has been released");
   store.check();
@@ -70,6 +71,7 @@ test("a lease lasts until all of its uses have ended, even if one of them fails 
   const store = freshStore({ capacity: "8MiB" });
   const ref = store.put(new Uint8Array(1_000_000).fill(5));
   expect(store.lease(ref).use(view => view[999_999])).toBe(5);
+  collectOnNode();
   expect(leasedCount(store)).toBe(0);
 
   const twice = store.lease(ref);
@@ -77,6 +79,7 @@ test("a lease lasts until all of its uses have ended, even if one of them fails 
   expect(await first).toBe(0);
   expect(leasedCount(store)).toBe(1);
   expect(await second).toBe(0);
+  collectOnNode();
   expect(leasedCount(store)).toBe(0);
 
   let reading!: Promise<number>;

@@ -1,3 +1,4 @@
+import { ptr } from "bun:ffi";
 import { describe, expect, test } from "bun:test";
 import {
   FreedError,
@@ -8,7 +9,7 @@ import {
   StoreClosedError,
 } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
-import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, freshStore, ON_BUN, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -89,7 +90,7 @@ test("each get decodes a new value, which shares only the bytes of large arrays"
   one.list.push(2);
   expect(two.list).toEqual([1]);
   expect(one.data === two.data).toBe(false);
-  expect(one.data.buffer === two.data.buffer).toBe(true);
+  expect([ptr(one.data) === ptr(two.data), one.data.buffer === two.data.buffer]).toEqual([true, ON_BUN]);
   const small = store.put({ data: new Float64Array(10) });
   const mine = store.peek(small)!;
   mine.data[0] = 5;
@@ -392,7 +393,8 @@ test("a put stores nothing if a getter detaches a large array of the value", asy
 test("a frozen ref reads a large object as it reads a small one", () => {
   const store = freshStore();
   const ref = Object.freeze(store.put(new Uint8Array(50_000))) as ObjectRef<Uint8Array>;
-  expect(store.peek(ref)!.buffer).toBe(store.peek(ref)!.buffer);
+  const [a, b] = [store.peek(ref)!, store.peek(ref)!];
+  expect([ptr(a) === ptr(b), a.buffer === b.buffer]).toEqual([true, ON_BUN]);
 });
 
 test("a parsed ref that is frozen works like any other, and keeps its object alive", async () => {

@@ -47,9 +47,13 @@ test("a buffer that was transferred to a Worker keeps its object alive until the
     say(bytes.every(byte => byte === 1));
     await hear();
   });
-  const buffer = store.peek(ref)!.buffer as ArrayBuffer;
-  worker.send(buffer, [buffer]);
-  expect(buffer.detached).toBe(true);
+  // In a function, because on Node.js even the detached buffer retains the lease.
+  const transfer = () => {
+    const buffer = store.peek(ref)!.buffer as ArrayBuffer;
+    worker.send(buffer, [buffer]);
+    expect(buffer.detached).toBe(true);
+  };
+  transfer();
   expect(await worker.next<string>()).toBe("here");
   store.free(ref);
   for (let i = 0; i < 60; i++) store.put(new Uint8Array(500_000).fill(2));

@@ -1,8 +1,9 @@
+import { ptr } from "bun:ffi";
 import { describe, expect, test } from "bun:test";
 import { decode, encode } from "../../src/codec/index.ts";
 import { InvalidArgumentError, type ObjectRef } from "../../src/index.ts";
 import { type Nested, type Range, Tensor } from "../../src/tensor/index.ts";
-import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
+import { cleanUpAfterEach, freshStore, ON_BUN } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { runText, well } from "../support/program.ts";
 
@@ -157,7 +158,8 @@ describe("in a store", () => {
     const [{ weights }, again] = [store.peek(ref)!, store.peek(ref)!];
     expect(weights).toBeInstanceOf(Tensor);
     expect([weights.shape, weights.strides, weights.get(299, 199)]).toEqual([[300, 200], [1, 300], 59_999]);
-    expect(weights.data.buffer).toBe(again.weights.data.buffer);
+    expect(ptr(weights.data)).toBe(ptr(again.weights.data));
+    expect(weights.data.buffer === again.weights.data.buffer).toBe(ON_BUN);
     expect(store.stats().leases).toBe(1);
   });
 

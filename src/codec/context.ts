@@ -1,7 +1,6 @@
 // What the lower layers may ask of an encoder or decoder. `Encoder` and `Decoder` satisfy these interfaces.
 
 import type { Name } from "./classes/callable.ts";
-import type { ViewFields } from "./classes/serializers.ts";
 import type { BackReferenceReader } from "./tables/back-reference-reader.ts";
 import type { BackReferenceWriter } from "./tables/back-reference-writer.ts";
 import type { Destination } from "./wire/parts.ts";
@@ -60,8 +59,6 @@ export interface DecodeContext extends BackReferenceReader {
   readonly code: boolean;
   /** The `DecoderOptions`, for objects that decode parts later. */
   readonly options: object | undefined;
-  /** If set, collects the results of the decoded values' `VIEW_FIELDS` methods. */
-  readonly viewFields: ViewFields[] | null;
   readKey(): string | null;
   readExtSize(lead: number): number;
   resolve(name: Name, at: number): unknown;

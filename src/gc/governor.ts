@@ -1,7 +1,8 @@
 import { now, startTimeout, type Timeout } from "../base/clock.ts";
 import { HeldBy } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
-import { type Weak, weakRef } from "../runtime/collector.ts";
+import { IS_DELAYED_BY_VIEWS, type Weak, weakRef } from "../runtime/collector.ts";
+import { NewViews } from "./new-views.ts";
 import { type Cause, decide, type GcMode, type Generation, MIN_LARGE_BYTES, type Situation } from "./policy.ts";
 import { collect, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";
 
@@ -24,6 +25,8 @@ export class Governor {
   /** Differs between two polls if any object of the store may have become collectable in between. */
   changes = 0;
   readonly #segment: Segment;
+  /** Undefined if the engine counts views itself. */
+  readonly #newViews: NewViews | undefined;
   /** Pressure has a budget per store, so that a store that stays full doesn't make another one's puts fail. */
   readonly #last = { young: NO_RUN, full: NO_RUN };
   #failedLastResort = NO_RUN;
@@ -44,6 +47,8 @@ export class Governor {
     this.#segment = segment;
     this.mode = mode;
     this.close = register(segment, mode);
+    // With "never", nothing but the engine would release views.
+    if (!IS_DELAYED_BY_VIEWS && mode !== "never") this.#newViews = new NewViews(segment);
   }
 
   /** When the last collection for this store ended. */
@@ -58,7 +63,9 @@ export class Governor {
 
   /** Repeats `attempt`, which has failed with `code`, after each collection that is allowed. Returns its last code. */
   retry(cause: Cause, attempt: () => number, code: number, since?: number): number {
-    const skipsYoung = cause === "shortage" && ++this.#shortages % FULL_EVERY === 0;
+    const isFullsTurn = cause === "shortage" && ++this.#shortages % FULL_EVERY === 0;
+    // V8 promotes a view only if it survives twice, so a large heap can wait until a young collection fails.
+    const skipsYoung = isFullsTurn && (IS_DELAYED_BY_VIEWS || isHeapSmall());
     if (skipsYoung) this.#futileYoung = 0;
     const last = cause === "last-resort" ? { ...this.#last, full: this.#failedLastResort } : this.#last;
     const begin = now();
@@ -86,6 +93,10 @@ export class Governor {
   serveRequest(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) === 1) this.#serve();
+    if (this.#newViews?.isBatch) {
+      if (this.#collectIfDue("young", "views", {})) core.plasmid_drain(at);
+      else this.#newViews.reset();
+    }
     this.pollSoon();
     if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
   }
@@ -149,6 +160,7 @@ export class Governor {
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
     if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
     this.#last[generation] = collect(generation, cause);
+    this.#newViews?.reset();
     return true;
   }
 

@@ -65,7 +65,10 @@ export function pendingOf(store: GatedStore): PendingObjects {
 }
 
 export interface ValueAccess {
-  readonly codec: Pick<ObjectCodec, "snapshot" | "preserve" | "withEncoded" | "withLongMessages" | "disallowUserCode">;
+  readonly codec: Pick<
+    ObjectCodec,
+    "snapshot" | "preserve" | "recording" | "withEncoded" | "withLongMessages" | "disallowUserCode"
+  >;
   readonly writer: Pick<Writer, "put" | "putIf" | "putTransient" | "putWhenFits" | "tryPut" | "requestedBytes">;
   readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessage" | "allocateMessageAsync">;
   readonly updater: Pick<Updater, "turnFor" | "put" | "updateAsync">;

@@ -5,10 +5,12 @@ import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/process-id.ts";
 import type { Size } from "../base/size.ts";
+import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { hotReloads, markClass } from "../engine/hot-reload.ts";
 import { Segment } from "../native/segment.ts";
 import type { CodecMode } from "../object/object-codec.ts";
 import { localText, ObjectRef } from "../object/ref.ts";
+import { GUARDS_IO } from "../runtime/ffi.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
 import { resizeStore, type TrimOptions, trimHeap } from "./admin/capacity.ts";
 import { directoryOf, listStores } from "./admin/directory.ts";
@@ -454,7 +456,7 @@ export class Store implements Disposable {
 
   /**
    * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
-   * block). `lease.use(work)` frees the space as soon as the work is done.
+   * block). `lease.use(work)` frees the space as soon as the work is done. On Node.js, arrays stay valid until they are collected.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example
@@ -466,7 +468,10 @@ export class Store implements Disposable {
   lease<T>(target: Target<T>): Lease<T> {
     this.#internals.warnings.flush();
     this.#internals.gc.serveRequest();
-    return new Lease(this.#segment, this.#resolver.resolve(target, ReadMode.LEASE));
+    if (GUARDS_IO) return new Lease(this.#segment, this.#resolver.resolve(target, ReadMode.LEASE));
+    const views = new DecodedViews();
+    const leased = this.#internals.codec.recording(views, () => this.#resolver.resolve(target, ReadMode.LEASE));
+    return new Lease(this.#segment, leased, views);
   }
 
   /**
@@ -505,9 +510,7 @@ export class Store implements Disposable {
     let following = followed.get(this);
     if (following === undefined) {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
-      following = new Following(this.#segment, this.#refs, this.#internals.waits, this, (name, ms) =>
-        this.#internals.retiringReader(name, ms),
-      );
+      following = new Following(this.#internals, this, (name, ms) => this.#internals.retiringReader(name, ms));
       followed.set(this, following);
     }
     return following;

@@ -199,6 +199,11 @@ export class Tensor<A extends TensorData = TensorData> {
     return nest(0, 0);
   }
 
+  /** @internal It has no field to disable, because every read checks `data`. */
+  [Symbol.for("plasmid.viewFields")](): never[] {
+    return [];
+  }
+
   /** @internal Serializes the Tensor. A view that skips most of its data is copied first. */
   [Symbol.for("plasmid.reduce")](): unknown {
     dataOf(this);

@@ -97,7 +97,7 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 			.max_objects = pm_max_objects(client),
 			.max_clients = pm_client_limit(client),
 			.clients = clients_of(client),
-			.leases = leases - pm_detached_objects(client),
+			.leases = leases - pm_unused_objects(client),
 			.handles = handles,
 			.tokens = client->tokens.live,
 			.subscribers = super->subscribers,

@@ -146,39 +146,50 @@ PLASMID_API uint64_t plasmid_context(plasmid_store *store, uint32_t token) {
 	return pm_context(store->client, token);
 }
 
-static void share(uint64_t number) {
-	pm_client *client = pm_registry_at((uint32_t)(number >> 32));
-	if (client == NULL)
-		return;
-	pm_token *at = pm_token_at(client, (uint32_t)number);
-	pm_store_relaxed(&at->buffered, PM_TOKEN_BUFFERED); /* the second buffer may never be created */
-	pm_store(&at->shared, PM_TOKEN_SHARED);
+static pm_client *client_of(uint64_t context) {
+	return pm_registry_at((uint32_t)(context >> 32));
 }
 
-PLASMID_API void plasmid_confirm_view(plasmid_store *store, uint32_t token) {
-	pm_store_relaxed(&pm_token_at(store->client, token)->buffered, PM_TOKEN_CONFIRMED);
+static pm_token *token_of(double context) {
+	pm_client *client = client_of((uint64_t)context);
+	return client == NULL ? NULL : pm_token_at(client, (uint32_t)(uint64_t)context);
+}
+
+PLASMID_API void plasmid_share(double context) {
+	pm_token *at = token_of(context);
+	/* The new buffer may never be created. But if there are others, one may have been transferred to another thread. */
+	if (at != NULL && pm_add(&at->shares, 1) == 0)
+		pm_store_relaxed(&at->buffered, PM_TOKEN_BUFFERED);
+}
+
+PLASMID_API void plasmid_confirm_view(double context) {
+	pm_token *at = token_of(context);
+	if (at != NULL)
+		pm_store_relaxed(&at->buffered, PM_TOKEN_CONFIRMED);
+}
+
+PLASMID_API void plasmid_end_use(double context) {
+	pm_token *at = token_of(context);
+	if (at == NULL)
+		return;
+	pm_store_relaxed(&at->ended_use, 1);
+	pm_store_relaxed(&client_of((uint64_t)context)->has_unused, true);
 }
 
 static void release(uint64_t number) {
-	pm_client *client = pm_registry_at((uint32_t)(number >> 32));
+	pm_client *client = client_of(number);
 	if (client == NULL)
 		return;
 	pm_token *at = pm_token_at(client, (uint32_t)number);
-	if (__builtin_expect(pm_load_relaxed(&at->shared) == PM_TOKEN_SHARED, 0) &&
-	    pm_exchange(&at->shared, PM_TOKEN_DETACHED) == PM_TOKEN_SHARED) {
-		pm_store_relaxed(&client->has_detached, true);
-		return; /* two buffers share this token, and the other one is still alive */
-	}
+	/* Only a live buffer can be shared, so a count of 0 cannot rise any more. */
+	if (pm_load(&at->shares) != 0 && pm_add(&at->shares, (uint32_t)-1) != 0)
+		return;
 	pm_token_push_released(client, (uint32_t)number, at);
 	/* All of the client's stores are closed, so wake the notifier thread to process the token. This takes no lock. */
 	if (pm_load(&client->closing) != 0) {
 		pm_add(&client->notifier_wakes, 1);
 		pm_futex_wake(&client->notifier_wakes, 1);
 	}
-}
-
-PLASMID_API void plasmid_share(void *context) {
-	share((uint64_t)(uintptr_t)context);
 }
 
 PLASMID_API void plasmid_release(void *bytes, void *context) {
@@ -188,11 +199,6 @@ PLASMID_API void plasmid_release(void *bytes, void *context) {
 
 #ifdef __wasm__
 /* WebAssembly hosts pass the context as a double, because a 32-bit pointer cannot hold it. */
-PLASMID_API void host_share(double context);
-PLASMID_API void host_share(double context) {
-	share((uint64_t)context);
-}
-
 PLASMID_API void host_release(double context);
 PLASMID_API void host_release(double context) {
 	release((uint64_t)context);

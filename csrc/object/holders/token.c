@@ -185,7 +185,7 @@ void pm_token_end_unconfirmed(pm_client *client, uint32_t token) {
 	const pm_token *at = pm_token_at(client, token);
 	bool is_view = at->kind == PM_TOKEN_LEASE || at->kind == PM_TOKEN_COPY || at->viewed != 0;
 	/* The application has seen the first buffer of a shared token, so that must have been released. */
-	if (!is_view || at->buffered == PM_TOKEN_CONFIRMED || pm_load(&at->shared) == PM_TOKEN_SHARED)
+	if (!is_view || at->buffered == PM_TOKEN_CONFIRMED || pm_load(&at->shares) != 0)
 		return;
 	end_view(client, token);
 	pm_token_end(client, token);
@@ -334,18 +334,18 @@ void pm_released_recycle_first(pm_client *client) {
 }
 
 /* The count is computed on demand, because maintaining it would require the lock whenever a view is released. */
-uint32_t pm_detached_objects(pm_client *client) {
-	if (!pm_load_relaxed(&client->has_detached))
+uint32_t pm_unused_objects(pm_client *client) {
+	if (!pm_load_relaxed(&client->has_unused))
 		return 0;
 	uint32_t used = pm_slots_used(client), objects = 0;
-	uint32_t *detached = calloc((size_t)used + 1, sizeof *detached);
-	for (uint32_t token = 1; detached != NULL && token < client->tokens.high; token++) {
+	uint32_t *unused = calloc((size_t)used + 1, sizeof *unused);
+	for (uint32_t token = 1; unused != NULL && token < client->tokens.high; token++) {
 		const pm_token *at = pm_token_at(client, token);
 		uint32_t slot = at->kind == PM_TOKEN_LEASE ? at->slot : at->kind == PM_TOKEN_DRAFT ? at->viewed : 0;
-		if (slot != 0 && slot <= used && pm_load_relaxed(&at->shared) == PM_TOKEN_DETACHED)
-			objects += ++detached[slot] == client->held.leases[slot];
+		if (slot != 0 && slot <= used && pm_load_relaxed(&at->ended_use) != 0)
+			objects += ++unused[slot] == client->held.leases[slot];
 	}
-	free(detached);
+	free(unused);
 	return objects;
 }
 

@@ -81,8 +81,8 @@ static inline uint64_t pm_context(const pm_client *client, uint32_t token) {
 	return (uint64_t)client->index << 32 | token;
 }
 
-/* Counts the objects that this process leases only through detached views. */
-uint32_t pm_detached_objects(pm_client *client);
+/* Counts the objects that this process leases only through views whose use has ended; see plasmid_end_use. */
+uint32_t pm_unused_objects(pm_client *client);
 
 /* Frees the token table. Returns false if some token's deallocator has yet to run. */
 bool pm_tokens_free(pm_client *client);

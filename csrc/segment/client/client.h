@@ -40,7 +40,10 @@ enum pm_token_kind {
  * token drops that lease, handle or draft and sets `slot` to 0; this happens exactly once. The token is reused only
  * after the buffer's deallocator has run. */
 typedef struct pm_token {
-	uint32_t next; /* next token in the free list, or in the stack of released tokens */
+	union {
+		uint32_t next;   /* next token in the free list, or in the stack of released tokens */
+		uint32_t shares; /* until it is released: the number of buffers that represent it, minus one */
+	};
 	uint32_t slot; /* the object's slot, or a subscription's number; 0 once the token has ended */
 	union {
 		uint32_t *group;                  /* PM_TOKEN_GROUP: the slots of `count` handles */
@@ -53,21 +56,15 @@ typedef struct pm_token {
 	uint32_t store;  /* index of the plasmid_store that created it */
 	uint32_t viewed; /* for a draft, the slot that its view points into, until the view's deallocator has run */
 	uint8_t kind;
-	uint8_t flags;    /* PM_TOKEN_DRAFT: the draft's plasmid_item flags, plus PM_TOKEN_WRITABLE */
-	uint8_t buffered; /* enum pm_token_buffering */
-	uint8_t shared;   /* enum pm_token_sharing */
+	uint8_t flags;     /* PM_TOKEN_DRAFT: the draft's plasmid_item flags, plus PM_TOKEN_WRITABLE */
+	uint8_t buffered;  /* enum pm_token_buffering */
+	uint8_t ended_use; /* see plasmid_end_use */
 } pm_token;
 
 enum pm_token_buffering {
 	PM_TOKEN_UNBUFFERED = 0,
 	PM_TOKEN_BUFFERED = 1, /* for a draft or subscription: its buffer's deallocator will recycle this token */
 	PM_TOKEN_CONFIRMED = 2 /* for a view: all of its buffers were created; see plasmid_confirm_view */
-};
-
-enum pm_token_sharing {
-	PM_TOKEN_SINGLE = 0,
-	PM_TOKEN_SHARED = 1,  /* two JavaScript buffers share the token, and neither has been released */
-	PM_TOKEN_DETACHED = 2 /* one of the two buffers was detached, so only the other retains the bytes */
 };
 
 enum pm_refusal {
@@ -318,7 +315,7 @@ typedef struct pm_client {
 	uint32_t quota;                     /* heap granules that this client's objects may use; 0: no limit */
 	uint32_t index;                     /* position in this process's registry of clients */
 	bool enlisted;                      /* this client's record is published; true from attach to detach */
-	bool has_detached;                  /* set once any token has entered the state PM_TOKEN_DETACHED */
+	bool has_unused;                    /* set by the first call of plasmid_end_use */
 	bool owns_pins;                     /* there may be pins to release when this process exits */
 	/* the file is a copy of a store that was in use; cleared once plasmid_open reports it */
 	bool copied_in_use;

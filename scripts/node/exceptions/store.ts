@@ -17,6 +17,8 @@ export const FILES: ExceptedFiles = {};
 
 const DEADLOCK = "V8 does not show which code holds a lock, so a lock that is taken twice waits";
 
+const NOT_DETACHED = "Node.js detaches no array that the application has seen: see released-views.spec.ts";
+
 export const TESTS: ExceptedTests = {
   "spec/store/blobs.spec.ts": [["it needs Bun.file, a Blob of a file that may not exist", "an unreadable blob"]],
   "spec/store/collected.spec.ts": [
@@ -32,6 +34,23 @@ export const TESTS: ExceptedTests = {
   "spec/store/folders.spec.ts": [["its replacement of statfsSync does not reach imports on Node.js", "refuses statfs"]],
   "spec/store/guard.spec.ts": [
     ["libuv then removes the core's handler too, until the core's next check", "has stopped listening to SIGSEGV"],
+  ],
+  "spec/store/io-in-flight.spec.ts": [[NOT_DETACHED, "retired during unrelated I/O is detached"]],
+  "spec/store/retire.spec.ts": [
+    [
+      NOT_DETACHED,
+      "a version is detached and freed",
+      "other reads of the same object keep",
+      "versions are freed although nobody reads",
+      "a follower retires a version while",
+      "only the versions that were replaced before retire",
+      "closing the store leaves the value",
+      "a version retires although its Current",
+      "refs in a retired version",
+      "a spilled version is restored",
+      "a retired Tensor throws",
+      "advancing the fake timers of",
+    ],
   ],
   "spec/sync/lock.spec.ts": [[DEADLOCK, "code that waits for its own lock", "an owner may request its lock again"]],
   "spec/sync/semaphore.spec.ts": [[DEADLOCK, "code that would wait for its own permits"]],

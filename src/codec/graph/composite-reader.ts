@@ -20,8 +20,6 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   abstract readonly options: object | undefined;
   /** @internal Null in format 1. */
   shapes: ReadShapes | null = null;
-  /** @internal */
-  viewFields: DecodeContext["viewFields"] = null;
 
   /** @internal */
   abstract read(depth: number): unknown;

@@ -2,6 +2,7 @@ import { viewRange } from "../buffers/typed-array.ts";
 import { MAX_EXPANSION, STRING_NUMBERS } from "../wire/constants.ts";
 import type { MessageFormat } from "../wire/header.ts";
 import { Input } from "../wire/input.ts";
+import type { DecodedViews } from "./decoded-views.ts";
 
 /** Placeholder for an object that has a back-reference number but has not been created yet. */
 const PENDING = Symbol("not made yet");
@@ -12,6 +13,8 @@ const LAZY_BUFFER = Symbol("the buffer of the view before");
 export abstract class BackReferenceReader extends Input {
   /** @internal The format of the current message. */
   format: MessageFormat = 1;
+  /** @internal If set, records the binary data that is decoded. */
+  views: DecodedViews | null = null;
   /** Decoded objects by back-reference number; null if the message has no back references. */
   protected objects: unknown[] | null = null;
   /** The strings by number, in format 2. The array is reused, because growing it costs more than emptying it. */
@@ -78,6 +81,13 @@ export abstract class BackReferenceReader extends Input {
   /** Assigns two back-reference numbers to a view that was copied from the message: its own, then its buffer's. */
   trackView(view: ArrayBufferView): void {
     if (this.objects !== null) this.objects.push(view, LAZY_BUFFER);
+    this.noteArray(view);
+  }
+
+  /** @internal Records an array or buffer of the value in `views`. */
+  noteArray<T extends ArrayBufferView | ArrayBuffer>(array: T): T {
+    if (this.views !== null) this.views.arrays.push(array);
+    return array;
   }
 
   /** Reserves a back-reference number for an object that can't be created yet; -1 if the message uses none. */

@@ -69,8 +69,9 @@ export const reduced: Composite = {
       ? (Reflect.construct(build, DECODES_LAZILY in build ? [args[0], decoder.options] : args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
     const value: { [VIEW_FIELDS]?(): ViewFields[] } = expectObject(object, build.name || "the build function");
-    if (decoder.viewFields !== null && VIEW_FIELDS in value)
-      for (const fields of value[VIEW_FIELDS]!()) decoder.viewFields.push(fields);
+    if (decoder.views === null) return value;
+    if (VIEW_FIELDS in value) for (const fields of value[VIEW_FIELDS]!()) decoder.views.fields.push(fields);
+    else decoder.views.ranUserCode = true;
     return value;
   },
 
@@ -120,7 +121,7 @@ export const serialized: Composite = {
     return [type, callUser("serialize", () => custom.serializer.serialize(value))];
   },
 
-  create([type, data]) {
+  create([type, data], decoder) {
     if (type instanceof OpaqueName) return new OpaqueValue(c.EXT_SERIALIZED, type, [type, data]);
     if (typeof type !== "function") return null;
     const serializer = serializerOf(type as Callable);
@@ -128,6 +129,7 @@ export const serialized: Composite = {
       throw new Error(`class ${type.name} has no serializer here; registerSerializer(${type.name}, …) before decoding`);
     }
     built++;
+    if (decoder.views !== null) decoder.views.ranUserCode = true;
     return expectObject(serializer.deserialize(data, type as Class), "deserialize");
   },
 

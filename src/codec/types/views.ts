@@ -47,9 +47,9 @@ export const arrayBuffer: Leaf<ArrayBuffer> = {
   isInstance: types.isArrayBuffer,
   isBare: isEmptyAndExtensible,
   readers: new Map<number, PayloadReader>([
-    [c.EXT_BUFFER, readBuffer],
+    [c.EXT_BUFFER, (decoder, size) => decoder.noteArray(readBuffer(decoder, size))],
     [c.EXT_OUT_OF_BAND, readOutOfBand],
-    [c.EXT_RESIZABLE, readResizable],
+    [c.EXT_RESIZABLE, (decoder, size) => decoder.noteArray(readResizable(decoder, size))],
   ]),
   unsupportedReason: bufferReason,
 
@@ -293,7 +293,7 @@ function readTrackingView(decoder: DecodeContext): ArrayBufferView {
   }
   const result = makeTrackingView(kind, buffer as ArrayBuffer, byteOffset);
   decoder.settle(slot, result);
-  return result;
+  return decoder.noteArray(result);
 }
 
 function readBuffer(decoder: DecodeContext, size: number): ArrayBuffer {
@@ -323,7 +323,7 @@ function readInlineView(decoder: DecodeContext, size: number): ArrayBufferView {
   decoder.p = start + size;
   const short = shortView(kind, decoder.bytes, start + 1, length);
   if (short !== null) {
-    if (decoder.isGraph) decoder.trackView(short);
+    decoder.trackView(short);
     return short;
   }
   const result = makeView(kind, copyBuffer(decoder, start + 1, bytes), 0, length);
@@ -358,14 +358,14 @@ function readView(decoder: DecodeContext): ArrayBufferView {
   }
   const result = makeView(kind, buffer as ArrayBuffer, base + byteOffset, length);
   decoder.settle(slot, result);
-  return result;
+  return decoder.noteArray(result);
 }
 
 function readOutOfBand(decoder: DecodeContext, size: number): ArrayBuffer {
   const start = decoder.p;
   const buffer = decoder.readOutOfBand(size);
   if (buffer instanceof BufferPart) return failPart(decoder, start);
-  return buffer;
+  return decoder.noteArray(buffer);
 }
 
 /** Reads a view's buffer: inline, out of band, or a back reference. */

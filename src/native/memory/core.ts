@@ -35,7 +35,6 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
   const core: Record<string, unknown> = {};
   for (const [name, { args, returns }] of Object.entries(signatures)) core[name] = calls.of(name, args, returns);
   return Object.assign(core, {
-    plasmid_share: (context: number) => exports.host_share(context),
     release: released.release,
     drop: released.drop,
     host: {

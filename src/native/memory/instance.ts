@@ -16,7 +16,6 @@ interface Exports {
   host_thread_run(index: number): number;
   host_file_path(index: number): number;
   host_socket_close(fd: number): void;
-  host_share(context: number): void;
   host_release(context: number): void;
   plasmid_drop(bytes: number, store: number): void;
   plasmid_exchange_of(store: number): number;

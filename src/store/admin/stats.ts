@@ -57,7 +57,7 @@ export interface StoreStats {
   maxClients: number;
   /** Number of processes that have the store open. */
   clients: number;
-  /** Objects on which this process has a lease or a view, excluding views detached by `using` or `seal`. */
+  /** Objects on which this process has a lease or a view, excluding views whose lease, draft or version has ended. */
   leases: number;
   /** Number of objects that this process retains through refs. */
   handles: number;

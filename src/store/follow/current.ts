@@ -6,6 +6,7 @@ import { isGone } from "../../native/failure.ts";
 import type { RefCalls } from "../../native/ref-calls.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import type { SharedValue } from "../../object/shared-arrays.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
@@ -19,20 +20,22 @@ export interface CurrentOptions {
   /**
    * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
    * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
-   * by then. Default: a version lasts until it is garbage collected.
+   * by then. On Node.js, large arrays stay valid, and a collection releases them. Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
 }
 
 /** Reads the value of each version. */
 export interface VersionReader {
-  peek(ref: ObjectRef): unknown;
+  share(ref: ObjectRef): SharedValue;
   get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
   /** With `retireAfter`: reports that the version which was read last has been replaced. Reading another implies it. */
   onReplaced?(): void;
   /** With `retireAfter`: names the object that notices replacements, if any. It must live as long as the views. */
   setWatcher?(watcher: object | undefined): void;
 }
+
+const NO_VALUE: SharedValue = { value: undefined, arrays: undefined };
 
 /**
  * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
@@ -55,13 +58,13 @@ export class Current<T = unknown> implements Listener {
   readonly #waits: WaitQueue;
   readonly #versions: Versions;
   readonly #reader: VersionReader;
-  /** A ref that keeps the object of `#value` in the store; `NO_REF` if there is no value. */
+  /** A ref that keeps the object of `#shared` in the store; `NO_REF` if there is no value. */
   #kept: ObjectRef = NO_REF;
-  #value: T | undefined;
+  #shared = NO_VALUE;
   /** The error from reading the latest version, if any. */
   #error: unknown;
   readonly #forget: () => void;
-  /** The ref handed to the application. It is separate from `#kept`, so disposing it doesn't release `#value`. */
+  /** The ref handed to the application. It is separate from `#kept`, so disposing it doesn't release the value. */
   #publicRef: ObjectRef<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
@@ -97,7 +100,8 @@ export class Current<T = unknown> implements Listener {
    */
   get value(): T | undefined {
     if (this.#byRef.isBound(this.#kept) !== 1) this.#refresh();
-    return this.#value;
+    if (this.#shared.arrays?.isBroken) this.#decodeAgain();
+    return this.#shared.value as T;
   }
 
   /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
@@ -133,7 +137,7 @@ export class Current<T = unknown> implements Listener {
   /** @internal */
   onEnd(): void {
     this.#forget();
-    this.#keep(NO_REF, undefined);
+    this.#keep(NO_REF, NO_VALUE);
     this.#versions.repeat();
   }
 
@@ -141,7 +145,7 @@ export class Current<T = unknown> implements Listener {
   #refresh(): void {
     for (let ref = this.#versions.next(); ref !== undefined; ref = this.#versions.next()) {
       try {
-        this.#keep(ref, this.#reader.peek(ref) as T);
+        this.#keep(ref, this.#reader.share(ref));
         this.#error = undefined;
         return;
       } catch (error) {
@@ -150,7 +154,7 @@ export class Current<T = unknown> implements Listener {
         if (isGone(error)) continue;
         // Other errors may be transient, so retry this version on the next read.
         if (error instanceof DecodeError) {
-          this.#keep(NO_REF, undefined);
+          this.#keep(NO_REF, NO_VALUE);
           this.#reader.onReplaced?.();
         } else {
           this.#versions.repeat();
@@ -162,10 +166,21 @@ export class Current<T = unknown> implements Listener {
     if (this.#error !== undefined) throw this.#error;
   }
 
-  #keep(ref: ObjectRef, value: T | undefined): void {
+  #decodeAgain(): void {
+    try {
+      this.#shared = this.#reader.share(this.#kept);
+    } catch (error) {
+      if (!isGone(error)) throw error;
+      // The object was freed, so this is all that remains of it.
+      this.#shared = { value: this.#shared.value, arrays: undefined };
+    }
+  }
+
+  #keep(ref: ObjectRef, shared: SharedValue): void {
     const last = this.#kept;
+    this.#shared.release?.();
     this.#kept = ref;
-    this.#value = value;
+    this.#shared = shared;
     this.#publicRef = undefined;
     last[Symbol.dispose]();
   }

@@ -1,7 +1,10 @@
 import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { parseDuration } from "../../base/duration.ts";
+import { DecodedViews } from "../../codec/tables/decoded-views.ts";
 import type { Segment } from "../../native/segment.ts";
-import { NO_REF } from "../../object/ref.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import { NO_REF, type ObjectRef } from "../../object/ref.ts";
+import { SharedArrays } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
@@ -12,10 +15,17 @@ import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions, type Versions } from "./name-versions.ts";
 import { PublishedVersions, type VersionFetcher } from "./published-versions.ts";
 
-type FollowedStore = VersionFetcher & VersionReader;
+type FollowedStore = VersionFetcher & Pick<VersionReader, "get"> & { peek(ref: ObjectRef): unknown };
 type NewRetiringReader = (name: string, retireAfterMs: number) => VersionReader;
 /** By `retireAfter` in milliseconds, and then by name. */
 type Currents = Map<number, Map<string, Weak<Current>>>;
+
+interface Components {
+  readonly segment: Segment;
+  readonly codec: ObjectCodec;
+  readonly refs: Refs;
+  readonly waits: WaitQueue;
+}
 
 const newMap = () => new Map<string, Weak<Current>>();
 
@@ -25,15 +35,23 @@ export class Following {
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
   readonly #store: FollowedStore;
+  readonly #reader: VersionReader;
   readonly #retiringReader: NewRetiringReader;
   /** All readers of a name that have the same options share one `Current`. */
   readonly #currents: Record<"local" | "published", Currents> = { local: new Map(), published: new Map() };
 
-  constructor(segment: Segment, refs: Refs, waits: WaitQueue, store: FollowedStore, retiringReader: NewRetiringReader) {
+  constructor({ segment, codec, refs, waits }: Components, store: FollowedStore, retiringReader: NewRetiringReader) {
     this.#segment = segment;
     this.#refs = refs;
     this.#waits = waits;
     this.#store = store;
+    this.#reader = {
+      get: (ref, options) => store.get(ref, options),
+      share(ref) {
+        const views = new DecodedViews();
+        return { value: codec.recording(views, () => store.peek(ref)), arrays: SharedArrays.of(views) };
+      },
+    };
     this.#retiringReader = retiringReader;
   }
 
@@ -64,7 +82,7 @@ export class Following {
   }
 
   #readerOf(name: string, retireAfterMs: number): VersionReader {
-    return retireAfterMs === Infinity ? this.#store : this.#retiringReader(name, retireAfterMs);
+    return retireAfterMs === Infinity ? this.#reader : this.#retiringReader(name, retireAfterMs);
   }
 
   /** @throws StoreClosedError, StoreDestroyedError. */

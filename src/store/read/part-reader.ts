@@ -6,6 +6,7 @@ import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
 import { isGone } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
+import { isLeased } from "../../native/views.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
@@ -109,7 +110,6 @@ export class PartReader {
     return {
       value: this.#codec.decode(inband, leased.buffers, table),
       buffers: [...leases.flatMap(({ buffers }) => buffers), ...held.flatMap(part => this.#buffers?.get(part) ?? [])],
-      contexts: leases.flatMap(({ contexts }) => contexts),
       references: leases.flatMap(({ references }) => references),
     };
   }
@@ -169,9 +169,8 @@ export class PartReader {
   #located(found: Found, ref: ObjectRef): Found {
     if (typeof found.value !== "object" || found.value === null) failDamaged("a part is not an object");
     addLocation(found.value, weakCopyOf(ref));
-    const { buffers, contexts } = found as Partial<ValueWithBuffers>;
-    // Copies have no contexts.
-    if (contexts?.length) this.#buffers?.set(found.value, buffers!);
+    const { buffers } = found as Partial<ValueWithBuffers>;
+    if (buffers?.some(isLeased)) this.#buffers?.set(found.value, buffers);
     return found;
   }
 

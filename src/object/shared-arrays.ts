@@ -1,0 +1,60 @@
+import { isTypedArray } from "node:util/types";
+import { now } from "../base/clock.ts";
+import { bufferOf, type DecodedViews } from "../codec/tables/decoded-views.ts";
+import { retainBytes } from "../native/views.ts";
+import { GUARDS_IO } from "../runtime/ffi.ts";
+
+/** V8 keeps arrays up to this size in its heap, and a buffer for each would multiply their memory. */
+const MAX_IN_HEAP_BYTES = 64;
+/** Checking this many arrays costs about as much as reading the clock. */
+const ALWAYS_CHECKED = 16;
+/** Ten times the cost of checking one array, which limits the checks to a tenth of the thread's time. */
+const PAUSE_MS_PER_ARRAY = 0.00002;
+/** The unused time that later checks may spend, so that only a busy loop over many arrays ever skips one. */
+const MAX_CREDIT_MS = 200;
+
+/** A decoded value that several callers share. */
+export interface SharedValue {
+  readonly value: unknown;
+  readonly arrays?: SharedArrays | undefined;
+  /** Call once `value` will not be read again. */
+  release?(): void;
+}
+
+/** The arrays in a value that several callers share. Any of them may transfer one, which empties it for all. */
+export class SharedArrays {
+  readonly #views: readonly Uint8Array[];
+  #dueAt = -Infinity;
+
+  private constructor(views: readonly Uint8Array[]) {
+    this.#views = views;
+  }
+
+  /** Returns undefined if the value has none. */
+  static of(decoded: DecodedViews): SharedArrays | undefined {
+    const views: Uint8Array[] = [];
+    for (const array of decoded.visible()) {
+      // A deserializer may have transferred it already, and `byteLength` of such a DataView throws.
+      if ((isTypedArray(array) ? array : bufferOf(array)).byteLength === 0) continue;
+      // One caller's transfer must not free the bytes that another's I/O is using.
+      if (!GUARDS_IO && array.byteLength > MAX_IN_HEAP_BYTES) retainBytes(bufferOf(array) as ArrayBuffer);
+      views.push(isTypedArray(array) ? (array as Uint8Array) : new Uint8Array(bufferOf(array)));
+    }
+    return views.length === 0 ? undefined : new SharedArrays(views);
+  }
+
+  /** Whether one of them was transferred, so that the value must be decoded again. */
+  get isBroken(): boolean {
+    const views = this.#views;
+    if (views.length > ALWAYS_CHECKED && !this.#isDue()) return false;
+    for (let i = 0; i < views.length; i++) if (views[i]!.length === 0) return true;
+    return false;
+  }
+
+  #isDue(): boolean {
+    const time = now();
+    if (time < this.#dueAt) return false;
+    this.#dueAt = Math.max(this.#dueAt, time - MAX_CREDIT_MS) + this.#views.length * PAUSE_MS_PER_ARRAY;
+    return true;
+  }
+}
