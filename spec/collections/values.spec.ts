@@ -1,4 +1,5 @@
 // A value comes back from a collection as it does from the codec, whole or along a path.
+import { ptr } from "bun:ffi";
 import { describe, expect, spyOn, test } from "bun:test";
 import {
   Decoder,
@@ -19,6 +20,7 @@ import { expectSame } from "../codec/same.ts";
 import { Money, Point } from "../codec/sample-classes.ts";
 import { samples } from "../codec/samples.ts";
 import { anything, plain } from "../codec/values.ts";
+import { ON_BUN } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { runText, well } from "../support/program.ts";
@@ -317,7 +319,7 @@ describe("large buffers", () => {
     );
     const [first, second] = [list.at(0)!, list.at(0)!];
     expect([first.a, first.b.get(1, 1), first.whole]).toEqual([large(1), 2, large(4).buffer]);
-    expect(first.a.buffer).toBe(second.b.data.buffer);
+    expect([ptr(first.a) === ptr(second.a), first.a.buffer === second.b.data.buffer]).toEqual([true, ON_BUN]);
     expect(first.whole).not.toBe(second.whole);
     expectRoundTrip({ view, buffer: view.buffer });
   });

@@ -27,6 +27,7 @@ const interruptEverywhere: Body<[string, string, string]> = async (io, sources, 
     store => store.peek("refs"),
     store => store.peek("on disk"),
     store => store.getSync<SharedMap<number, string>>("map").get(7),
+    store => store.getSync<SharedMap<number, Uint8Array>>("files").get(0),
     store => store.lease("arrays").release(),
     store => store.lease("text").use(() => {}),
     store => store.put({ bytes: new Uint8Array(40_000), ref: store.put(1) }),
@@ -84,6 +85,7 @@ test("a Worker that is terminated at any point of an operation leaves no lease, 
     put("refs", { bytes: new Uint8Array(40_000), refs: writer.putMany([1, 2, 3]) });
     put("on disk", new Uint8Array(9 << 20));
     put("map", SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, `value ${i}`])));
+    put("files", SharedMap.from([[0, new Uint8Array(40_000)]]));
     using channel = Channel.open(writer, "channel", { capacity: 100 });
     for (let i = 0; i < 40; i++) await channel.send(new Uint8Array(40_000));
     using cache = Cache.open(store.name, { directory, capacity: "4MiB" });

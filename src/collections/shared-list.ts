@@ -9,7 +9,7 @@ import { listJson } from "./json.ts";
 import { arrayIndexOf, follow, GET_IN, type PathIn, type Step, type ValueAt } from "./path.ts";
 import { ENTRIES, Entries, type Source, WHOLE } from "./read/entries.ts";
 import { asyncIterable, iterable, mapperOf, type Stream } from "./source.ts";
-import { plainLayout, storedLayout } from "./versions/stored.ts";
+import { exportedLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedList", (list: SharedList) => list.slice());
@@ -193,7 +193,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
 
   /** @internal */
   [REDUCE](): unknown {
-    return [SharedList, [plainLayout(this.#entries)]];
+    return [SharedList, [exportedLayout(this.#entries)]];
   }
 
   /** @internal */

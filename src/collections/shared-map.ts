@@ -29,7 +29,7 @@ import {
 } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
 import { newLayerBuilder } from "./versions/merge.ts";
-import { plainLayout, storedLayout } from "./versions/stored.ts";
+import { exportedLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
@@ -311,7 +311,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
 
   /** @internal */
   [REDUCE](): unknown {
-    return [SharedMap, [plainLayout(this.#entries)]];
+    return [SharedMap, [exportedLayout(this.#entries)]];
   }
 
   /** @internal */

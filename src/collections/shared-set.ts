@@ -29,7 +29,7 @@ import {
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
 import { newLayerBuilder } from "./versions/merge.ts";
-import { plainLayout, storedLayout } from "./versions/stored.ts";
+import { exportedLayout, storedLayout } from "./versions/stored.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
@@ -332,7 +332,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
 
   /** @internal */
   [REDUCE](): unknown {
-    return [SharedSet, [plainLayout(this.#entries)]];
+    return [SharedSet, [exportedLayout(this.#entries)]];
   }
 
   /** @internal */

@@ -61,12 +61,16 @@ function isIndex(index: unknown): boolean {
   return types.isInt32Array(index) && index.length > 0 && index.length % 2 === 0;
 }
 
+/** Returns all typed arrays of a layout. */
+export function viewsOf({ entries, index, strings, shapes, buffers, positions, removed }: f.Layout): ArrayBufferView[] {
+  return [entries, index, strings, shapes, buffers, positions, removed].flat(2).filter(view => view !== undefined);
+}
+
 /** The total size of a layout's buffers, in bytes. @throws if they have been released */
-export function byteLengthOf({ entries, index, strings, shapes, buffers, positions, removed }: f.Layout): number {
+export function byteLengthOf(layout: f.Layout): number {
   let bytes = 0;
-  for (const view of [entries, index, strings, shapes, buffers, positions, removed].flat(2)) {
-    if (view === undefined) continue;
-    checkNotReleased(view);
+  for (const view of viewsOf(layout)) {
+    checkNotReleased(view as Uint8Array);
     bytes += view.byteLength;
   }
   return bytes;

@@ -1,3 +1,6 @@
+import { versionOffset } from "../../codec/wire/header.ts";
+import { latin1Slice } from "../../codec/wire/text.ts";
+
 /** The heap size of an open collection, without the small tables that it copies from its message. */
 const COLLECTION_BYTES = 3 << 10;
 const MAX_BYTES = 32 << 20;
@@ -41,4 +44,16 @@ export class NestedCache {
 /** A chunk's length almost always identifies it. `get` detects the rare collision. */
 function keyOf(chunk: Uint8Array, position: number): number {
   return position ^ chunk.length;
+}
+
+/** How `EXT_REDUCED` begins if its builder is the `EXT_NAMED` of a collection's class. */
+const COLLECTION_START = /^\xc9.{4}\x35\x92\xc9.{4}\x28.Shared(?:Map|Set|List)\xb9plasmid-store\/collections/s;
+const MAX_START_BYTES = 49;
+
+/** Whether the value of a message is a collection. */
+export function isCollection(message: Uint8Array): boolean {
+  const version = versionOffset(message, 0, message.length);
+  // In format 2, a byte of flags follows the version.
+  const start = version < 0 ? 0 : version + (message[version] === 1 ? 1 : 2);
+  return COLLECTION_START.test(latin1Slice.call(message, start, Math.min(message.length, start + MAX_START_BYTES)));
 }

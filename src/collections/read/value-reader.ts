@@ -8,7 +8,8 @@ import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";
 import { AsciiWindow } from "./ascii-window.ts";
 import { Cursor, checkNotReleased, Items } from "./cursor.ts";
-import { NestedCache } from "./nested-cache.ts";
+import { handOutFrom } from "./handed-out.ts";
+import { isCollection, NestedCache } from "./nested-cache.ts";
 import { Shape } from "./shape.ts";
 import { type Classes, StoredKind } from "./stored-kind.ts";
 
@@ -321,8 +322,12 @@ export class ValueReader extends Cursor implements Classes {
   }
 
   decode({ bytes, buffers, hasWholeBuffers }: Message): unknown {
+    let usable = buffers;
     // An ArrayBuffer can't be decoded from a slice of a chunk, so such a message gets copies.
-    const usable = hasWholeBuffers ? buffers.map(buffer => new Uint8Array(buffer)) : buffers;
+    if (hasWholeBuffers) usable = buffers.map(buffer => new Uint8Array(buffer));
+    // A transfer must not detach the chunk. A nested collection keeps its buffers to itself.
+    else if (buffers.length > 0 && !isCollection(bytes))
+      usable = buffers.map(view => handOutFrom(this.#bufferItems.chunks, view));
     this.#borrowedRefs ??= this.#refs.map(borrow);
     return this.withDecoder(decoder => decoder.decode(bytes, usable, this.#borrowedRefs));
   }

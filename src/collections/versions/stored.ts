@@ -2,7 +2,8 @@
 
 import { runSteps } from "../../base/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
-import { type Destination, Part } from "../../codec/wire/parts.ts";
+import { type Destination, type FromStore, Part } from "../../codec/wire/parts.ts";
+import { handOut } from "../../native/views.ts";
 import { type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import type { Stack } from "../read/stack.ts";
@@ -27,6 +28,24 @@ export function plainLayout({ stack }: Entries): Layout {
   const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
   flattened.set(stack, new WeakRef(layout));
   return layout;
+}
+
+/** Like `plainLayout`, for an encoder whose caller receives the buffers, and may send or transfer them. */
+export function exportedLayout(entries: Entries): Layout {
+  const layout = plainLayout(entries);
+  const { base } = entries.stack;
+  if (layout !== base.layout || (base.options as FromStore | undefined)?.store === undefined) return layout;
+  const exported = (field: unknown): unknown => {
+    if (Array.isArray(field)) return field.map(exported);
+    return ArrayBuffer.isView(field) ? viewLike(field as Uint8Array, handOut(field)) : field;
+  };
+  return Object.fromEntries(
+    Object.entries(layout).map(([name, field]) => [name, exported(field)]),
+  ) as unknown as Layout;
+}
+
+function viewLike(original: Uint8Array, { buffer, byteOffset }: Uint8Array): ArrayBufferView {
+  return new (original.constructor as Uint8ArrayConstructor)(buffer, byteOffset, original.length);
 }
 
 /**
