@@ -6,8 +6,10 @@ import type { OptionNames } from "../base/option-names.ts";
 import { isThenable, race } from "../base/race.ts";
 import { parseSize } from "../base/size.ts";
 import { decode, encode } from "../codec/index.ts";
+import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { builtObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { SharedArrays } from "../object/shared-arrays.ts";
 import { isFulfilled, peek } from "../runtime/values.ts";
 import { attachmentOf } from "../store/access.ts";
 import { Store } from "../store/store.ts";
@@ -384,7 +386,7 @@ export class Cache<T = unknown> implements Disposable {
     const { changes } = invalidations;
     const { prefix } = this.#names;
     const found = decoded.get(prefix, key);
-    if (found !== undefined && objects.isBound(found.ref)) {
+    if (found !== undefined && objects.isBound(found.ref) && !found.arrays?.isBroken) {
       if (found.checked !== changes && !this.#entries.revalidate(found.entry, this.#levels)) return undefined;
       found.checked = changes;
       found.isUsed = true;
@@ -394,11 +396,14 @@ export class Cache<T = unknown> implements Disposable {
     if (found !== undefined) decoded.delete(prefix, key);
     const ref = decoded.shouldCache() ? objects.find(name) : undefined;
     const built = builtObjects();
-    const entry = ref && this.#entries.read(name, key, this.#levels, ref);
+    const views = decoded.isShared ? new DecodedViews() : undefined;
+    const entry = ref && this.#entries.read(name, key, this.#levels, ref, views);
     const hasBuilt = builtObjects() !== built;
     if (entry !== undefined && !decoded.isShared && hasBuilt) return entry;
-    if (entry !== undefined)
-      return decoded.keep(prefix, key, entry, ref!, this.#entries.sizeOfLastRead(ref!, hasBuilt), changes);
+    if (entry !== undefined) {
+      const size = this.#entries.sizeOfLastRead(ref!, hasBuilt);
+      return decoded.keep(prefix, key, entry, ref!, size, changes, views && SharedArrays.of(views));
+    }
     // Read by name: either the lookup above was skipped, or the object that it found may have been replaced since.
     const other = this.#entries.read(name, key, this.#levels);
     if (decoded.isShared) deepFreeze(other?.value);

@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../object/ref.ts";
+import type { SharedArrays } from "../object/shared-arrays.ts";
 import type { Entry } from "./entry.ts";
 import { deepFreeze } from "./freeze.ts";
 import { Template } from "./template.ts";
@@ -22,6 +23,8 @@ export interface DecodedEntry extends ValueSize {
   readonly entry: Entry;
   /** Creates a copy of the value for each caller; undefined if callers share `entry.value`. */
   readonly template: Template | undefined;
+  /** The arrays in a shared value, if it has any. */
+  readonly arrays: SharedArrays | undefined;
   /** The store object that the value was decoded from. */
   readonly ref: ObjectRef;
   /** The cache's invalidation counter when this entry was last found valid. No recheck is needed until it changes. */
@@ -54,13 +57,21 @@ export class DecodedEntries {
   }
 
   /** Caches a newly decoded entry if possible. Returns the entry to hand to the caller. */
-  keep(prefix: string, key: string, entry: Entry, ref: ObjectRef, size: ValueSize, checked: number): Entry {
+  keep(
+    prefix: string,
+    key: string,
+    entry: Entry,
+    ref: ObjectRef,
+    size: ValueSize,
+    checked: number,
+    arrays?: SharedArrays,
+  ): Entry {
     const template = this.isShared ? undefined : Template.of(entry.value);
     if (this.isShared) deepFreeze(entry.value);
     else if (template === undefined) return entry;
     const bytes = size.bytes + (template?.bytes ?? 0) + OVERHEAD_BYTES + 2 * key.length;
     if (bytes > this.#maxBytes) return entry;
-    const decoded = { entry, template, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
+    const decoded = { entry, template, arrays, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
     this.delete(prefix, key);
     this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
