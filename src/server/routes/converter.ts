@@ -4,6 +4,7 @@ import { messageFor } from "../../base/advice.ts";
 import { startTimeout, type Timeout } from "../../base/clock.ts";
 import { loadArrow } from "../../formats/arrow.ts";
 import { bytesIn, type Pieces } from "../../formats/pieces.ts";
+import { collectIfDue } from "../../gc/thread.ts";
 import { valuesOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import { privateMemory } from "../../tasks/worker/private-memory.ts";
@@ -41,7 +42,7 @@ export function runConverter(): void {
       collection?.cancel();
       await run(job, limit);
       // An update leaves views of the old version behind, which would keep it in the store.
-      collection = startTimeout(() => Bun.gc(true), CONVERTER_COLLECT_MS);
+      collection = startTimeout(() => collectIfDue("full", "idle"), CONVERTER_COLLECT_MS);
     });
   });
   process.on("disconnect", () => process.exit());
