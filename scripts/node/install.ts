@@ -1,5 +1,7 @@
 import { installFromNpm } from "../tools/npm.ts";
 
+/** The first release that the package supports. Its streams treat detached buffers differently from later ones. */
+export const FIRST_NODE = "24.0.0";
 /** A release of the oldest major version that the package supports. */
 export const OLDEST_NODE = "24.24.0";
 /** The addon calls V8, whose ABI is not stable. Update this for each new major version. */

@@ -1,7 +1,7 @@
 /** The stages of `verify:full`. They are independent, and run concurrently as CPU slots allow. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
+import { FIRST_NODE, NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { type Preset, root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
@@ -11,7 +11,7 @@ import { buildTargets, runCoreGroups } from "./core.ts";
 import { checkedLibrary, long } from "./environment.ts";
 import { FEATURE_PROGRAMS, type Program } from "./programs.ts";
 import type { Outcome, Report } from "./report.ts";
-import { runSpecs } from "./specs.ts";
+import { runSpecs, specsBelow } from "./specs.ts";
 import { specsOf, type Tier } from "./tiers.ts";
 import { Sample } from "./time-limit.ts";
 
@@ -114,6 +114,12 @@ export const STAGES: readonly Stage[] = [
         runSpecsOnNode(OLDEST_NODE, nodeSpecs().filter(isMainFeature)),
       ),
     sampled: nodeRepetitions,
+  },
+  {
+    name: "views",
+    about: `every view, release and slow consumer, on Bun and Node.js ${FIRST_NODE} and ${NEWEST_NODE}`,
+    programs: ["openssl"],
+    required: report => report.step("views", () => runLong(specsBelow("spec/views"))),
   },
   {
     name: "operations",

@@ -20,6 +20,7 @@ const STAGE_SPECS = {
   ],
   platforms: ["spec/store/in-process.spec.ts", "spec/containers/**"],
   soaks: ["spec/**/*soak.spec.ts"],
+  views: ["spec/views/bun.spec.ts", "spec/views/node-newest.spec.ts"],
 };
 
 export type Tier = keyof typeof STAGE_SPECS | "verify";

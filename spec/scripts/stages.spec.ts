@@ -42,12 +42,12 @@ describe("with no time left", () => {
     expect(summary).toMatch(/^a .* 1 passed, 2 lacking .*, 97 files or groups left out$/m);
   });
 
-  test("the sanitizers, the stepper and the main features on Node.js are required", async () => {
+  test("the sanitizers, the stepper, the main features on Node.js and the views are required", async () => {
     const names: string[] = [];
     const recorder = { step: async (name: string) => void names.push(name) } as unknown as Report;
-    for (const name of ["stepper", "core", "node"])
+    for (const name of ["stepper", "core", "node", "views"])
       await STAGES.find(stage => stage.name === name)!.required!(recorder);
-    expect(names.join("; ")).toMatch(/^stepper; .*asan; .*tsan; node: main features on 24\./);
+    expect(names.join("; ")).toMatch(/^stepper; .*asan; .*tsan; node: main features on 24\..*; views$/);
   });
 });
 

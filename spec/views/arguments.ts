@@ -1,0 +1,29 @@
+/** Prints as JSON what each consumer gets of the argument of a task or an actor, after the call has returned. */
+import { writeSync } from "node:fs";
+import { Pool } from "plasmid-store/tasks";
+import { CONSUMERS } from "./consumers.ts";
+import { type Bytes, MiB, overwrite, patternOf } from "./scene.ts";
+import { collectInWorker, SenderActor, send, verdict } from "./tasks.ts";
+
+const pool = await Pool.open(`pool-${process.pid}`, { workers: 1, capacity: 16 * MiB, lifetime: "last-close" });
+const { store } = pool;
+const callees = {
+  "an actor": await SenderActor.create(),
+  "a task": {
+    send: (consumer: string, view: Bytes) => pool.run(send, consumer, view),
+    collect: () => pool.run(collectInWorker),
+    verdict: () => pool.run(verdict),
+  },
+};
+
+const verdicts: Record<string, string> = {};
+for (const [name, callee] of Object.entries(callees)) {
+  for (const consumer of Object.keys(CONSUMERS)) {
+    await callee.send(consumer, patternOf(0));
+    await callee.collect();
+    overwrite(store.stats().capacity, filler => store.put(filler)[Symbol.dispose]());
+    verdicts[`${name} | ${consumer}`] = await callee.verdict();
+  }
+}
+writeSync(1, `${JSON.stringify(verdicts)}\n`);
+await pool.close();

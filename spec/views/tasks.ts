@@ -1,0 +1,31 @@
+/** A task and an actor that give their argument to a slow consumer, and return while it is stalled. */
+import { actor, task } from "plasmid-store/tasks";
+import { CONSUMERS, Transmission } from "./consumers.ts";
+import { type Bytes, collect, patternOf } from "./scene.ts";
+
+class Sender {
+  #transmission!: Transmission;
+
+  async send(consumer: string, view: Bytes): Promise<void> {
+    this.#transmission = await Transmission.open(CONSUMERS[consumer]!);
+    this.#transmission.sink.send(view);
+    await this.#transmission.sink.stalled();
+  }
+
+  collect(): Promise<void> {
+    return collect();
+  }
+
+  verdict(): Promise<string> {
+    return this.#transmission.verdict(patternOf(0));
+  }
+}
+
+export const SenderActor = actor(import.meta, "Sender", Sender);
+
+/** Tasks share it, because their pool has one worker. */
+const sender = new Sender();
+
+export const send = task(import.meta, "send", (consumer: string, view: Bytes) => sender.send(consumer, view));
+export const collectInWorker = task(import.meta, "collect", () => sender.collect());
+export const verdict = task(import.meta, "verdict", () => sender.verdict());
