@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { chunksIn, openInput } from "../../src/formats/chunks.ts";
+import { readCollection } from "../../src/formats/read-collection.ts";
 import { START, wordOf } from "../../src/transfer/save-format.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -29,6 +31,13 @@ test("put refuses input at the memory limit, which --max-expansion raises", asyn
   expect(await run([...put, "--as", "list"], record)).toEqual(refused);
   expect(store.find("a")).toBeUndefined();
   await output([...put, "--encoded", "--max-expansion", "1000"], emptyMaps(2_000_000));
+});
+
+test("the keys of an object that becomes a map raise the limit", async () => {
+  let counted = 0;
+  const request = { as: "map", sorted: false, onDecompress: (bytes: number) => (counted += bytes) };
+  await readCollection(await openInput(chunksIn(Buffer.from('{"a":1,"b":2}'))), request as never);
+  expect(counted).toBe(16);
 });
 
 test("load refuses a file or pipe whose header exceeds the memory limit", async () => {

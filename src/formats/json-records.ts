@@ -1,6 +1,6 @@
 import { showValue } from "../base/arguments.ts";
 import { JsonScanner } from "./json-scanner.ts";
-import { advance, type Position, parseText, positionText } from "./parse-json.ts";
+import { advance, checkDensity, type Position, parseText, positionText } from "./parse-json.ts";
 
 /** Limits what is buffered, because a missing bracket turns the rest of an array into one record. */
 export const MAX_RECORD_LENGTH = 2 ** 28;
@@ -8,6 +8,8 @@ export const MAX_RECORD_LENGTH = 2 ** 28;
 const MAX_CHECKED_LENGTH = 2 ** 20;
 /** How much whitespace after a `[` is held back to see the array's first element. */
 const MAX_LOOKAHEAD = 1024;
+/** Shorter records, such as `[[1]]`, may be nearly all brackets. */
+const MIN_DENSE_LENGTH = 32;
 const MAX_SHOWN_FIELDS = 10;
 
 /** Also a byte-order mark, as files that were concatenated may each have, and the separator that `jq --seq` writes. */
@@ -79,6 +81,7 @@ export class JsonRecordReader {
   readonly #holdsRecords: (first: string) => boolean;
   readonly #scanner = new JsonScanner();
   readonly #open: Container[] = [];
+  readonly #density = { characters: 0, containers: 0 };
   #line = 1;
   #column = 1;
   /** Text that is read again with the next piece. */
@@ -122,6 +125,7 @@ export class JsonRecordReader {
           if (lineEnd < at) lineEnd = text.indexOf("\n", at) >>> 0;
           const value = lineEnd < text.length ? this.#tryLine(text.slice(at, lineEnd)) : undefined;
           if (value !== undefined) {
+            if (lineEnd - at >= MIN_DENSE_LENGTH) checkDensity(text.slice(at, lineEnd), this.#density);
             yield { value, line: this.#line, index: undefined };
             at = lineEnd;
             continue;
@@ -265,6 +269,7 @@ export class JsonRecordReader {
       throw new SyntaxError(`line ${this.#line}: the value from line ${this.#start.line} lacks a quote or a bracket`);
     }
     const text = state === "unclosed" || state === "open" ? this.#text.trimEnd() : this.#text;
+    if (role === "record" && text.length >= MIN_DENSE_LENGTH) checkDensity(text, this.#density);
     const value = parseText(text, offset => this.#positionText(advance(this.#start, text, offset)));
     if (role === "record") return { value, line: this.#start.line, index: this.#index() };
     if (role === "name") {

@@ -11,6 +11,8 @@ const INDEX_KEY = /"([5-9]\d|[1-9]\d\d)"\s*:/g;
 const MAX_DENSE_CONTAINERS = 1_000_000;
 const MIN_CHARACTERS_PER_CONTAINER = 3.5;
 
+const LONG_TEXT_LENGTH = 2 ** 20;
+
 /** Reads a JSON file. Integers beyond the safe range become BigInts. @throws SyntaxError with the line and column */
 export function parseJson(bytes: Uint8Array): unknown {
   const text = decodeText(bytes);
@@ -54,7 +56,8 @@ export function parseText(json: string, positionOf: (offset: number) => string):
   if (!isTooDeep(json) && !hasManyIndexKeys(json)) {
     try {
       const value: unknown = JSON.parse(json);
-      if (!hasUnsafeNumber(value)) return value;
+      // Enumerating the keys of a huge object takes more memory than the object, so check a long text first.
+      if ((json.length > LONG_TEXT_LENGTH && !/\d{16}/.test(json)) || !hasUnsafeNumber(value)) return value;
     } catch {
       // JSON.parse's error has no position, so parse again to get one.
     }
@@ -62,14 +65,19 @@ export function parseText(json: string, positionOf: (offset: number) => string):
   return new JsonParser(json, positionOf).parse();
 }
 
-/** Refuses at once what a memory limit would refuse only after seconds. @throws SyntaxError */
-function checkDensity(json: string): void {
-  if (json.length <= MAX_DENSE_CONTAINERS) return;
-  const limit = Math.max(MAX_DENSE_CONTAINERS, json.length / MIN_CHARACTERS_PER_CONTAINER);
-  for (let at = 0, count = 0; at < json.length; at++) {
+/**
+ * Refuses at once what would take many seconds, or reach a memory limit. `total` adds up the records of a stream.
+ * @throws SyntaxError
+ */
+export function checkDensity(json: string, total?: { characters: number; containers: number }): void {
+  if (total === undefined && json.length <= MAX_DENSE_CONTAINERS) return;
+  total ??= { characters: 0, containers: 0 };
+  total.characters += json.length;
+  const limit = Math.max(MAX_DENSE_CONTAINERS, total.characters / MIN_CHARACTERS_PER_CONTAINER);
+  for (let at = 0; at < json.length; at++) {
     const code = json.charCodeAt(at);
     if (code === QUOTE) at = stringEnd(json, at);
-    else if ((code === 0x5b || code === 0x7b) && ++count > limit)
+    else if ((code === 0x5b || code === 0x7b) && ++total.containers > limit)
       throw new SyntaxError(
         `it has more than ${MAX_DENSE_CONTAINERS} arrays and objects, and more than the limit of one per ${MIN_CHARACTERS_PER_CONTAINER} characters: split it`,
       );

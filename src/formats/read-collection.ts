@@ -24,7 +24,7 @@ export interface CollectionRequest extends MemberOptions, RecordAdvice {
   readonly source: string;
   /** Called with the size of each part of a table as it is expanded. Throws to set a limit. */
   onExpand?(bytes: number): void;
-  /** Called before a table is read, with the bytes that decompressing it will produce. */
+  /** Called with bytes that count as further input, such as those that decompressing a table will produce. */
   readonly onDecompress?: ((bytes: number) => void) | undefined;
 }
 
@@ -77,7 +77,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     const json = readJson(input, reader);
     const mayBeObject = as === "map" && request.key === undefined && request.format !== "jsonLines";
     try {
-      for await (const records of isTable ? readTable() : mayBeObject ? spreadObject(json) : json) {
+      for await (const records of isTable ? readTable() : mayBeObject ? spreadObject(json, request) : json) {
         for (const record of records) yield members.of(record) as Member;
       }
     } catch (error) {
@@ -129,7 +129,10 @@ async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGene
 }
 
 /** Turns input that is one object, as a map is printed, into a pair for each property. Other records pass unchanged. */
-async function* spreadObject(batches: AsyncIterable<Iterable<InputRecord>>): AsyncGenerator<Iterable<InputRecord>> {
+async function* spreadObject(
+  batches: AsyncIterable<Iterable<InputRecord>>,
+  { onDecompress }: CollectionRequest,
+): AsyncGenerator<Iterable<InputRecord>> {
   let object: InputRecord | undefined;
   let count = 0;
   function* withoutObject(records: Iterable<InputRecord>): Generator<InputRecord> {
@@ -143,10 +146,11 @@ async function* spreadObject(batches: AsyncIterable<Iterable<InputRecord>>): Asy
   if (object === undefined) return;
   const { value, ...place } = object;
   const properties = value as Record<string, unknown>;
+  const keys = Object.keys(properties);
+  // However short an entry is, it takes about 200 bytes, which would put ordinary objects at the memory limit.
+  onDecompress?.(keys.length * VALUE_BYTES);
   // Lazily, because the pairs would take more memory than the object.
-  yield Object.keys(properties)
-    .values()
-    .map(key => ({ value: [key, properties[key]], ...place }));
+  yield keys.values().map(key => ({ value: [key, properties[key]], ...place }));
 }
 
 /** Whether the end marker is present. It is optional, but a schema without one suggests that the writer failed. */
