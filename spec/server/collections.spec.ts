@@ -328,6 +328,9 @@ describe("a request that changes entries", () => {
       const init = { method, unix: `${server.directory}/serve.sock` };
       return (await fetch(`http://localhost/v1/stores/main/objects/changed?${query}`, init)).status;
     };
+    for (const query of ["sku=a", "_=1&user=ada"]) expect(await statusOf("DELETE", query)).toBe(400);
+    expect(await statusOf("DELETE", harmless.replace(/(0.8234|k3j4h5|k123456)=1/g, "$1"))).toBe(204);
+    start(SharedMap.from({ a: 1 }));
     expect(await statusOf("PUT", `replace&name=changed&${harmless}`)).toBe(201);
     expect(await statusOf("DELETE", `pin=name&${harmless}`)).toBe(204);
     // This creates the object, so nothing can be lost.

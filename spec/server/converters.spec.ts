@@ -1,11 +1,16 @@
 import { afterAll, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { createConnection } from "node:net";
 import * as flechette from "@uwdata/flechette";
 import { encode } from "../../src/codec/index.ts";
+import { SharedList, SharedMap } from "../../src/collections/index.ts";
+import { JsonRecordReader } from "../../src/formats/json-records.ts";
 import { parseJson, parseJsonLines } from "../../src/formats/parse-json.ts";
 import { Store } from "../../src/index.ts";
-import { checkRequestLine } from "../../src/rpc/json-lines.ts";
+import { connect } from "../../src/rpc/connect.ts";
+import { checkRequestLine, readJsonLines } from "../../src/rpc/json-lines.ts";
 import { CONVERTER_FLAG } from "../../src/server/converter-messages.ts";
+import { PROTOCOL_HEADER, TASK_PROTOCOL } from "../../src/tasks/protocol/messages.ts";
 import { until } from "../support/until.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
@@ -64,7 +69,19 @@ async function stopConverter(): Promise<number> {
 
 const table = flechette.tableToIPC(flechette.tableFromArrays({ id: new Int32Array(30_000) }), {})!;
 
+const batches = flechette.tableToIPC(flechette.tableFromArrays({ id: Array(3000).fill(1) }, { maxBatchRows: 1 }), {})!;
+await put("batches?pin", "application/vnd.apache.arrow.stream", batches);
+const long = "x".repeat(2 ** 20);
+store.put(SharedList.from([1, long]), { name: "list", pin: true });
+for (const name of ["set-in", "removed-from"])
+  store.put(SharedMap.from([1, 2, 3, 4, 5, 6, 7, 8].map(key => [key, long + key])), { name, pin: "name" });
+
 test.each<[string, () => Promise<Response>, number]>([
+  ["a GET of a table of tiny batches", () => server.fetch(`${OBJECTS}/batches`), 200],
+  ["a GET of a long entry", () => server.fetch(`${OBJECTS}/set-in?entry=1`), 200],
+  ["a GET of a long element", () => server.fetch(`${OBJECTS}/list?entry=-1`), 200],
+  ["a PUT that rewrites a large map", () => put("set-in?entry=9", JSON_TYPE, "1"), 201],
+  ["a DELETE that rewrites one", () => server.fetch(`${OBJECTS}/removed-from?entry=1`, { method: "DELETE" }), 204],
   ["a PUT of JSON", () => put("a?replace", JSON_TYPE, recordsJson), 201],
   ["a PUT of a message", () => put("a?replace", MESSAGE, encode(records)), 201],
   ["a PUT of a table", () => put("a?replace", "application/vnd.apache.arrow.stream", table), 201],
@@ -86,6 +103,20 @@ test.each<[string, () => Promise<Response>, number]>([
   expect(isAnswered).toBe(false);
   process.kill(pid, "SIGCONT");
   expect((await answer).status).toBe(status);
+});
+
+test("a table of tiny batches can be downloaded, but has no preview", async () => {
+  expect(flechette.tableFromIPC(await (await server.fetch(`${OBJECTS}/batches`)).bytes()).numRows).toBe(3000);
+  const preview = await server.fetch("/v1/stores/main/preview?name=batches");
+  expect(await preview.json()).toMatchObject({ value: { kind: "too-large" } });
+});
+
+test("a change that rewrites nothing needs no converter, however large the map is", async () => {
+  expect((await put("set-in?entry=9", JSON_TYPE, "1")).status).toBe(201);
+  const pid = await stopConverter();
+  expect((await put("set-in?entry=10", JSON_TYPE, "2")).status).toBe(201);
+  expect(await (await server.fetch(`${OBJECTS}/set-in?entry=10`)).json()).toBe(2);
+  process.kill(pid, "SIGCONT");
 });
 
 test("concurrent large bodies are stored and read back unchanged", async () => {
@@ -158,6 +189,30 @@ test("JSON that is nearly all brackets is refused before it is parsed, unless it
   expect((await put("nested", JSON_TYPE, nested)).status).toBe(201);
   expect((await put("indexes", JSON_TYPE, arrayOf('{"999":0}', 50_000))).status).toBe(201);
   expect((store.peek("indexes") as unknown[]).at(-1)).toEqual({ 999: 0 });
+});
+
+test("the records of a collection count together towards the limit on brackets", () => {
+  const count = (text: string) =>
+    new JsonRecordReader({ holdsRecords: () => false }).read(text, true).reduce(sum => sum + 1, 0);
+  for (const separator of ["\n", " "]) expect(() => count((nested + separator).repeat(11))).toThrow("one per 3.5");
+  expect(count("[[[[[[[[[[]]]]]]]]]]\n".repeat(110_000))).toBe(110_000);
+});
+
+test("a long text keeps its large integers exact", () => {
+  expect((parseJson(Buffer.from(`["${long}",9007199254740993]`)) as unknown[])[1]).toBe(9007199254740993n);
+});
+
+test("a task connection is told which limit closes it", async () => {
+  using own = new TestFolder();
+  await using tasks = await ServeProcess.start(own.path, ["--workers", "1", "--modules", own.path]);
+  const headers = () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) });
+  const target = { path: "/v1/stores/main/tasks", dial: () => createConnection(tasks.socket), headers };
+  const connection = await connect(target, new AbortController().signal);
+  const messages: unknown[] = [];
+  connection.read(readJsonLines(message => messages.push(message)));
+  connection.write(`${arrayOf("0", 300_000)}\n`);
+  await connection.closed;
+  expect(messages.at(-1)).toEqual({ error: { code: "ERR_PLASMID_BODY", message: expect.stringContaining("262144") } });
 });
 
 test("a task request may have any number of refs, but not of other values", () => {

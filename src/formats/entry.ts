@@ -1,16 +1,21 @@
 /** Looks up one entry of a value by keys that were given as text, on a command line or in a URL. */
 import { PlasmidError } from "../base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { ENTRIES } from "../collections/read/entries.ts";
 import { keyFromJson } from "./json-keys.ts";
 import { parseText } from "./parse-json.ts";
 
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 const INTEGER = /^-?(?:0|[1-9]\d*)$/;
 
-/** Follows a path of keys into nested values. @throws as `entryOf` */
-export function entryAt(value: unknown, keys: readonly string[]): unknown {
+/** Decoding a shorter entry of a collection takes at most some tens of milliseconds. */
+const LONG_ENTRY_BYTES = 2 ** 20;
+
+/** Follows a path of keys into nested values. `long`, if given, stands for one that is slow to decode. @throws as `entryOf` */
+export function entryAt(value: unknown, keys: readonly string[], long?: object): unknown {
   for (const [i, key] of keys.entries()) {
     try {
+      if (long !== undefined && (value === long || isLongEntry(value, key))) return long;
       value = entryOf(value, key);
     } catch (error) {
       if (i > 0 && error instanceof PlasmidError)
@@ -21,6 +26,20 @@ export function entryAt(value: unknown, keys: readonly string[]): unknown {
   return value;
 }
 
+function isLongEntry(value: unknown, text: string): boolean {
+  if (!(value instanceof SharedMap || value instanceof SharedList)) return false;
+  const { stack } = value[ENTRIES];
+  const cursor = value instanceof SharedMap ? stack.find(findKey(value, text))! : stack.open(findIndex(value, text));
+  return cursor.end - cursor.p >= LONG_ENTRY_BYTES;
+}
+
+/** @throws PlasmidError ERR_PLASMID_NO_KEY */
+function findIndex({ length }: { length: number }, text: string): number {
+  const index = INTEGER.test(text) ? Number(text) : Number.NaN;
+  if (index >= -length && index < length) return (index + length) % length;
+  throw noKey(`the list has no index ${JSON.stringify(text)}: its length is ${length}`);
+}
+
 /**
  * Returns a map's value, a list's element or an object's property, or true for a member of a set.
  *
@@ -29,12 +48,7 @@ export function entryAt(value: unknown, keys: readonly string[]): unknown {
 export function entryOf(value: unknown, text: string): unknown {
   if (value instanceof SharedMap || value instanceof Map) return value.get(findKey(value, text));
   if (value instanceof SharedSet || value instanceof Set) return value.has(findKey(value, text));
-  if (value instanceof SharedList || Array.isArray(value)) {
-    const { length } = value;
-    const index = INTEGER.test(text) ? Number(text) : Number.NaN;
-    if (index >= -length && index < length) return value.at(index);
-    throw noKey(`the list has no index ${JSON.stringify(text)}: its length is ${length}`);
-  }
+  if (value instanceof SharedList || Array.isArray(value)) return value.at(findIndex(value, text));
   if (!isPlainObject(value))
     throw new PlasmidError(
       "ERR_PLASMID_INVALID",

@@ -25,16 +25,16 @@ export class LongText {
 }
 
 /** Stands for a value that would take the server too long to decode. */
-export const LONG_MESSAGE: unique symbol = Symbol("long message");
+export const LONG_MESSAGE: object = Object.freeze({});
 
 /** Decoding and converting this many bytes takes some tens of milliseconds. */
 export const LONG_MESSAGE_BYTES = 2 ** 18;
 
 /** False for a value that is nearly all buffers, because the server sends those without copying them. */
-export function isLongMessage(inbandBytes: number, buffers: readonly ArrayBuffer[]): boolean {
+export function isLongMessage(inbandBytes: number, buffers: readonly { byteLength: number }[]): boolean {
   return inbandBytes >= LONG_MESSAGE_BYTES && 256 * inbandBytes > bufferBytes(buffers);
 }
 
-export function bufferBytes(buffers: readonly ArrayBuffer[]): number {
+export function bufferBytes(buffers: readonly { byteLength: number }[]): number {
   return buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
 }

@@ -9,6 +9,15 @@ const SELECTOR =
 /** Typos of these are refused on every route, because a client may take any of them for a request about one entry. */
 const ENTRY_NAMES = ["key", "keys", "entry", "entries", "field"];
 
+/** Cache busters, trace IDs, credentials, and what a client may add to all of its requests. */
+const HARMLESS =
+  /^(_.*|x-.*|utm_.*|[rtvz]|ts|cb|rnd|rand(om)?|time(stamp|out)?|api.?(key|version)|name|wait|pin|force|reason)$|cache|bust|nonce|trace|span.?id|req(uest)?.?id|correlation|idempotency|token|retry|attempt/i;
+
+/** Whether a parameter of a DELETE could be a field of a collection's records, as in `?sku=a`. */
+export function mayNameEntry([name, value]: [string, string]): boolean {
+  return value !== "" && !HARMLESS.test(name);
+}
+
 /**
  * Returns the error for a query parameter that the route would ignore, although the client seems to rely on it. Others,
  * such as cache busters and trace IDs, are allowed.

@@ -9,8 +9,10 @@ import { isNumeric } from "../../formats/data-formats.ts";
 import { entryAt } from "../../formats/entry.ts";
 import { cellText, elementAt, primitiveText } from "../../formats/value-text.ts";
 import type { EncodedValue } from "../../object/item.ts";
+import { bufferBytes, LONG_MESSAGE } from "../../object/long-text.ts";
 import { Tensor } from "../../tensor/index.ts";
 import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
+import { withLongTables } from "../long-tables.ts";
 import { MAX_TEXT_LENGTH, treeOf, truncate } from "./tree.ts";
 import type { Histogram, Preview } from "./types.ts";
 
@@ -38,8 +40,10 @@ export function previewOf(
     const table = referenceTable(references, parts, part =>
       decode(part.inband, { ...options, buffers: part.buffers, references: part.references }),
     );
+    const value = withLongTables(() => decode(inband, { ...options, buffers, references: table }));
+    if (value === LONG_MESSAGE) return { kind: "too-large", bytes: bufferBytes(buffers) };
     // Building the preview can fail too, because it decodes the first entries of collections.
-    return previewValue(entryAt(decode(inband, { ...options, buffers, references: table }), keys), maxNodes);
+    return previewValue(entryAt(value, keys), maxNodes);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     const lines = treeLines(readTree(inband, { depth: 6, items: 30, buffers }));

@@ -2,8 +2,11 @@
 
 import { TimedOutError } from "../../base/errors.ts";
 import { SharedMap } from "../../collections/index.ts";
+import { ENTRIES } from "../../collections/read/entries.ts";
+import { mergeStart } from "../../collections/versions/merge.ts";
 import { checkKeyed, withoutSpelled } from "../../formats/change-collection.ts";
 import { isGzip } from "../../formats/chunks.ts";
+import { isCollection } from "../../formats/collections.ts";
 import { keyToSet } from "../../formats/entry.ts";
 import { fieldOf } from "../../formats/members.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
@@ -13,20 +16,33 @@ import { badRequest, HttpError } from "../http/http-error.ts";
 import { isConditional } from "../http/preconditions.ts";
 import { entryKeys } from "../http/query.ts";
 import { formatOfType, parseBody, typeOf } from "../http/response-formats.ts";
-import type { JobCall } from "./jobs.ts";
+import { type JobCall, SlowJob } from "./jobs.ts";
 import { ambiguousKey, keyOf, resemblesRecords } from "./key-meaning.ts";
 import { checkPreconditions } from "./object-tags.ts";
 
 export type Change = (old: unknown) => unknown;
 
-/** Updates a name atomically, if the request's preconditions hold. Returns the new version. @throws HttpError */
+/** The server itself rewrites or merges into a collection up to this size. */
+export const SMALL_COLLECTION_BYTES = 2 ** 22;
+
+/** Whether storing a changed collection copies much of it, as its first change does, and occasionally a later one. */
+function isSlowToStore(value: unknown): boolean {
+  if (!isCollection(value)) return false;
+  const { stack } = value[ENTRIES];
+  const written = stack.tables.slice(stack.base.isPart ? mergeStart(stack) : 0);
+  return written.reduce((sum, table) => sum + table.byteLength, 0) > SMALL_COLLECTION_BYTES;
+}
+
+/** Updates a name atomically, if the request's preconditions hold. Returns the new version. @throws HttpError, SlowJob */
 export async function updateName(call: JobCall, change: Change, pin?: UpdateOptions["pin"]): Promise<ObjectRef> {
   const { store, name } = call;
   if (isRefText(name)) throw badRequest("a ref names one immutable version: to change entries, give the name");
   const checked = (old: unknown) => {
     // If the name already has a later version than `old`, the put fails and the update tries again.
     if (isConditional(call.request)) checkPreconditions(call.request, store, name);
-    return change(old);
+    const value = change(old);
+    if (call.isInServer && isSlowToStore(value)) throw new SlowJob();
+    return value;
   };
   try {
     return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: call.signal() })).ref;

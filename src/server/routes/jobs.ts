@@ -1,11 +1,15 @@
 /** Work whose time and memory depend on a value's shape. The server does it itself if it is small, or else a converter. */
 
+import { isCollection } from "../../formats/collections.ts";
 import { bufferBytes, LONG_MESSAGE } from "../../object/long-text.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import { valuesOf } from "../../store/access.ts";
+import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
 import type { Converted, Job } from "../converter-messages.ts";
 import type { RequestHead } from "../http/message.ts";
+import { withLongTables } from "../long-tables.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 import { lookUp } from "./object-tags.ts";
 
@@ -21,12 +25,17 @@ export interface JobCall {
   signal(): AbortSignal | undefined;
   /** Raises a converter's memory limit for more input, such as the result of decompressing. */
   readonly countInput?: ((bytes: number) => void) | undefined;
+  /** Whether the job runs on the server's event loop, and so may throw `SlowJob`. */
+  readonly isInServer?: boolean;
 }
+
+/** Thrown before a job has changed anything, so that a converter runs it instead. */
+export class SlowJob extends Error {}
 
 export function jobCallOf(call: ServerCall, store: Store, name: string): JobCall {
   const { request, query, context } = call;
   const { maxBody } = context.settings;
-  return { request, query, store, name, maxBody, signal: () => requestSignal(call) };
+  return { request, query, store, name, maxBody, isInServer: true, signal: () => requestSignal(call) };
 }
 
 /** Runs a job in a converter. Without `isShared`, it is cancelled if the client disconnects. @throws HttpError */
@@ -52,11 +61,33 @@ export function convert(
   return call.context.converters.run(job, body, isShared ? undefined : disconnectSignal(call));
 }
 
-/** The size of the value that a name is bound to, as far as it is read in place, and whether it is slow to decode. */
-export function storedValueOf({ store, name }: JobCall): { bytes: number; isLong: boolean } {
+/** Returns the result of the server's own attempt at a job. Without one, or after a `SlowJob`, uses a converter. */
+export async function orConvert<T>(
+  call: ServerCall,
+  job: JobCall,
+  kind: Job["kind"],
+  body: Uint8Array | undefined,
+  attempt: Promise<T> | undefined,
+): Promise<T> {
   try {
-    using lease = valuesOf(store).codec.withLongMessages(() => store.lease(lookUp(store, name)));
-    return { bytes: bufferBytes(lease.buffers), isLong: lease.value === LONG_MESSAGE };
+    if (attempt !== undefined) return await attempt;
+  } catch (error) {
+    if (!(error instanceof SlowJob)) throw error;
+  }
+  return (await convert(call, job, kind, body)).result as T;
+}
+
+/** Leases an object. Its value is `LONG_MESSAGE` if it is slow to decode. */
+export function leaseQuickly(store: Store, ref: ObjectRef): Lease<unknown> {
+  return withLongTables(() => valuesOf(store).codec.withLongMessages(() => store.lease(ref)));
+}
+
+/** The size of the value that a name is bound to, as far as it is read in place, and whether it is slow to decode. */
+export function storedValueOf({ store, name }: JobCall): { bytes: number; isLong: boolean; isCollection?: boolean } {
+  try {
+    using lease = leaseQuickly(store, lookUp(store, name));
+    const { buffers, value } = lease;
+    return { bytes: bufferBytes(buffers), isLong: value === LONG_MESSAGE, isCollection: isCollection(value) };
   } catch {
     // The job reports a missing or damaged value, if it needs one.
     return { bytes: 0, isLong: false };

@@ -4,8 +4,9 @@
  */
 
 import { chunksIn, GzipError, isGzip, openInput } from "../../formats/chunks.ts";
-import { entryOf } from "../../formats/entry.ts";
+import { entryAt } from "../../formats/entry.ts";
 import { isArrow } from "../../formats/file-formats.ts";
+import { LONG_MESSAGE } from "../../object/long-text.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { badRequest, type HttpError } from "../http/http-error.ts";
@@ -55,7 +56,7 @@ export function setsEntry(call: JobCall): boolean {
 function hasEntry(store: Store, name: string, key: string): boolean {
   try {
     using lease = store.lease(name);
-    entryOf(lease.value, key);
+    entryAt(lease.value, [key], LONG_MESSAGE);
     return true;
   } catch {
     // Also for a value that cannot be read, which must remain replaceable.

@@ -6,6 +6,7 @@ import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
 import { checkContent } from "../http/message.ts";
+import { mayNameEntry } from "../http/misspelt.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { entryKeys, flag, seconds } from "../http/query.ts";
 import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
@@ -13,7 +14,7 @@ import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { KEY_ALIAS, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
 import { removeEntries } from "./change-entries.ts";
-import { convert, jobCallOf, storedValueOf } from "./jobs.ts";
+import { jobCallOf, orConvert, storedValueOf } from "./jobs.ts";
 import { checkPreconditions, formTag, lookUp, objectValidators } from "./object-tags.ts";
 import { putBody } from "./put-body.ts";
 import { hasRecords, putOptionsOf } from "./put-records.ts";
@@ -107,13 +108,18 @@ async function write(call: ServerCall): Promise<void> {
 
 async function removeSome(call: ServerCall, store: Store): Promise<void> {
   const job = jobCallOf(call, store, targetOf(call));
-  await (storedValueOf(job).isLong ? convert(call, job, "removeEntries") : removeEntries(job));
+  await orConvert(call, job, "removeEntries", undefined, storedValueOf(job).isLong ? undefined : removeEntries(job));
   call.response.writeHead(204).end();
 }
 
 function remove(call: ServerCall): Promise<void> | undefined {
   const store = storeOf(call);
   if (entryKeys(call.query).length > 0) return removeSome(call, store);
+  const [field] = [...call.query].find(mayNameEntry) ?? [];
+  if (field !== undefined && storedValueOf(jobCallOf(call, store, targetOf(call))).isCollection)
+    throw badRequest(
+      `this request has no parameter ${JSON.stringify(field)}, so nothing was changed: to remove one entry, use ?entry=KEY; to free the whole collection, remove the parameter`,
+    );
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {

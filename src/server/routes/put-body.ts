@@ -21,15 +21,14 @@ import { badBody, HttpError } from "../http/http-error.ts";
 import { ARROW, ARROW_FILE, asBodyOf, formatOfType, NPY, OCTETS, typeOf } from "../http/response-formats.ts";
 import { BODY_BUDGET_TIMEOUT_MS } from "../timeouts.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
-import { convert, type JobCall, storedValueOf } from "./jobs.ts";
+import { SMALL_COLLECTION_BYTES } from "./change-entries.ts";
+import { convert, type JobCall, orConvert, storedValueOf } from "./jobs.ts";
 import { checkRecordsQuery, hasRecords, openTable, putWhole, released, type Stored } from "./put-records.ts";
 
 /** The server decodes a body up to this size itself. Whatever its shape, that takes at most some tens of milliseconds. */
 const SMALL_BYTES = 65_536;
 /** The exceptions: in a message, one byte can repeat a long string, and bytes and text have no shape. */
 const SMALL_BYTES_BY_FORMAT: Record<string, number> = { encoded: 8192, raw: 2 ** 22, text: 2 ** 22 };
-/** Likewise for the collection into which a body is merged, because a merge may rewrite all of it. */
-const SMALL_MERGED_BYTES = 2 ** 22;
 
 /** Stores a request body. Binary bodies of known length stream directly into the object. @throws (rejects) HttpError */
 export async function putBody(call: ServerCall, job: JobCall, options: ConditionalPutOptions): Promise<Stored> {
@@ -40,7 +39,7 @@ export async function putBody(call: ServerCall, job: JobCall, options: Condition
     const readsOld = ["entry", "key", "merge"].some(name => query.has(name));
     const old = readsOld ? storedValueOf(job) : { bytes: 0, isLong: false };
     if (!old.isLong) checkRecordsQuery(job);
-    const isOldSlow = old.isLong || (query.has("merge") && old.bytes > SMALL_MERGED_BYTES);
+    const isOldSlow = old.isLong || (query.has("merge") && old.bytes > SMALL_COLLECTION_BYTES);
     // The size of gzip or of a table says little about that of its records.
     return await putBuffered(call, job, body => isOldSlow || isGzip(body) || isArrow(body));
   }
@@ -79,8 +78,7 @@ async function putBuffered(call: ServerCall, job: JobCall, isSlow?: (body: Uint8
   try {
     const body = await readBody(request, job.maxBody, context.stalls, reserve);
     const isLarge = body.length > (SMALL_BYTES_BY_FORMAT[formatOfType(typeOf(request))!] ?? SMALL_BYTES);
-    if (!isLarge && !isSlow?.(body)) return await putWhole(job, body);
-    return (await convert(call, job, "put", body)).result as Stored;
+    return await orConvert(call, job, "put", body, isLarge || isSlow?.(body) ? undefined : putWhole(job, body));
   } finally {
     release?.();
   }

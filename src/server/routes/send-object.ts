@@ -8,7 +8,7 @@ import { entryAt } from "../../formats/entry.ts";
 import { bytesIn, type Pieces } from "../../formats/pieces.ts";
 import { bufferBytes, LONG_MESSAGE, LONG_MESSAGE_BYTES, LongText } from "../../object/long-text.ts";
 import { idText, isRef, localText, type ObjectRef } from "../../object/ref.ts";
-import { inspectorOf, maintenanceOf, valuesOf } from "../../store/access.ts";
+import { inspectorOf, maintenanceOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
@@ -20,7 +20,7 @@ import { type Body, bodyOf, isSentAsJson } from "../http/response-formats.ts";
 import { isLarge, SMALL_BODY_BYTES, sendBytes } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { requestSignal } from "./call.ts";
-import { convert, type JobCall, jobCallOf } from "./jobs.ts";
+import { convert, type JobCall, jobCallOf, leaseQuickly } from "./jobs.ts";
 import { etagOf, lookUp, representationValidators } from "./object-tags.ts";
 
 /** A GET of an object by its name or ref. */
@@ -64,8 +64,7 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
   };
   let body: Body | Promise<Body>;
   try {
-    const { value } = leased.lease;
-    const entry = value === LONG_MESSAGE ? value : entryAt(value, entryKeys(call.query));
+    const entry = entryAt(leased.lease.value, entryKeys(call.query), LONG_MESSAGE);
     if (isSlowToRender(entry, leased.lease, call.request.headers.accept)) return sendRendered(get, leased);
     body = bodyOf(entry, call.request.headers.accept);
   } catch (error) {
@@ -83,7 +82,7 @@ const MIN_UNCOPIED_BYTES = 2 ** 26;
 
 /** Whether building the body could block the event loop. A part counts each time it occurs, as it does in JSON. */
 function isSlowToRender(value: unknown, lease: Lease<unknown>, accept: string | undefined): boolean {
-  if (typeof value !== "object") return value === LONG_MESSAGE;
+  if (value === LONG_MESSAGE || typeof value !== "object") return value === LONG_MESSAGE;
   const bytes = bufferBytes(lease.buffers);
   const parts = [value as unknown];
   for (let left = MAX_OWN_PARTS; parts.length > 0; ) {
@@ -208,7 +207,7 @@ async function fetchPartsAndSend(get: Get, missing: MissingPart): Promise<void> 
 function leaseOf(store: Store, text: string): Leased | MissingPart {
   const ref = lookUp(store, text);
   try {
-    return { ref, lease: valuesOf(store).codec.withLongMessages(() => store.lease(ref)) };
+    return { ref, lease: leaseQuickly(store, ref) };
   } catch (error) {
     if (error instanceof NotSealedError && store.contains(ref)) return { part: error.object! };
     if (lookUp(store, text).equals(ref)) throw error;

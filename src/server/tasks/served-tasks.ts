@@ -158,7 +158,16 @@ export class ServedTasks {
       outbox.setUnhurried("isUnhurried" in message);
       host.receive(message, outbox, owner);
     };
-    connection.read(readJsonLines(receive, checkRequestLine));
+    const read = readJsonLines(receive, checkRequestLine);
+    connection.read(chunk => {
+      try {
+        read(chunk);
+      } catch (error) {
+        if (error instanceof RangeError)
+          connection.write(jsonLineOf({ error: { code: "ERR_PLASMID_BODY", message: error.message } }));
+        throw error;
+      }
+    });
     await connection.closed;
     this.#outboxes.delete(outbox);
     host.disconnect(owner);
