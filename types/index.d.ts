@@ -118,7 +118,8 @@ export declare class Current<T = unknown> {
   /**
    * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
    *
-   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
+   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit;
+   * FreedError if it was freed and a caller has transferred one of its arrays.
    */
   get value(): T | undefined;
   /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
@@ -138,7 +139,8 @@ export interface CurrentOptions {
   /**
    * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
    * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
-   * by then. On Node.js, large arrays stay valid, and a collection releases them. Default: a version lasts until it is garbage collected.
+   * by then. On Node.js, large arrays stay valid until they are garbage collected, and a version may be decoded
+   * more than once: compare `ref` to notice a new one. Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
 }
@@ -436,9 +438,9 @@ export declare class Lease<T = unknown> implements Disposable {
   get released(): boolean;
   /**
    * Calls `work` with the value, and releases the lease when `work` returns or its promise resolves. On Bun, the memory
-   * can be reused immediately, so all access to the views, including by native code, must be finished by then. If `work` fails
-   * or `value` was also read, the memory is held until the views are collected. If the lease is released during `work`,
-   * the views remain valid until `work` is done.
+   * can be reused immediately, so all access to the views, including by native code, must be finished by then. If `work`
+   * fails or `value` was also read, the memory is held until the views are collected. If the lease is released during
+   * `work`, the views remain valid until `work` is done.
    *
    * @throws InvalidArgumentError if the lease was released; any error from `work`.
    * @example `const sum = store.lease(ref).use(({ rows }) => rows.reduce((a, b) => a + b, 0));`
@@ -1161,7 +1163,8 @@ export declare class Store implements Disposable {
   peek<T>(target: Target<T>): T | undefined;
   /**
    * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
-   * block). `lease.use(work)` frees the space as soon as the work is done. On Node.js, arrays stay valid until they are collected.
+   * block). `lease.use(work)` frees the space as soon as the work is done.
+   * On Node.js, arrays stay valid until they are collected.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example

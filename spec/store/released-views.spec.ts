@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { decode, Encoder, registerSerializer } from "../../src/codec/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
-import { RetiredError, type Store } from "../../src/index.ts";
+import { FreedError, RetiredError, type Store } from "../../src/index.ts";
 import { collectYoung } from "../../src/runtime/collector.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { until } from "../support/until.ts";
@@ -17,6 +17,7 @@ import {
   lengthAfterEnd,
   ON_BUN,
 } from "./fresh.ts";
+import { startProcess } from "./process.ts";
 
 cleanUpAfterEach();
 
@@ -84,14 +85,16 @@ describe("after a transfer", () => {
     }
   });
 
-  test("the rest of a freed object remains the value of current", () => {
+  test("current refuses a freed object that has lost an array", () => {
     const store = freshStore();
     publish(store, { text: "text", rows: filled(1) });
     const current = store.current<{ text: string; rows: Uint8Array }>("n");
     const { rows } = current.value!;
     store.free("n");
     transfer(rows);
-    expect(current.value!.text).toBe("text");
+    expect(() => current.value).toThrow(FreedError);
+    publish(store, { text: "next" });
+    expect(current.value!.text).toBe("next");
   });
 
   test("the version that is read again is not retired by that", async () => {
@@ -252,14 +255,34 @@ if (!ON_BUN)
       expect(leasedCount(store)).toBeLessThan(6);
     });
 
+    test('with gc: "never", another process gets the memory of ended leases', async () => {
+      const store = freshStore({ capacity: "8MiB" });
+      const reader = startProcess(
+        async ({ plasmid, say, hear }, name, directory) => {
+          const store = plasmid.Store.open(name, { directory, gc: "never" });
+          while ((await hear()) === "read") say(store.lease<Uint8Array>("n").use(rows => rows[0]));
+        },
+        store.name,
+        directory,
+      );
+      for (let i = 0; i < 20; i++) {
+        (await store.putAsync(filled(i, MIB), { name: "n", replace: true }))[Symbol.dispose]();
+        reader.send("read");
+        expect(await reader.line()).toBe(String(i));
+      }
+    });
+
     test.each(["auto", "on-pressure", "never"] as const)(
-      "a synchronous loop of leases does not fill a store with gc: %s",
+      "a synchronous loop of leases and drafts does not fill a store with gc: %s",
       gc => {
-        const store = freshStore({ gc });
+        const store = freshStore({ gc, privateViews: 0 });
         for (let i = 0; i < 100; i++) {
           const ref = store.put(filled(i, MIB));
           expect(store.lease(ref).use(rows => rows[MIB - 1])).toBe(i);
           store.free(ref);
+          using draft = store.allocate(Uint8Array, MIB);
+          draft.view[0] = i;
+          store.free(draft.seal());
         }
       },
     );

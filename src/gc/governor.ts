@@ -47,7 +47,7 @@ export class Governor {
     this.#segment = segment;
     this.mode = mode;
     this.close = register(segment, mode);
-    // With "never", nothing but the engine would release views.
+    // With "never", the engine must release the views that the application drops.
     if (!IS_DELAYED_BY_VIEWS && mode !== "never") this.#newViews = new NewViews(segment);
   }
 
@@ -151,7 +151,8 @@ export class Governor {
   #decide(generation: Generation, cause: Cause, facts: Partial<Situation>, time = now()): number {
     // Measuring the heap is a pause too, and its size makes no difference to small amounts.
     const isSmall = (facts.held?.bytes ?? Infinity) >= MIN_LARGE_BYTES && isHeapSmall();
-    return decide(generation, { mode: this.mode, cause, now: time, last: this.#last, isHeapSmall: isSmall, ...facts });
+    const own = { last: this.#last, isHeapSmall: isSmall, hasEndedViews: this.#segment.hasEndedViews };
+    return decide(generation, { mode: this.mode, cause, now: time, ...own, ...facts });
   }
 
   #collectIfDue(generation: Generation, cause: Cause, facts: Partial<Situation>): boolean {

@@ -1,5 +1,5 @@
 // The lifetime of the buffers over leased memory. On Node.js, I/O may use the address of any buffer that it was given,
-// even after a transfer. So there, only the collection of its ArrayBuffer object releases one that the application has seen.
+// even after a transfer. So there, a buffer that the application has seen is released only when its object is collected.
 
 import { GUARDS_IO, type Pointer, ptr, subBuffer, toArrayBuffer } from "../runtime/ffi.ts";
 import type { Symbols } from "./symbols.ts";

@@ -456,7 +456,8 @@ export class Store implements Disposable {
 
   /**
    * Returns a lease on the value, whose views are detached when the lease is released (with `using`, at the end of the
-   * block). `lease.use(work)` frees the space as soon as the work is done. On Node.js, arrays stay valid until they are collected.
+   * block). `lease.use(work)` frees the space as soon as the work is done.
+   * On Node.js, arrays stay valid until they are collected.
    *
    * @throws ObjectNotFoundError, NotSealedError, FreedError, ObjectLostError, DecodeError.
    * @example

@@ -20,7 +20,8 @@ export interface CurrentOptions {
   /**
    * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
    * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
-   * by then. On Node.js, large arrays stay valid, and a collection releases them. Default: a version lasts until it is garbage collected.
+   * by then. On Node.js, large arrays stay valid until they are garbage collected, and a version may be decoded
+   * more than once: compare `ref` to notice a new one. Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
 }
@@ -96,11 +97,12 @@ export class Current<T = unknown> implements Listener {
   /**
    * The latest value, or undefined if the name was never bound. If the name is unbound later, the last value remains.
    *
-   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit.
+   * @throws DecodeError, StoreClosedError, StoreDestroyedError; StoreFullError if it is spilled and does not fit;
+   * FreedError if it was freed and a caller has transferred one of its arrays.
    */
   get value(): T | undefined {
     if (this.#byRef.isBound(this.#kept) !== 1) this.#refresh();
-    if (this.#shared.arrays?.isBroken) this.#decodeAgain();
+    if (this.#shared.arrays?.isBroken) this.#shared = this.#reader.share(this.#kept);
     return this.#shared.value as T;
   }
 
@@ -164,16 +166,6 @@ export class Current<T = unknown> implements Listener {
       }
     }
     if (this.#error !== undefined) throw this.#error;
-  }
-
-  #decodeAgain(): void {
-    try {
-      this.#shared = this.#reader.share(this.#kept);
-    } catch (error) {
-      if (!isGone(error)) throw error;
-      // The object was freed, so this is all that remains of it.
-      this.#shared = { value: this.#shared.value, arrays: undefined };
-    }
   }
 
   #keep(ref: ObjectRef, shared: SharedValue): void {
