@@ -10,6 +10,7 @@ import { Store } from "../../src/index.ts";
 import { connect } from "../../src/rpc/connect.ts";
 import { checkRequestLine, readJsonLines } from "../../src/rpc/json-lines.ts";
 import { CONVERTER_FLAG } from "../../src/server/converter-messages.ts";
+import { Converters } from "../../src/server/converters.ts";
 import { PROTOCOL_HEADER, TASK_PROTOCOL } from "../../src/tasks/protocol/messages.ts";
 import { until } from "../support/until.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -148,6 +149,26 @@ test("a converter that dies fails at most its own request", async () => {
   // The body may still have been on its way to the server.
   expect([500, 201]).toContain((await answer).status);
   expect((await put("lost?replace", JSON_TYPE, recordsJson)).status).toBe(201);
+});
+
+test("a job that never finishes is ended, and frees its slot", async () => {
+  const own = new Converters(50);
+  const settings = { directory: folder.path, maxBody: 100, maxExpansion: 24 };
+  // The converter waits for a byte that is never sent. There are more jobs than slots.
+  const job = {
+    kind: "put",
+    settings,
+    store: "main",
+    name: "n",
+    request: { headers: {} },
+    query: "",
+    bodyBytes: 1,
+  } as const;
+  const errors = await Promise.all(
+    Array.from({ length: 5 }, () => own.run(job, new Uint8Array(0), undefined).catch(error => error)),
+  );
+  own.close();
+  for (const error of errors) expect(error).toMatchObject({ status: 503, code: "ERR_PLASMID_TIMED_OUT" });
 });
 
 /** A MessagePack array of one-byte values. */

@@ -10,7 +10,7 @@ import { CONVERTER_FLAG, type Converted, type Job, OVER_LIMIT_EXIT_CODE, type Re
 import { copyChunk } from "./http/body.ts";
 import { badBody, HttpError, stoppingError } from "./http/http-error.ts";
 import { expansionProblem } from "./memory-limit.ts";
-import { CONVERTER_IDLE_MS } from "./timeouts.ts";
+import { CONVERTER_IDLE_MS, CONVERTER_JOB_TIMEOUT_MS } from "./timeouts.ts";
 
 /** At least two, so that one long job does not delay all others. */
 const MAX_CONVERTERS = Math.min(4, Math.max(2, availableParallelism()));
@@ -24,6 +24,11 @@ export class Converters {
   readonly #slots = new Budget(MAX_CONVERTERS);
   readonly #idle = new Map<Converter, Timeout>();
   readonly #closed = new AbortController();
+  readonly #timeoutMs: number;
+
+  constructor(timeoutMs: number = CONVERTER_JOB_TIMEOUT_MS) {
+    this.#timeoutMs = timeoutMs;
+  }
 
   /** Runs a job once a converter is free. `signal` cancels it at any time. @throws HttpError, AbortedError */
   async run(job: Job, body: Uint8Array, signal: AbortSignal | undefined): Promise<Converted> {
@@ -31,6 +36,11 @@ export class Converters {
     const release = await this.#slots.take(1, cancelled);
     let converter: Converter | undefined;
     const unwatch = whenAborted(cancelled, () => converter?.kill());
+    let isLate = false;
+    const timeout = startTimeout(() => {
+      isLate = true;
+      converter?.kill();
+    }, this.#timeoutMs);
     try {
       if (cancelled.aborted) throw stoppingError();
       converter = this.#takeIdle() ?? new Converter();
@@ -43,8 +53,13 @@ export class Converters {
         ? new Error(error.message)
         : new HttpError(error.status, error.code, error.message);
     } catch (error) {
+      if (isLate) {
+        const what = `converting the value took longer than the limit of ${this.#timeoutMs / 1000} s: split it`;
+        throw new HttpError(503, "ERR_PLASMID_TIMED_OUT", what);
+      }
       throw cancelled.aborted ? stoppingError() : error;
     } finally {
+      timeout.cancel();
       unwatch();
       release();
     }

@@ -72,6 +72,9 @@ export const ACTOR_SEARCH_TIMEOUT_MS = 5000;
 /** How long an idle converter process waits for another job before it exits. */
 export const CONVERTER_IDLE_MS = 10_000;
 
+/** Far longer than any job that fits in memory. It frees the slot of a converter that is stopped or stuck. */
+export const CONVERTER_JOB_TIMEOUT_MS = 1_800_000;
+
 /** How long an idle converter waits before it collects its garbage. */
 export const CONVERTER_COLLECT_MS = 50;
 
