@@ -17,6 +17,7 @@ const INTERNAL_MODULES = [
   "src/base/clock.ts",
   "src/base/errors.ts",
   "src/base/timeouts.ts",
+  "src/base/write-all.ts",
   "src/cluster/directory/directory.ts",
   "src/cluster/link/link-client.ts",
   "src/cluster/tasks/module-bundles.ts",
