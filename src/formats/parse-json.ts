@@ -52,8 +52,10 @@ function parseRange(text: string, start: number, end: number): unknown {
 
 /** Tries `JSON.parse` first, which is three times as fast. Falls back to `JsonParser` for large integers, index keys and errors. */
 export function parseText(json: string, positionOf: (offset: number) => string): unknown {
-  checkDensity(json);
-  if (!isTooDeep(json) && !hasManyIndexKeys(json)) {
+  const isDeep = isTooDeep(json);
+  // The parser's error says where the nesting is too deep.
+  if (!isDeep) checkDensity(json);
+  if (!isDeep && !hasManyIndexKeys(json)) {
     try {
       const value: unknown = JSON.parse(json);
       // Enumerating the keys of a huge object takes more memory than the object, so check a long text first.
