@@ -14,6 +14,7 @@ import {
 import { SharedList, SharedMap, SharedSet, type Step } from "../../src/collections/index.ts";
 import { NestedCache } from "../../src/collections/read/nested-cache.ts";
 import { DecodeError, EncodeError, InvalidArgumentError } from "../../src/index.ts";
+import { symbols } from "../../src/native/symbols.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { graph } from "../codec/arbitraries.ts";
 import { expectSame } from "../codec/same.ts";
@@ -313,6 +314,8 @@ describe("large buffers", () => {
   const large = (fill: number) => new Float64Array(5000).fill(fill);
 
   test("typed arrays and Tensors are views of the collection, and ArrayBuffers are copies", () => {
+    // Node.js needs the addon for that.
+    symbols();
     const view = large(3);
     const list = copyOf(
       SharedList.from([{ a: large(1), b: new Tensor(large(2), [50, 100]), view, whole: large(4).buffer }]),

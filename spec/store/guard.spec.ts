@@ -316,7 +316,7 @@ test("repeated reads, writes and releases of views leak no memory", async () => 
   let good = 0;
   for (let i = 0; i < repetitions(scaled(1000, 10_000)); i++) if (cycle()) good++;
   expect(good).toBe(repetitions(scaled(1000, 10_000)));
-  if (!ON_BUN) await collected(() => store.stats().tokens <= 2);
+  if (!ON_BUN) await collected(() => leasedCount(store) === 0);
   expect(ownMappings(store)).toBe(0);
   expect(Math.abs(mappings() - before)).toBeLessThan(100); // the runtime adds and removes mappings of its own
   expect(store.stats()).toMatchObject({ leases: 0 });
@@ -460,7 +460,6 @@ test("releasing a lease frees the written pages of its view", () => {
     expect(ownMappings(store)).toBe(1);
   });
   collectOnNode();
-  if (!ON_BUN) store.stats(); // processes what was released
   expect(ownMappings(store)).toBe(0);
   expect(store.peek(ref)![0]).toBe(0);
   expect(store.stats().tokens).toBe(2);
