@@ -11,6 +11,7 @@ import { checkBatches } from "./check.ts";
 import { type Flechette, FlechetteLibrary, type FlechetteOptions } from "./flechette.ts";
 import { IpcReader } from "./ipc/read.ts";
 import { type Library, viewFieldsOf } from "./library.ts";
+import { standInFor } from "./stand-in.ts";
 import type { StoredBatch, StoredSchema } from "./stored.ts";
 import { trimBuffers } from "./trim-buffers.ts";
 
@@ -18,7 +19,6 @@ export type { ApacheArrow } from "./apache.ts";
 export type { Flechette, FlechetteOptions } from "./flechette.ts";
 
 let reader: Library | undefined;
-let standInFor: ((stream: Uint8Array) => object | undefined) | undefined;
 
 const OPTION_NAMES = new OptionNames<FlechetteOptions>("useArrow", {
   useDate: 1,
@@ -92,20 +92,10 @@ export function tableOf(schema: StoredSchema, batches: readonly StoredBatch[]): 
  * @throws InvalidArgumentError if `useArrow` was not called, or the data is unsupported; RangeError if it is corrupt.
  */
 export function tableOfStream(bytes: Uint8Array): object {
-  const standIn = standInFor?.(bytes);
+  const standIn = standInFor(bytes);
   if (standIn !== undefined) return standIn;
   const ipc = new IpcReader(bytes);
   return tableOf(ipc.schema, ipc.read());
-}
-
-/** @internal Calls `read`. Meanwhile, an IPC stream decodes as the result of `standIn`, unless that is undefined. */
-export function withStandIn<R>(standIn: typeof standInFor, read: () => R): R {
-  standInFor = standIn;
-  try {
-    return read();
-  } finally {
-    standInFor = undefined;
-  }
 }
 
 function registeredLibrary(): Library {

@@ -1,5 +1,5 @@
-import { withStandIn } from "../arrow/index.ts";
 import { readMessages } from "../arrow/ipc/messages.ts";
+import { withStandIn } from "../arrow/stand-in.ts";
 import { isLongMessage, LONG_MESSAGE } from "../object/long-text.ts";
 
 /** Calls `read`. An uploaded table of very many small batches, which is slow to open, decodes as `LONG_MESSAGE`. */
