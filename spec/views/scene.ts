@@ -64,6 +64,9 @@ function freeIfPresent(store: Store, text: string): void {
 /** Only a leak lasts this long, even on a busy machine. */
 const LEAK_MS = 10_000;
 
+/** Bun scans the stack conservatively, so a view or two may survive. A source that leaks does so in each release. */
+const SURVIVING_BYTES = process.versions.bun === undefined ? 0 : 2 * VIEW_BYTES;
+
 /** The stores from which the views come. */
 export class Scene {
   store!: Store;
@@ -126,7 +129,7 @@ export class Scene {
     for (const deadline = performance.now() + LEAK_MS; ; await collect(1)) {
       this.free();
       const bytes = this.#usedBytes() - this.#baseBytes;
-      if (bytes < FILLER.length) return 0;
+      if (bytes < FILLER.length + SURVIVING_BYTES) return 0;
       if (performance.now() > deadline) return bytes;
     }
   }
