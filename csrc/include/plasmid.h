@@ -270,6 +270,10 @@ enum plasmid_item_flag {
 			128 /* with PLASMID_ITEM_REMOTE, if the store spills: use a dedicated file, whatever the size */
 };
 
+/* Set in the slot of one of an item's references: if that object has been freed, or lost in this store, the new object
+ * keeps the ref without retaining anything, and the put succeeds. Slot 0 with this bit is a ref that was dead already. */
+#define PLASMID_SLOT_MAY_BE_DEAD 0x80000000u
+
 /* Describes an object to create. Addresses are in this process. */
 typedef struct plasmid_item {
 	uint64_t inband;          /* 0: address of the encoded value */

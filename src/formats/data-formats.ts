@@ -44,7 +44,7 @@ export const isNumeric = (value: unknown): value is TensorData =>
 const utf8 = new TextEncoder();
 
 /** A reader that knows only version 1 of collections. */
-const EARLIER_RELEASE: Destination = { store: "", allowsEnvelope: false, isGone: () => false };
+const EARLIER_RELEASE: Destination = { store: "", allowsEnvelope: false };
 
 function piecesForEarlierRelease(value: unknown, format: MessageFormat): Pieces | Promise<Pieces> {
   try {

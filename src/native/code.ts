@@ -45,6 +45,9 @@ export const ItemFlag = {
   ON_DISK: 128,
 } as const;
 
+/** `PLASMID_SLOT_MAY_BE_DEAD` in plasmid.h. */
+export const SLOT_MAY_BE_DEAD = 0x80000000;
+
 /** The values of the C enum `plasmid_if_flag` in plasmid.h. */
 export const IfFlag = { BOUND: 1, UPDATE: 2 } as const;
 

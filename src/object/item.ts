@@ -1,7 +1,7 @@
 import { EncodeError } from "../codec/wire/errors.ts";
-import { ItemFlag } from "../native/code.ts";
+import { ItemFlag, SLOT_MAY_BE_DEAD } from "../native/code.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
-import { packRefs } from "../native/ref-id.ts";
+import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import { type Pointer, ptr } from "../runtime/ffi.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -56,7 +56,7 @@ export class Items {
       words[(at + Item.bufferCount) >> 2] = spans.length / (Span.size / 4);
     }
     if (object.references.length > 0) {
-      setU64(words, at + Item.references, this.#address(packRefs(object.references)));
+      setU64(words, at + Item.references, this.#address(packContained(object.references)));
       words[(at + Item.referenceCount) >> 2] = object.references.length;
     }
     if (object.name !== undefined) {
@@ -120,6 +120,15 @@ export class Items {
   refAt(i: number): number {
     return (i * Item.size + Item.ref) >> 2;
   }
+}
+
+function packContained(refs: readonly ObjectRef[]): Int32Array {
+  const words = packRefs(refs);
+  for (let i = 0; i < refs.length; i++) {
+    const { slot, mayBeDead } = refs[i]!;
+    words[i * REF_WORDS] = mayBeDead ? slot | SLOT_MAY_BE_DEAD : slot & ~SLOT_MAY_BE_DEAD;
+  }
+  return words;
 }
 
 /** A reusable `plasmid_item` for an object without buffers or refs. The value and name are in the exchange area. */

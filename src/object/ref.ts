@@ -122,6 +122,7 @@ export class ObjectRef<T = unknown> implements Disposable {
   #handle: ArrayBuffer | null;
   #home: RefHome | null;
   #cachedViews: CachedViews | null = null;
+  #mayBeDead = false;
 
   /** @internal Applications get refs from a store or from `ObjectRef.parse`. */
   constructor(
@@ -170,6 +171,19 @@ export class ObjectRef<T = unknown> implements Disposable {
   /** @internal */
   set cachedViews(views: CachedViews | null) {
     this.#cachedViews = views;
+  }
+
+  /**
+   * @internal Whether the ref comes from a stored value or a collection. A put refuses a ref whose object is gone, but
+   * not such a one: freeing an object must not keep its containers from being updated, merged or copied.
+   */
+  get mayBeDead(): boolean {
+    return this.#mayBeDead;
+  }
+
+  /** @internal */
+  set mayBeDead(mayBeDead: boolean) {
+    this.#mayBeDead = mayBeDead;
   }
 
   /**
@@ -257,10 +271,15 @@ export class ObjectRef<T = unknown> implements Disposable {
     if (this.handle !== null) this.home?.release(this);
   }
 
-  /** @internal Returns a copy with a hold of its own. */
+  /** @internal Returns a copy with a hold of its own, for a container. */
   [RETAIN_REFERENCE](): ObjectRef {
     const copy = unboundCopyOf(this);
-    if (this.home?.closed === false) this.home.retain(copy);
+    if (this.home?.closed === false) {
+      this.home.retain(copy);
+      if (copy.handle !== null) copy.mayBeDead = true;
+      // Without a hold on its slot, the store could not tell a dead ref from one of another store later.
+      else if (copy.mayBeDead) copy.slot = 0;
+    }
     copy.home = this.home;
     return copy;
   }
@@ -317,6 +336,7 @@ export function weakCopyOf(ref: RefId, home: RefHome | null = null, slot = ref.s
 
 function unboundCopyOf(ref: ObjectRef): ObjectRef {
   const copy = weakCopyOf(ref);
+  copy.mayBeDead = ref.mayBeDead;
   const origin = parsedOrigins.get(ref);
   if (origin !== undefined) parsedOrigins.set(copy, origin);
   return copy;

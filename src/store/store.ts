@@ -223,7 +223,7 @@ export class Store implements Disposable {
    * in place. Blocks for up to `fullTimeoutMs` if the store is full.
    *
    * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded;
-   * FreedError, ObjectLostError, NotSealedError for a contained ref.
+   * FreedError, ObjectLostError, NotSealedError for a contained ref, unless it was read from a stored value or a collection.
    * @example `const ref = store.put({ rows: new Float64Array(1000), made: new Date() }, { name: "latest" });`
    */
   put<T>(value: T, options?: PutOptions): ObjectRef<T> {

@@ -376,8 +376,15 @@ static int32_t retain_some(pm_client *client, uint32_t slot, uint32_t budget) {
 	pm_reference *references = (pm_reference *)pm_trailer(client, entry);
 	while (entry->linked < entry->references && budget-- > 0) {
 		pm_reference *reference = &references[entry->linked];
-		uint32_t target;
-		int32_t r = pm_locate_retainable(client, reference->slot, reference->id, &target);
+		uint32_t target, hint = reference->slot & ~PLASMID_SLOT_MAY_BE_DEAD;
+		int32_t r = pm_locate_retainable(client, hint, reference->id, &target);
+		/* A live object of another store also looks lost, but it has a slot, and no entry here. */
+		bool dead = r == PLASMID_E_FREED || (r == PLASMID_E_LOST && (hint == 0 || target != 0));
+		if (dead && hint != reference->slot) {
+			reference->slot = 0;
+			entry->linked++;
+			continue;
+		}
 		if (r == 0 && target == slot) /* a promised object cannot contain itself */
 			r = PLASMID_E_NOT_SEALED;
 		if (r != 0)

@@ -30,8 +30,6 @@ export interface Destination {
   readonly store: string;
   /** Whether the store's readers understand format 3. Otherwise, a value must have no parts. */
   readonly allowsEnvelope: boolean;
-  /** Whether a reference's object has been freed or lost. A put refuses a value that contains it. */
-  isGone(reference: unknown): boolean;
 }
 
 /** What a store adds to the options of its decoder. */

@@ -2,7 +2,7 @@
 
 import { runSteps } from "../../base/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
-import { type Destination, type FromStore, Part } from "../../codec/wire/parts.ts";
+import { type FromStore, Part } from "../../codec/wire/parts.ts";
 import { handOut } from "../../native/views.ts";
 import { type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
@@ -72,7 +72,7 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): Layout |
   if (allowsEnvelope && stack.byteLength >= MIN_SHARED_BYTES && (stores.length === 0 || stores.includes(store))) {
     if (sharing.hasDerived) {
       encoder.needsEnvelope = true;
-      return { version: VERSION, parts: partsOf(entries, encoder.destination!) };
+      return { version: VERSION, parts: partsOf(entries, store) };
     }
     sharing.hasPlain = true;
   }
@@ -83,11 +83,10 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): Layout |
   return layout;
 }
 
-function partsOf(entries: Entries, { store, isGone }: Destination): Part[] {
+function partsOf(entries: Entries, store: string): Part[] {
   const { stack } = entries;
   const { tables } = stack;
-  const rewritten = tables.slice(0, -1).findIndex((table, level) => needsRewrite(table, level, isGone));
-  const start = Math.min(mergeStart(stack), rewritten < 0 ? Infinity : rewritten);
+  const start = needsRewrite(stack.base) ? 0 : mergeStart(stack);
   const isMerged = start < tables.length - 1;
   const kept = (isMerged ? tables.slice(0, start) : tables).map(table => {
     addStore(table, store);
@@ -96,14 +95,12 @@ function partsOf(entries: Entries, { store, isGone }: Destination): Part[] {
   return isMerged ? [...kept, new MergedPart(entries, start, store)] : kept;
 }
 
-/** Whether a table that is not stored as a part yet should be merged with the layers above it, instead of copied. */
-function needsRewrite(table: Table, level: number, isGone: Destination["isGone"]): boolean {
-  if (table.isPart) return false;
-  // The refs of its deleted entries may have been freed.
-  if (table.layout.refs?.some(isGone)) return true;
-  // `with` finds positions faster if the entries of the base are in address order, which a merge restores. Do that only
-  // once per base: otherwise each version derived from it would get its own copy.
-  return level === 0 && !replaced.has(table) && table.layout.sorted !== true && table.isScattered();
+/**
+ * `with` finds positions faster if the entries of the base are in address order, which a merge restores. Do that only
+ * once per base: otherwise each version derived from it would get its own copy.
+ */
+function needsRewrite(base: Table): boolean {
+  return !base.isPart && !replaced.has(base) && base.layout.sorted !== true && base.isScattered();
 }
 
 function addStore(table: Table, store: string): void {
