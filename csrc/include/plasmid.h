@@ -97,7 +97,8 @@ extern "C" {
 	X(NO_VIEW, -36, "this process cannot map another view")                                        \
 	X(NODE_UNAVAILABLE, -37, "the object's node cannot be reached: see the server's log")          \
 	X(DIRECTORY_UNAVAILABLE, -38, "the cluster directory cannot be reached")                       \
-	X(TRANSFER, -39, "another node sent an error or a corrupt response")
+	X(TRANSFER, -39, "another node sent an error or a corrupt response")                           \
+	X(CONFLICT, -40, "the name has changed")
 
 enum plasmid_error {
 #define X(name, code, message) PLASMID_E_##name = code,
@@ -313,7 +314,7 @@ enum plasmid_if_flag {
 };
 
 /* Makes this store's next plasmid_put_many or plasmid_seal conditional. That call must be for a single named object,
- * and fails with NAME_TAKEN if:
+ * and fails with CONFLICT if:
  *
  * - the name is bound to an object other than the given ref, or it is unbound and `flags` has PLASMID_IF_BOUND; or
  * - `structure` is not 0, and the 64-bit word at index `word` of that shared structure is greater than `most`.
@@ -1335,7 +1336,8 @@ PLASMID_API int32_t plasmid_claims(plasmid_store *store, uint32_t structure, pla
 
 /* ---- rate limits --------------------------------------------------------------------------------
  * A rate limiter's structure is a fixed-size table, divided into groups of PLASMID_LIMIT_GROUP_BYTES. It can grow
- * with a second structure, which is a plasmid_limit_overflow and has two references for each group. */
+ * with a second structure, which is a plasmid_limit_overflow and has two references for each group. A call that finds or
+ * records uses of its key pins both structures for one window. */
 
 #define PLASMID_LIMIT_GROUP_BYTES 4096u
 #define PLASMID_LIMIT_GROUP_KEYS 31u

@@ -101,6 +101,7 @@ class _Leased:
             if context:
                 handles[group] = next(holds)
             refs.append(ObjectRef(tuple(words), store, handles.get(group) if words[0] else None))
+            refs[-1].may_be_dead = True
         if inband_at:
             session.settle()
             core.finish_releases(session.at)  # now, in case this process goes idle

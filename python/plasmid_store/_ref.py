@@ -22,13 +22,15 @@ class ObjectRef:
     values. Use `export()` to pass a ref to another process as a string.
     """
 
-    __slots__ = ("words", "store", "_handle")
+    __slots__ = ("words", "store", "may_be_dead", "_handle")
 
     def __init__(self, words: tuple[int, ...], store: RefOwner, handle: Finalizer | None) -> None:
         self.words = words
         """The table slot (only a lookup hint), then the four words of the id."""
         self.store: Any = store
         """The Store that returned this ref."""
+        self.may_be_dead = False
+        """Whether the ref was read from a stored value. A put then accepts it if it is dead."""
         self._handle = handle
         if handle is not None:
             hide_from_collector(handle)

@@ -17,7 +17,7 @@ from ._read import Contents, read
 from ._ref import ObjectRef, RefOwner
 from ._session import Session
 from ._write import put
-from .errors import InvalidArgumentError, NameTakenError, PlasmidError, TimedOutError
+from .errors import InvalidArgumentError, PlasmidError, TimedOutError
 
 # These match TURN_MS and UPDATE_RETRY_MS in src/store/timeouts.ts, which explains them.
 _WASTED_S, _PATIENCE_S, _SLACK_S, _POLL_MS = 0.001, 0.05, 0.05, 10
@@ -100,11 +100,8 @@ class Update:
         # A Stream is written into a draft, whose allocation could evict the previous version.
         if Stream in map(type, encoder.buffers):
             session.acquire(Session.token, core.retain, *owner)
-        try:
-            words = put(session, encoder, message, self._name, flags, timeout, condition)
-        except NameTakenError as error:
-            if not str(error).lower().startswith("the name has changed"):
-                raise
+        words = put(session, encoder, message, self._name, flags, timeout, condition)
+        if not words:
             return None
         return ObjectRef(words, self._store, session.holds[-1] if session.holds else None)
 

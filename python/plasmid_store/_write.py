@@ -14,8 +14,10 @@ import numpy as np
 from ._arrow import Stream
 from ._directory import memory_limit
 from ._encoder import Encoder
-from ._library import ITEM_RAW, Item, bytes_at, core
+from ._library import ITEM_RAW, SLOT_MAY_BE_DEAD, Item, bytes_at, core
+from ._ref import ObjectRef
 from ._session import (
+    CONFLICT,
     OUT_OF_SPACE,
     SLICE_MS,
     SPILL,
@@ -52,7 +54,7 @@ def put(
     """Stores an encoded value, and returns its ref's slot and four id words.
 
     The handle that keeps the object alive is the last item of `session.holds`. An update of a
-    value without buffers or refs gets none.
+    value without buffers or refs gets none. Returns no words if the condition does not hold.
     """
     is_plain = not (encoder.buffers or encoder.refs or flags or name is not None)
     if is_plain and session.fits(len(message)):
@@ -62,6 +64,8 @@ def put(
         code, words = _put_item(session, encoder, message, name, flags, condition)
     if code in OUT_OF_SPACE:
         code, words = _retry(session, encoder, message, name, flags, timeout, condition)
+    if code == CONFLICT:
+        return ()
     if code < 0:
         raise session.failure(code, name and repr(name))
     return words
@@ -103,7 +107,7 @@ def _put_item(
 ) -> tuple[int, tuple[int, ...]]:
     inband = np.frombuffer(message, np.uint8)
     spans = np.array([(_address(data), data.size) for data in encoder.buffers], np.uint64)
-    refs = np.array([ref.words for ref in encoder.refs], np.uint32)
+    refs = np.array([_contained(ref) for ref in encoder.refs], np.uint32)
     label = np.frombuffer(b"" if name is None else name_bytes(name), np.uint8)
     item = Item(
         inband=_address(inband),
@@ -128,6 +132,11 @@ def _put_item(
         return code, tuple(item.ref)
     finally:
         _writers.pop(thread, None)
+
+
+def _contained(ref: ObjectRef) -> tuple[int, ...]:
+    slot, *words = ref.words
+    return (slot | SLOT_MAY_BE_DEAD if ref.may_be_dead else slot & ~SLOT_MAY_BE_DEAD, *words)
 
 
 def _put_draft(

@@ -242,4 +242,8 @@ class DecodeError(PlasmidError, ValueError):
 
 BY_CODE: dict[str, type[StoreError]] = {kind.code: kind for kind in StoreError.__subclasses__()}
 """The class for each `ERR_PLASMID_<name>`, where the name is from PLASMID_ERRORS in plasmid.h."""
-BY_CODE |= {"ERR_PLASMID_SPILL_LIMIT": SpillError, "ERR_PLASMID_NO_VIEW": OutOfMemoryError}
+BY_CODE |= {
+    "ERR_PLASMID_SPILL_LIMIT": SpillError,
+    "ERR_PLASMID_NO_VIEW": OutOfMemoryError,
+    "ERR_PLASMID_CONFLICT": NameTakenError,
+}

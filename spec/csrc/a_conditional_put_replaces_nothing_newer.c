@@ -38,17 +38,17 @@ static int32_t put_if(uint32_t bytes, uint64_t most, plasmid_ref owner, plasmid_
 static void check(uint32_t bytes) {
 	plasmid_ref none = {0}, first, second, refused;
 	words[WORD] = 7;
-	CHECK(put_if(bytes, 6, none, &refused) == PLASMID_E_NAME_TAKEN);
+	CHECK(put_if(bytes, 6, none, &refused) == PLASMID_E_CONFLICT);
 	WELL(put_if(bytes, 7, none, &first));
-	CHECK(put_if(bytes, 7, none, &refused) == PLASMID_E_NAME_TAKEN);
+	CHECK(put_if(bytes, 7, none, &refused) == PLASMID_E_CONFLICT);
 	CHECK(plasmid_is_bound(store, REF(first)) == 1);
 	WELL(put_if(bytes, 7, first, &second));
-	CHECK(put_if(bytes, 7, first, &refused) == PLASMID_E_NAME_TAKEN);
+	CHECK(put_if(bytes, 7, first, &refused) == PLASMID_E_CONFLICT);
 	/* The condition applied to one put only. */
 	WELL(put(bytes, &first));
 	WELL(plasmid_free(store, REF(first)));
 	WELL(plasmid_put_if(store, structure, WORD, 7, 1, REF(second)));
-	CHECK(put(bytes, &refused) == PLASMID_E_NAME_TAKEN);
+	CHECK(put(bytes, &refused) == PLASMID_E_CONFLICT);
 	/* The name is free, so the object that the caller has seen does not matter. */
 	WELL(put_if(bytes, 7, second, &first));
 	WELL(plasmid_free(store, REF(first)));

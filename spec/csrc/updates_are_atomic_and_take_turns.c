@@ -41,7 +41,7 @@ static bool write_count(plasmid_store *store, plasmid_ref seen, uint32_t count, 
 	use_lane(store);
 	WELL(plasmid_put_if(store, 0, 0, 0, PLASMID_IF_UPDATE | (seen.slot != 0 ? PLASMID_IF_BOUND : 0), REF(seen)));
 	const int32_t r = plasmid_put_many(store, &item, 1);
-	CHECK(r == PLASMID_E_NAME_TAKEN || (r == 0 && item.token == 0));
+	CHECK(r == PLASMID_E_CONFLICT || (r == 0 && item.token == 0));
 	return r == 0;
 }
 

@@ -86,3 +86,32 @@ assert store.update("table", append).num_rows == 30_000
   await runPython(program, store.name, WITH_ARROW);
   expect([...store.objects()]).toMatchObject([{ name: "table", pins: 1 }]);
 });
+
+pythonTest("update and put keep a dead ref of a stored value, and refuse any other", async () => {
+  const program = `
+store = Store.open(name)
+dead, live = store.put("dead"), store.put("live")
+store.put({"dead": dead, "live": live, "n": 0}, name="value", pin="name")
+def freeing(old):
+    store.free(dead)
+    return {**old, "n": 1}
+store.update("value", freeing)
+store.update("value", lambda old: {**old, "n": old["n"] + 1})
+value = store.get(store.put(store.get("value")))
+assert value == {"dead": dead, "live": live, "n": 2} and store.get(value["live"]) == "live"
+for call in [lambda: store.get(value["dead"]), lambda: store.put([dead])]:
+    try:
+        call()
+        raise AssertionError
+    except FreedError:
+        pass
+try:
+    Store.open(arguments[0]).put([value["live"]])
+    raise AssertionError
+except ObjectLostError:
+    pass
+`;
+  const store = freshStore();
+  await runPython(program, store.name, freshStore().name);
+  store.check();
+});

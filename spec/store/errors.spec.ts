@@ -3,9 +3,10 @@ import { closeSync, openSync, readFileSync, readSync, rmSync, writeFileSync, wri
 import { join } from "node:path";
 import * as plasmid from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
-import { failure } from "../../src/native/failure.ts";
+import { failure, isConflict } from "../../src/native/failure.ts";
 import { Remote } from "../../src/native/layout.ts";
 import { hostTarget } from "../../src/native/platform.ts";
+import { CONDITION, type ConditionalPutOptions, NEVER } from "../../src/store/write/put-condition.ts";
 import { ERROR_CODES } from "../native/header.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, withSegment } from "./fresh.ts";
 import { stopInLock } from "./lock-holder.ts";
@@ -185,7 +186,7 @@ const UNREACHABLE = ["FORKED", "NO_MEMORY"];
 
 for (const [name, code] of Object.entries(ERROR_CODES)) {
   if (name === "LARGE" || name === "SPILLED" || name === "SPILL_LIMIT" || name === "NO_VIEW") continue;
-  if (name === "TRANSFER") continue;
+  if (name === "TRANSFER" || name === "CONFLICT") continue;
   const Class = failure(code).constructor as new () => plasmid.StoreError;
 
   test(`ERR_PLASMID_${name} is the code of ${Class.name}`, async () => {
@@ -207,6 +208,17 @@ for (const [name, code] of Object.entries(ERROR_CODES)) {
     expect((error as plasmid.StoreError).message.length).toBeGreaterThan(15);
   });
 }
+
+test("a failed condition is a NameTakenError, which its message does not identify", async () => {
+  const store = freshStore();
+  const options: ConditionalPutOptions = { name: "n", replace: true, [CONDITION]: () => NEVER };
+  const conflict = await store.putAsync(1, options).catch(error => error);
+  expect(conflict).toBeInstanceOf(plasmid.NameTakenError);
+  expect(conflict.code).toBe("ERR_PLASMID_NAME_TAKEN");
+  const lookalike = new plasmid.NameTakenError(conflict.message);
+  conflict.message = "Der Name wurde geändert.";
+  expect([conflict, lookalike, undefined].map(isConflict)).toEqual([true, false, false]);
+});
 
 test("every exported error class has an error code", () => {
   const classes = Object.values(plasmid).filter(

@@ -31,6 +31,8 @@ export const Code = {
   NO_VIEW: -36,
   NODE_UNAVAILABLE: -37,
   DIRECTORY_UNAVAILABLE: -38,
+  /** The condition of a put does not hold. Applications see a NameTakenError. */
+  CONFLICT: -40,
 } as const;
 
 /** The values of the C enum `plasmid_item_flag` in plasmid.h. */

@@ -5,7 +5,10 @@ import { symbols } from "./symbols.ts";
 type ErrorClass = new (what: string, context?: errors.FailureContext, advice?: string) => errors.StoreError;
 
 /** Maps each error code that has no class of its own to the code whose class it uses. */
-const ALIASES: Record<string, string> = { SPILL_LIMIT: "SPILL", NO_VIEW: "NO_MEMORY" };
+const ALIASES: Record<string, string> = { SPILL_LIMIT: "SPILL", NO_VIEW: "NO_MEMORY", CONFLICT: "NAME_TAKEN" };
+
+/** The errors that stand for `Code.CONFLICT`, whose class and `code` don't show that. */
+const conflicts = new WeakSet<object>();
 
 let classes: Map<string, ErrorClass> | undefined;
 
@@ -59,7 +62,14 @@ export function failure(
   const detail = detailed ? String(core.plasmid_detail()) : "";
   const Class = classOf(String(core.plasmid_error_name(code)));
   const advice = ADVICE.find(([known, pattern]) => known === code && pattern.test(detail))?.[2];
-  return new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context, advice);
+  const error = new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context, advice);
+  if (code === Code.CONFLICT) conflicts.add(error);
+  return error;
+}
+
+/** Whether a put failed because of its condition, and not because a draft has reserved the name. */
+export function isConflict(error: unknown): boolean {
+  return conflicts.has(error as object);
 }
 
 /** Whether a read failed because its object was freed or evicted. */

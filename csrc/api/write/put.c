@@ -302,7 +302,7 @@ static bool commit_all(pm_client *client, const plasmid_item *items, uint32_t co
 }
 
 /* Checks the structure part of a plasmid_put_if condition. Returns 0 if the given word of the shared structure has not
- * exceeded the condition's maximum, and NAME_TAKEN if it has. */
+ * exceeded the condition's maximum, and CONFLICT if it has. */
 static int32_t check_word(const plasmid_store *store) {
 	const pm_put_condition *condition = &store->condition;
 	int32_t r;
@@ -314,7 +314,7 @@ static int32_t check_word(const plasmid_store *store) {
 		return pm_fail(PLASMID_E_INVALID, "word %u is out of range for a structure of %llu bytes", condition->word,
 		               (unsigned long long)entry->bytes);
 	const uint64_t *words = (const uint64_t *)pm_payload_writable(store->client, entry);
-	return pm_load(&words[condition->word]) <= condition->max ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+	return pm_load(&words[condition->word]) <= condition->max ? 0 : pm_fail(PLASMID_E_CONFLICT, "the name has changed");
 }
 
 /* Checks the name part of the condition, given the slot of the object that has the name, or 0. */
@@ -322,8 +322,7 @@ static int32_t check_owner(const plasmid_store *store, uint32_t owner) {
 	const plasmid_ref *seen = &store->condition.owner;
 	bool same = owner == 0 ? !store->condition.bound
 	                       : owner == seen->slot && pm_id_equal(pm_entry_at(store->client, owner)->id, seen->id);
-	/* The bindings recognize a failed condition by this message. */
-	return same ? 0 : pm_fail(PLASMID_E_NAME_TAKEN, "the name has changed");
+	return same ? 0 : pm_fail(PLASMID_E_CONFLICT, "the name has changed");
 }
 
 int32_t pm_check_put_condition(const plasmid_store *store, const uint8_t *name, uint32_t bytes) {

@@ -3,6 +3,7 @@ import { nextTurn, now } from "../../base/clock.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
 import { isThenable } from "../../base/race.ts";
 import type { Governor } from "../../gc/governor.ts";
+import { isConflict } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
@@ -13,7 +14,7 @@ import type { Resolver, Version } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
-import { CONDITION, isConflict, updateOf } from "../write/put-condition.ts";
+import { CONDITION, updateOf } from "../write/put-condition.ts";
 import type { Writer } from "../write/writer.ts";
 import { Turn, Turns } from "./turn.ts";
 import {

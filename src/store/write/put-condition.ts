@@ -1,4 +1,3 @@
-import { NameTakenError } from "../../base/errors.ts";
 import { IfFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
@@ -38,11 +37,6 @@ export const CONDITION: unique symbol = Symbol("condition");
 export interface ConditionalPutOptions extends PutOptions {
   /** Called before each attempt, because the name may be rebound while the put waits. */
   readonly [CONDITION]?: (() => PutCondition) | undefined;
-}
-
-/** Whether a put failed because of its condition, and not because a draft has reserved the name. */
-export function isConflict(error: unknown): boolean {
-  return error instanceof NameTakenError && error.message.startsWith("The name has changed");
 }
 
 /** Attaches the condition, if any, to the next put or seal. */

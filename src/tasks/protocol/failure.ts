@@ -47,7 +47,7 @@ const REFUSALS = {
 
 type Refusal = keyof typeof REFUSALS;
 
-/** Hosts of all releases refuse a taken actor name as "invalid", so only the message identifies that case. */
+/** Hosts of 0.4 and earlier don't send `isNameTaken`, so only their message identifies that case. */
 const NAME_TAKEN = /^The name ".*" belongs to another actor/s;
 
 /** The error with which a host refuses an actor name. */
@@ -62,15 +62,18 @@ export interface FailureData extends TaskPlace {
   readonly kind: keyof typeof KINDS | "lost" | Refusal;
   readonly message: string;
   readonly cause?: unknown;
+  /** Set in a refusal. A taken actor name has the kind "invalid", because earlier clients know no other. */
+  readonly isNameTaken?: boolean;
 }
 
 /** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
-export function failedTask({ kind, message: text, task: key, pid, cause }: FailureData): never {
+export function failedTask({ kind, message: text, task: key, pid, cause, isNameTaken }: FailureData): never {
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
   // The message already includes its advice.
-  if (kind === "invalid" && NAME_TAKEN.test(message)) throw storedError(new ActorNameTakenError(message, {}, ""));
+  if (kind === "invalid" && (isNameTaken ?? NAME_TAKEN.test(message)))
+    throw storedError(new ActorNameTakenError(message, {}, ""));
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
   throw new Failure(message, { task, pid }, cause);
@@ -152,7 +155,8 @@ export function failureOf(error: unknown, place: TaskPlace): Failure {
 export function requestFailure(error: unknown, place: TaskPlace): Failure {
   const kind = (Object.keys(REFUSALS) as Refusal[]).find(kind => error instanceof REFUSALS[kind]);
   if (kind === undefined) return failureOf(error, place);
-  return new Failure({ kind, message: (error as Error).message, ...place });
+  const isNameTaken = error instanceof ActorNameTakenError;
+  return new Failure({ kind, message: (error as Error).message, ...place, isNameTaken });
 }
 
 /** Returns the error message for a cancelled task. Pass `timeoutMs` if the task was cancelled for exceeding it. */
