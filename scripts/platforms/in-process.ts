@@ -146,6 +146,7 @@ const TESTS: ExceptedTests = {
   "spec/cache/update.spec.ts": [[OTHERS, "with other processes"]],
   "spec/sync/counter.spec.ts": [[OTHERS, "several threads use one counter"]],
   "spec/sync/lock.spec.ts": [[OTHERS, "a killed owner", "Workers acquire a lock"]],
+  "spec/sync/rate-limiter-eviction.spec.ts": [[DISK, "when it is spilled"]],
   "spec/sync/rate-limiter-growth.spec.ts": [
     [OTHERS, "processes that start together"],
     [DISK, "in a store that spills"],

@@ -82,6 +82,18 @@ for (const release of LATER_RELEASES) {
       await peer.close();
     });
 
+    if (release.isAtLeast("0.4"))
+      test("the release does not evict a limiter that this version grew and closed", async () => {
+        const name = `idle-${release.name}`;
+        const first = await startPeer(root, name, "explicit");
+        expect([await first.admit(0, 15_000), await first.admit(0, 15_000)]).toEqual([15_000, 15_000]);
+        await endProcesses();
+        const old = await startPeer(sharing.path, name, "explicit");
+        for (let i = 0; i < 30; i++) await old.fill(300_000);
+        expect([await old.admit(0, 15_000), await old.admit(15_000, 15_100)]).toEqual([0, 100]);
+        await old.close();
+      }, 60_000);
+
     if (!release.hasThisLayout) {
       test("a server of this version does not start workers of the release on the release's core", async () => {
         using app = createApp(installed.path, { "app.js": APP });

@@ -844,7 +844,7 @@ static void do_limit_forgets_a_key(void) {
 	CHECK(plasmid_limit(store, token, 4, 1, 9, 3600000) == 1);
 }
 
-/* A limiter of one group that can grow, with a window of a second. Its keys are numbers. */
+/* A limiter of one group that can grow, with a window of 1,000 seconds. Its keys are numbers. */
 static uint32_t overflow_token;
 #define KEYS_OF_FULL_SHARD 56u /* 15 in rows, and 41 in a shard of the minimum size */
 
@@ -857,16 +857,21 @@ static void open_growing_limits(void) {
 	overflow_token = (uint32_t)made;
 }
 /* Returns the uses that the key has afterwards. With overflow 0, it acts like release 0.3. */
-static uint32_t use_key(uint32_t overflow, uint32_t action, uint32_t key, uint32_t ms_ago) {
+static uint32_t use_key(uint32_t overflow, uint32_t action, uint32_t key, uint32_t seconds_ago) {
 	plasmid_limited limited;
 	memcpy(plasmid_exchange_of(store)->name, &key, sizeof key);
-	CHECK(plasmid_limit_use(store, token, overflow, action, sizeof key, 1, 9, 1000, 0, 1e12 - ms_ago) == 1);
+	CHECK(plasmid_limit_use(store, token, overflow, action, sizeof key, 1, 9, 1000000, 0, 1e12 - 1000.0 * seconds_ago) ==
+	      1);
 	memcpy(&limited, plasmid_exchange_of(store), sizeof limited);
 	return 9 - limited.remaining;
 }
-static void use_keys(uint32_t from, uint32_t to, uint32_t ms_ago) {
+static void use_keys(uint32_t from, uint32_t to, uint32_t seconds_ago) {
 	for (uint32_t key = from; key < to; key++)
-		use_key(overflow_token, PLASMID_LIMIT_TAKE, key, ms_ago);
+		use_key(overflow_token, PLASMID_LIMIT_TAKE, key, seconds_ago);
+}
+static void begin_unused_limits(void) {
+	open_store();
+	open_growing_limits();
 }
 static void begin_full_group(void) {
 	open_store();
@@ -1482,6 +1487,7 @@ static const operation OPERATIONS[] = {
 		{.what = "claim, ends", .prepare = begin_claimed, .act = do_end_claim},
 		{.what = "claims, joined", .prepare = begin_claimed, .act = do_join_claims},
 		{.what = "limit, forgets a key", .prepare = begin_limits, .act = do_limit_forgets_a_key},
+		{.what = "limit, pins", .prepare = begin_unused_limits, .act = do_limit_adds_a_key},
 		{.what = "limit, overflows", .prepare = begin_full_group, .act = do_limit_adds_a_key, .look = look_for_full_group},
 		{.what = "limit, grows", .prepare = begin_full_shard, .act = do_limit_adds_a_key, .look = look_for_full_shard},
 		{.what = "limit, sweeps", .prepare = begin_old_shard, .act = do_limit_adds_a_key, .look = look_for_old_shard},

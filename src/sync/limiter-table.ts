@@ -26,6 +26,7 @@ export function openLimiterTable(
   windowMs: number,
   keys: number | undefined,
 ): LimiterTable {
+  // The core pins these structures while they have uses that count.
   const open = (settings: string, bytes: number, more?: { references: number; initial: Uint8Array }) =>
     structures.open(StructureKind.limiter, name, { bytes, isPersistent: false, settings, ...more });
   const hasTable = (groups: number) => structures.has(StructureKind.limiter, name, `${windowMs}/${groups}`);
@@ -50,10 +51,15 @@ export function openLimiterTable(
 
   const own = keys === undefined || keys > MAX_TABLE_KEYS ? DEFAULT_GROUPS : Math.ceil(keys / GROUP.keys);
   const common = `${windowMs}+`;
-  let overflow =
-    open(common, 0) ?? openOverflow(common, own === DEFAULT_GROUPS || hasTable(DEFAULT_GROUPS) ? DEFAULT_GROUPS : own);
-  if (overflow !== undefined && keys !== undefined && !joins(new Uint32Array(overflow.buffer)))
-    overflow = openOverflow(`${common}${own}`, own);
+  // A separate overflow structure can outlast the common one that it conflicted with, and still has the counts.
+  let overflow = keys === undefined ? undefined : open(`${common}${own}`, 0);
+  if (overflow === undefined) {
+    overflow = open(common, 0) ?? openOverflow(common, hasTable(DEFAULT_GROUPS) ? DEFAULT_GROUPS : own);
+    if (overflow !== undefined && keys !== undefined && !joins(new Uint32Array(overflow.buffer))) {
+      structures.close(overflow);
+      overflow = openOverflow(`${common}${own}`, own);
+    }
+  }
   const groups = (overflow && new Uint32Array(overflow.buffer)[LimitOverflow.groups / 4]) || own;
   try {
     return { table: open(`${windowMs}/${groups}`, groups * GROUP.bytes)!, overflow };

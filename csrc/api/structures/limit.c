@@ -23,6 +23,13 @@ static int32_t find_structures(const plasmid_store *store, uint32_t table, uint3
 	return 0;
 }
 
+/* Keeps a limiter for one window, also if every process closes it. Its overflow structure retains the shards. */
+static int32_t pin_structures(pm_client *client, const pm_use_request *request, bool *locked) {
+	const int32_t r = pm_structure_pin_for(client, request->table, request->window_ms, locked);
+	return r != 0 || request->overflow == 0 ? r
+	                                        : pm_structure_pin_for(client, request->overflow, request->window_ms, locked);
+}
+
 PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint32_t overflow, uint32_t action,
                                       uint32_t key_bytes, uint32_t uses, uint32_t limit, uint32_t window_ms,
                                       uint32_t keys, double now_ms) {
@@ -48,6 +55,11 @@ PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint
 	r = find_structures(store, table, overflow, &request);
 	if (r == 0)
 		r = pm_limit_use(store->client, &request, &limited, &locked);
+	/* Not only after a take: the key's uses may be those of release 0.4, which pins nothing. */
+	if (r >= 0 && limited.remaining < limit) {
+		const int32_t pinned = pin_structures(store->client, &request, &locked);
+		r = pinned != 0 ? pinned : r;
+	}
 	if (locked)
 		pm_exit_call(store);
 	memcpy(store->exchange, &limited, sizeof limited);

@@ -183,6 +183,18 @@ uint32_t pm_pin_weak(const pm_client *client, uint32_t target) {
 	return find(client, target, is_weak);
 }
 
+static bool is_timed(const pm_client *client, const pm_entry *record) {
+	(void)client;
+	return KIND(record) == PM_PIN_NAMED && pm_word_creator(pm_load(&record->word)) == 0;
+}
+
+uint32_t pm_pin_timed(const pm_client *client, uint32_t target, uint64_t *end_ms) {
+	const uint32_t slot = find(client, target, is_timed);
+	const pm_entry *record = pm_entry_at(client, slot);
+	*end_ms = slot == 0 ? 0 : SINCE_MS(record) + TTL_MS(record);
+	return slot;
+}
+
 bool pm_pins_all_weak(const pm_client *client, uint32_t target) {
 	const pm_entry *object = pm_entry_at(client, target);
 	return object->pins == 0 && !pm_entry_pinned_by_name(object) && find(client, target, is_strong) == 0;

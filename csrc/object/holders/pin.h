@@ -69,6 +69,10 @@ bool pm_pin_is_weak(const pm_entry *record);
 /* Returns a weak pin of the object, or 0. */
 uint32_t pm_pin_weak(const pm_client *client, uint32_t target);
 
+/* Returns a pin of the object that has a deadline and no owner, and sets *end_ms to that deadline. Returns 0, and sets it
+ * to 0, if there is none. */
+uint32_t pm_pin_timed(const pm_client *client, uint32_t target, uint64_t *end_ms);
+
 /* Returns true if the object has no pins other than weak ones. */
 bool pm_pins_all_weak(const pm_client *client, uint32_t target);
 
@@ -104,7 +108,7 @@ static inline bool pm_pins_due(const pm_client *client) {
 	if (pm_load_relaxed(&client->super->timed_pins) == 0)
 		return false;
 	uint64_t due = pm_load_relaxed(&client->super->pins_due_ms);
-	return due != UINT64_MAX && pm_monotonic_ms() >= due;
+	return due != UINT64_MAX && pm_monotonic_bound_ms() >= due && pm_monotonic_ms() >= due;
 }
 
 #endif

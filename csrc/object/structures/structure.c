@@ -4,11 +4,18 @@
 
 #include "base/error.h"
 #include "base/failpoint.h"
+#include "object/holders/pin.h"
 #include "object/lifecycle/lifecycle.h"
+#include "object/space/space.h"
+#include "object/table/object_table.h"
 #include "object/table/lookup.h"
 #include "object/table/payload_sum.h"
 #include "object/table/spill_location.h"
 #include "platform/cpu/atomic.h"
+
+/* A pin lasts longer than it must, so that it is rarely renewed. */
+#define PIN_SPARE_SHARE 16u
+#define PIN_MIN_SPARE_MS 200u
 
 uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *code) {
 	const pm_client *client = store->client;
@@ -39,6 +46,40 @@ void pm_structure_refer(pm_client *client, uint32_t slot, uint32_t index, uint32
 		pm_entry_at(client, former)->contained--;
 		pm_update_retention(client, former);
 	}
+}
+
+static __attribute__((noinline)) int32_t renew_pin(pm_client *client, uint32_t slot, uint32_t ms, bool *locked) {
+	const uint32_t spare_ms = ms / PIN_SPARE_SHARE > PIN_MIN_SPARE_MS ? ms / PIN_SPARE_SHARE : PIN_MIN_SPARE_MS;
+	const pm_pin_options terms = {.target = slot, .kind = PM_PIN_NAMED, .ttl_ms = ms + spare_ms};
+	uint32_t record;
+	uint64_t end_ms;
+	int32_t r = pm_space_take_slot(client, &record, locked);
+	if (!*locked)
+		return r;
+	/* The former pin ends last, so that a crash leaves one of them, unless the new one needs its slot. */
+	uint32_t former = pm_pin_timed(client, slot, &end_ms);
+	if (r != 0) {
+		if (former == 0)
+			return 0;
+		pm_pin_end(client, former);
+		former = 0;
+		if ((r = pm_space_take_slot(client, &record, locked)) != 0)
+			return *locked ? 0 : r;
+	}
+	if (pm_state_of(pm_entry_at(client, slot)) != PLASMID_SEALED) {
+		pm_slot_return(client, record);
+		return 0;
+	}
+	pm_pin_create(client, record, &terms);
+	if (former != 0)
+		pm_pin_end(client, former);
+	return 0;
+}
+
+int32_t pm_structure_pin_for(pm_client *client, uint32_t slot, uint32_t ms, bool *locked) {
+	uint64_t end_ms;
+	pm_pin_timed(client, slot, &end_ms);
+	return end_ms > pm_monotonic_bound_ms() + ms ? 0 : renew_pin(client, slot, ms, locked);
 }
 
 void pm_structure_invalidate_copies(pm_client *client, uint32_t slot) {

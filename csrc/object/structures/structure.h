@@ -20,6 +20,11 @@ uint32_t pm_structure_slot(const plasmid_store *store, uint32_t token, int32_t *
  * Requires the lock. */
 void pm_structure_refer(pm_client *client, uint32_t slot, uint32_t index, uint32_t target);
 
+/* Pins a structure that this client has open for at least `ms` from now, and for a sixteenth or 200 ms more at most. Does
+ * nothing if the object table has no room for the pin. Requires the lock, and may release it temporarily. Returns 0, or
+ * LOCK_TIMEOUT with *locked false. */
+int32_t pm_structure_pin_for(pm_client *client, uint32_t slot, uint32_t ms, bool *locked);
+
 /* Invalidates the disk copy and the checksum of a structure that is about to be modified. Bumping the version also
  * invalidates a copy that another process is writing right now. */
 void pm_structure_invalidate_copies(pm_client *client, uint32_t slot);

@@ -28,6 +28,12 @@ static inline uint64_t pm_monotonic_ns(void) {
 	return pm_namespace_clock_ns(CLOCK_MONOTONIC) - (uint64_t)pm_time_namespace.monotonic_ns;
 }
 
+/* At least pm_monotonic_ms, and several times as fast to read. The kernel's coarse clock lags by one tick, at most 10 ms. */
+static inline uint64_t pm_monotonic_bound_ms(void) {
+	const uint64_t coarse_ns = pm_namespace_clock_ns(CLOCK_MONOTONIC_COARSE) - (uint64_t)pm_time_namespace.monotonic_ns;
+	return (coarse_ns + 50000000u) / 1000000u;
+}
+
 /* The monotonic time as other programs in this time namespace read it. */
 static inline uint64_t pm_local_monotonic_ns(void) {
 	return pm_namespace_clock_ns(CLOCK_MONOTONIC);

@@ -9,6 +9,10 @@ static inline uint64_t pm_monotonic_ns(void) {
 	return (uint64_t)(host_monotonic_ms() * 1e6);
 }
 
+static inline uint64_t pm_monotonic_bound_ms(void) {
+	return pm_monotonic_ns() / 1000000u;
+}
+
 #define pm_local_monotonic_ns pm_monotonic_ns
 #define pm_uptime_ns pm_monotonic_ns
 
