@@ -230,6 +230,26 @@ describe("put --merge and rm --key", () => {
     expect(store.objects().find(({ name }) => name === "map")?.pins).toBe(1);
   });
 
+  test("match keys of another type, also the names of an object in an envelope", async () => {
+    const store = freshStore();
+    const put = (input: string, ...flags: string[]) => output(["put", "map", ...flags, "--store", store.name], input);
+    const envelope = '{"next":null,"data":{"byId":{"19":[1,2],\n"__proto__":{}},"more":{"a":1}}}';
+    await put(envelope, "--as", "map", "--path", "data.byId");
+    expect([...store.peek<SharedMap>("map")!]).toEqual([
+      ["19", [1, 2]],
+      ["__proto__", {}],
+    ]);
+    await put('{"id":17}', "--key", "id", "--replace");
+    await put('{"id":"17"}\n{"id":"18"}', "--key", "id", "--merge");
+    await put(envelope, "--as", "map", "--path", "data.byId", "--merge");
+    expect([...store.peek<SharedMap>("map")!]).toEqual([
+      [17, { id: "17" }],
+      [18, { id: "18" }],
+      [19, [1, 2]],
+      ["__proto__", {}],
+    ]);
+  });
+
   test("create a missing set, and change nothing if they fail", async () => {
     const store = freshStore();
     const at = ["--store", store.name];

@@ -215,6 +215,16 @@ describe("a request that changes entries", () => {
     }
   });
 
+  test("merges keys of another type, also from an object in an envelope", async () => {
+    start(SharedMap.from([[17, "old"]]));
+    await send("PUT", "key-field=id&merge", '{"id":"17"}\n', LINES);
+    await send("PUT", "as=map&path=data&merge", '{"data":{"18":"new"}}');
+    expect(changed()).toEqual([
+      [17, { id: "17" }],
+      [18, "new"],
+    ]);
+  });
+
   test("loses no change beside others, unless If-Match asks for one version", async () => {
     store.free("changed");
     await send("PUT", "as=set&merge&sorted&pin=name", "[]");

@@ -1,8 +1,11 @@
 /** The changes that the CLI and the server make to the map or set of a name. Each is the function of an update. */
+
+import { showValue } from "../base/arguments.ts";
 import { nextTurn } from "../base/clock.ts";
 import { ObjectNotFoundError, PlasmidError } from "../base/errors.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
-import { findKey } from "./entry.ts";
+import { isSameKey, type Key } from "../collections/keys.ts";
+import { findKey, keyMatcher } from "./entry.ts";
 
 /** How many entries are applied before the event loop runs. */
 const BATCH_SIZE = 1 << 13;
@@ -25,17 +28,28 @@ export function checkKeyed(value: unknown, { store, name }: Named): SharedMap | 
 /** Returns `old` with the entries of `changes`, or `changes` if the name is unbound. @throws as `checkKeyed` */
 export async function merged(old: unknown, changes: SharedMap | SharedSet, named: Named): Promise<unknown> {
   if (old === undefined) return changes;
-  let result = checkKeyed(old, named);
+  const collection = checkKeyed(old, named);
+  let result = collection;
   if (result instanceof SharedMap && changes instanceof SharedSet)
     throw invalid(named.name, "is a map, but the input is a set: merge records with a key, or pairs");
   if (result instanceof SharedSet && changes instanceof SharedMap)
     throw invalid(named.name, "is a set, but the input is a map: merge its members as a set");
   if (changes.sorted && !result.sorted)
     throw invalid(named.name, "is not sorted, and a merge keeps its order: to sort it, replace it");
-  const rest = changes[Symbol.iterator]();
+  const matchKey = keyMatcher(collection);
+  const keyOf = (key: Key): Key => {
+    const other = matchKey(key);
+    if (isSameKey(other, key) || !changes.has(other)) return other;
+    // The input distinguishes the two keys.
+    if (!collection.has(other)) return key;
+    const both = `the input has both ${showValue(key)} and ${showValue(other)}`;
+    throw invalid(named.name, `has the key ${showValue(other)}, and ${both}, which match it: remove one of them`);
+  };
+  const match = changes instanceof SharedMap ? ([key, value]: [Key, unknown]) => [keyOf(key), value] : keyOf;
+  const rest = changes[Symbol.iterator]() as IteratorObject<never>;
   for (let done = 0; done < changes.size; done += BATCH_SIZE) {
     if (done > 0) await nextTurn();
-    result = result.with(rest.take(BATCH_SIZE) as Iterable<never>);
+    result = result.with(rest.take(BATCH_SIZE).map<unknown>(match) as Iterable<never>);
   }
   return result;
 }

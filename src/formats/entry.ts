@@ -1,6 +1,7 @@
 /** Looks up one entry of a value by keys that were given as text, on a command line or in a URL. */
 import { PlasmidError } from "../base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { isArrayKey } from "../collections/keys.ts";
 import { ENTRIES } from "../collections/read/entries.ts";
 import { keyFromJson } from "./json-keys.ts";
 import { parseText } from "./parse-json.ts";
@@ -10,6 +11,11 @@ const INTEGER = /^-?(?:0|[1-9]\d*)$/;
 
 /** Decoding a shorter entry of a collection takes at most some tens of milliseconds. */
 const LONG_ENTRY_BYTES = 2 ** 20;
+
+/** How many keys of a collection are read to learn which types of keys it has. */
+const SAMPLED_KEYS = 100;
+
+type Keyed = { has(key: Key): boolean; keys(): Iterator<Key> };
 
 /** Follows a path of keys into nested values. `long`, if given, stands for one that is slow to decode. @throws as `entryOf` */
 export function entryAt(value: unknown, keys: readonly string[], long?: object): unknown {
@@ -63,15 +69,15 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
 }
 
 /** Returns the key of a map or set that a text stands for. @throws PlasmidError ERR_PLASMID_NO_KEY */
-export function findKey(container: { has(key: Key): boolean }, text: string): Key {
-  const key = candidateKeys(text).find(key => container.has(key));
+export function findKey(container: Keyed, text: string): Key {
+  const key = candidatesIn(container, text).find(key => container.has(key));
   if (key !== undefined) return key;
   throw noKey(`the ${"get" in container ? "map" : "set"} has no key ${JSON.stringify(text)}`);
 }
 
 /** Like `findKey`, but the key may be new. Then it has the type of the collection's first key, if the text allows that. */
 export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
-  const keys = candidateKeys(text);
+  const keys = candidatesIn(collection, text);
   const first = collection.keys().next().value;
   const other = keys[1] ?? text;
   // An empty collection has no key type, so use a string unless the text is an array.
@@ -79,8 +85,45 @@ export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
   return keys.find(key => collection.has(key)) ?? keys.find(key => typeNameOf(key) === typeNameOf(first)) ?? other;
 }
 
+/**
+ * Returns a function that finds the key of a collection for a key of the input, whose type may be an accident of its format:
+ * CSV has only strings, and JSON no BigInts. A new key of an unusual type gets that of the first key, if it can.
+ */
+export function keyMatcher(collection: SharedMap | SharedSet): (key: Key) => Key {
+  const sample = [...collection.keys().take(SAMPLED_KEYS)];
+  const types = new Set(sample.map(typeNameOf));
+  return key => {
+    if (sample.length === 0 || collection.has(key)) return key;
+    const others = conversionsOf(key, sample[0]!);
+    const known = others.find(other => other !== key && collection.has(other));
+    return known ?? (types.has(typeNameOf(key)) ? key : others[0]!);
+  };
+}
+
+/** Returns `key` with the type of `first`, then with each other type. */
+function conversionsOf(key: Key, first: Key): Key[] {
+  return [first, "", 0, 0n, []].map(model => converted(key, model));
+}
+
+/** Converts a key, or each of its elements, to the type that `model` has there, if its text can stand for such a key. */
+function converted(key: Key, model: Key): Key {
+  if (typeof key === "object")
+    return key.map((element, i) => converted(element, isArrayKey(model) ? (model[i] ?? element) : model)) as Key;
+  if (typeof key === typeof model) return key;
+  const keys = candidateKeys(String(key));
+  const match = keys.find(other => typeof other === typeof model);
+  if (match !== undefined) return converted(match, model);
+  // Among numbers, an integer that is too large for one is a BigInt, as in JSON.
+  return typeof model === "number" && typeof keys[1] === "bigint" ? keys[1] : key;
+}
+
 function typeNameOf(key: Key): string {
   return typeof key === "object" ? `[${key.map(typeNameOf)}]` : typeof key;
+}
+
+function candidatesIn(container: Keyed, text: string): Key[] {
+  const keys = candidateKeys(text);
+  return isArrayKey(keys[1]) ? [...keys, ...conversionsOf(keys[1], container.keys().next().value)] : keys;
 }
 
 /** The keys that a text can stand for, in order of preference. `17.0` and `17n` never match the string "17". */

@@ -32,6 +32,8 @@ export interface InputRecord extends Place {
 export interface RecordSelection {
   /** The field that holds the array of records in each top-level value. Dots lead into nested objects and arrays. */
   readonly path?: string;
+  /** Whether the path may end at an object, whose records are then `[name, value]` pairs. Default: false. */
+  readonly allowsObject?: boolean;
   /**
    * Without a path: whether a top-level array holds records or is one itself, judged by the first character within it.
    * Default: it holds records.
@@ -55,7 +57,7 @@ export function listFields(fields: readonly string[]): string {
   return shown.length === 0 ? "" : `; it has ${shown.join(", ")}`;
 }
 
-/** An open array of records, or an open array or object on the way to one. */
+/** An open array or object that holds the records, or is on the way to them. */
 interface Container {
   readonly closing: "]" | "}";
   /** The rest of the path, or undefined if the elements are records. */
@@ -78,6 +80,7 @@ export class JsonRecordReader {
   values = 0;
   arrays = 0;
   readonly #path: string | undefined;
+  readonly #allowsObject: boolean;
   readonly #holdsRecords: (first: string) => boolean;
   readonly #scanner = new JsonScanner();
   readonly #open: Container[] = [];
@@ -96,7 +99,8 @@ export class JsonRecordReader {
   #isFound = false;
   #nearest: Container | undefined;
 
-  constructor({ path, holdsRecords = () => true }: RecordSelection = {}) {
+  constructor({ path, allowsObject = false, holdsRecords = () => true }: RecordSelection = {}) {
+    this.#allowsObject = allowsObject;
     this.#path = path;
     this.#holdsRecords = holdsRecords;
     this.#hasLines = path === undefined;
@@ -204,7 +208,7 @@ export class JsonRecordReader {
 
   /** Starts a value on the path. `rest` is undefined at the path's end. */
   #follow(character: string, rest: string | undefined): boolean {
-    if (character === "[" || (character === "{" && rest !== undefined)) {
+    if (character === "[" || (character === "{" && (rest !== undefined || this.#allowsObject))) {
       this.#enter(character, rest);
       return true;
     }
@@ -271,9 +275,14 @@ export class JsonRecordReader {
     const text = state === "unclosed" || state === "open" ? this.#text.trimEnd() : this.#text;
     if (role === "record" && text.length >= MIN_DENSE_LENGTH) checkDensity(text, this.#density);
     const value = parseText(text, offset => this.#positionText(advance(this.#start, text, offset)));
-    if (role === "record") return { value, line: this.#start.line, index: this.#index() };
-    if (role === "name") {
-      const parent = this.#open.at(-1)!;
+    const parent = this.#open.at(-1);
+    if (role === "record")
+      return {
+        value: parent?.closing === "}" ? [parent.name, value] : value,
+        line: this.#start.line,
+        index: this.#index(),
+      };
+    if (role === "name" && parent !== undefined) {
       parent.name = value as string;
       if (parent.names.length <= MAX_SHOWN_FIELDS) parent.names.push(parent.name);
     }

@@ -64,7 +64,8 @@ export function pathOf(steps: readonly string[]): string | undefined {
 export async function readCollection(input: Input, request: CollectionRequest): Promise<ReadValue> {
   const { as, path, sorted, source } = request;
   const isTable = request.format === "arrow" || isArrow(input.head);
-  const reader = new JsonRecordReader({ path, holdsRecords: first => holdsRecords(request, first) });
+  const allowsObject = as === "map" && request.key === undefined;
+  const reader = new JsonRecordReader({ path, allowsObject, holdsRecords: first => holdsRecords(request, first) });
   const members = new Members(request);
   let isWholeTable = false;
   async function* readTable(): AsyncGenerator<Iterable<InputRecord>> {
@@ -75,7 +76,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   }
   async function* stream<Member>(): AsyncGenerator<Member> {
     const json = readJson(input, reader);
-    const mayBeObject = as === "map" && request.key === undefined && request.format !== "jsonLines";
+    const mayBeObject = allowsObject && request.format !== "jsonLines";
     try {
       for await (const records of isTable ? readTable() : mayBeObject ? spreadObject(json, request) : json) {
         for (const record of records) yield members.of(record) as Member;
