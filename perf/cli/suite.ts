@@ -29,6 +29,7 @@ const ORDER = [
   "peers",
   "ycsb",
   "collection-updates",
+  "everyday",
   "pauses",
   "contention",
   "fairness",
@@ -59,6 +60,7 @@ const QUICK = [
 const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   codec: Object.keys({ ...DATA, ...NPM_DATA }),
   collections: Object.keys(DATA_SETS),
+  everyday: ["update", "read", "build"],
 };
 
 /** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:small-object`. */

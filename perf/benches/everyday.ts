@@ -1,0 +1,18 @@
+/** Everyday work on ordinary records, on Bun and on Node.js. The argument is `update`, `read` or `build`. */
+import { Child } from "../run/child.ts";
+import { nodeChildren } from "../run/node-child.ts";
+import { against, report } from "../run/report.ts";
+import type { Timing } from "./children/node-everyday.ts";
+
+const args = process.argv.slice(2, 3);
+const options = { timeoutMs: 600_000 };
+const startNode = await nodeChildren();
+
+for (const [runtime, start] of Object.entries({
+  Bun: () => new Child("node-everyday", args, options),
+  "Node.js": () => startNode("node-everyday", args, options),
+})) {
+  await using child = start();
+  for (const { what, unit, peer, goal, own, other } of await child.receive<Timing[]>())
+    report({ what: `${what}, ${runtime}`, ...against(peer, unit, own, other), goal });
+}
