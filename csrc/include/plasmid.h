@@ -275,6 +275,9 @@ enum plasmid_item_flag {
  * keeps the ref without retaining anything, and the put succeeds. Slot 0 with this bit is a ref that was dead already. */
 #define PLASMID_SLOT_MAY_BE_DEAD 0x80000000u
 
+/* An id whose last two words both have this value counts as freed in every store. Copies of dead refs get such ids. */
+#define PLASMID_DEAD_ID_WORD 0xdeaddeadu
+
 /* Describes an object to create. Addresses are in this process. */
 typedef struct plasmid_item {
 	uint64_t inband;          /* 0: address of the encoded value */

@@ -50,6 +50,9 @@ export const ItemFlag = {
 /** `PLASMID_SLOT_MAY_BE_DEAD` in plasmid.h. */
 export const SLOT_MAY_BE_DEAD = 0x80000000;
 
+/** `PLASMID_DEAD_ID_WORD` in plasmid.h. */
+export const DEAD_ID_WORD = 0xdeaddead;
+
 /** The values of the C enum `plasmid_if_flag` in plasmid.h. */
 export const IfFlag = { BOUND: 1, UPDATE: 2 } as const;
 

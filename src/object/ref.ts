@@ -4,6 +4,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { isOfClass, markClass } from "../engine/hot-reload.ts";
+import { DEAD_ID_WORD } from "../native/code.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
 import type { CachedViews } from "./cached-views.ts";
 
@@ -332,6 +333,13 @@ export function unpackRefs(words: ArrayLike<number>, home: RefHome | null = null
 /** Returns another ref to the same object, which retains nothing. With a `slot` of 0, lookups go by the id alone. */
 export function weakCopyOf(ref: RefId, home: RefHome | null = null, slot = ref.slot): ObjectRef {
   return new ObjectRef(slot, ref.a, ref.b, ref.c, ref.d, null, home);
+}
+
+/** Returns a ref that counts as freed in every store, and that a put accepts. Different refs give different results. */
+export function deadCopyOf({ a, b }: Pick<RefId, "a" | "b">): ObjectRef {
+  const ref = refAt([0, a, b, DEAD_ID_WORD, DEAD_ID_WORD]);
+  ref.mayBeDead = true;
+  return ref;
 }
 
 function unboundCopyOf(ref: ObjectRef): ObjectRef {

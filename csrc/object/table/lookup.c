@@ -46,7 +46,8 @@ static __attribute__((noinline, cold)) int32_t handle_damage(pm_client *client, 
 }
 
 static int32_t missing_code(const pm_client *client, const uint32_t id[4]) {
-	return pm_tombstone_has(client, id) ? PLASMID_E_FREED : PLASMID_E_LOST;
+	const bool is_dead = id[2] == PLASMID_DEAD_ID_WORD && id[3] == PLASMID_DEAD_ID_WORD;
+	return is_dead || pm_tombstone_has(client, id) ? PLASMID_E_FREED : PLASMID_E_LOST;
 }
 
 /* Finds an object that does not seem to be in *slot. A promised one is found by id, because the slot number of a ref from
