@@ -17,7 +17,7 @@ export interface LoadOptions extends SnapshotOptions {
    * wait, and one of them takes over if the loader dies or fails. A missing file counts as loaded. Default: false.
    */
   once?: boolean;
-  /** Replaces the objects or keys that exist, instead of keeping them. Not allowed with `once`. Default: false. */
+  /** Replaces the objects or keys that exist, and raises counters. Not allowed with `once`. Default: false. */
   replace?: boolean;
 }
 
@@ -52,8 +52,15 @@ export interface SaveResult extends StructureCounts {
   objects: number;
   /** The size of the file. */
   bytes: number;
-  /** The number of objects left out: those that only a process holds, and those that contain a ref without a value. */
+  /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
   left: number;
+  /**
+   * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
+   * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
+   */
+  missing?: string[];
+  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object or a lost one. */
+  incomplete?: string[];
 }
 
 /** The options of `save` and `load`. */
@@ -104,6 +111,9 @@ export declare function load<T>(
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
  * the store meanwhile, and may save to the same file. The file is replaced atomically, and is on the disk when the promise
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
+ *
+ * A previous file that may have data which the store lacks, such as a backup that was never loaded, is kept under another
+ * name, with a warning. So is the last one before a save with `missing`.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;

@@ -59,6 +59,35 @@ test("with the permissions that the error names, a store opens", async () => {
   expect(await outputOf(OPEN, [...PERMISSION, ...flags, "--disable-warning=SecurityWarning"])).toBe("opened\n");
 });
 
+const ROUND_TRIP = `const { Store } = require("plasmid-store");
+  const { load, save } = require("plasmid-store/snapshot");
+  (async () => {
+    for (let boot = 0; boot < 3; boot++) {
+      using store = Store.open("saved", { capacity: "1MiB", lifetime: "last-close" });
+      await load(store, process.env.FILE, { once: true });
+      console.log(store.update("boots", (boots = 0) => boots + 1, { pin: "name" }));
+      await save(store, process.env.FILE);
+    }
+  })();`;
+
+test("with --permission, snapshots need only access to their directory", async () => {
+  using folder = temporaryFolder("permitted");
+  const paths = [dirname(shared.path), folder.path];
+  const access = paths.flatMap(path => [`--allow-fs-read=${path}`, `--allow-fs-write=${path}`]);
+  const flags = [...PERMISSION, ...access, "--allow-addons", "--disable-warning=SecurityWarning"];
+  expect(await outputOf(ROUND_TRIP, flags, { FILE: join(folder.path, "shop.save") })).toBe("1\n2\n3\n");
+});
+
+test("snapshots need no FileHandle, which Yarn's Plug'n'Play replaces, and no change of a mode or time", async () => {
+  using folder = temporaryFolder("patched");
+  const patch = `const fs = require("node:fs");
+    fs.promises.open = async () => ({ sync() { throw new Error("Method not implemented."); } });
+    for (const name of ["chmod", "fchmod", "utimes", "futimes"])
+      fs[name + "Sync"] = () => { throw Object.assign(new Error("EPERM"), { code: "EPERM", syscall: name }); };
+    require("node:module").syncBuiltinESMExports();`;
+  expect(await outputOf(patch + ROUND_TRIP, [], { FILE: join(folder.path, "shop.save") })).toBe("1\n2\n3\n");
+});
+
 test("the capture preload says that it needs Bun, and what to use instead", async () => {
   const output = await outputOf("", ["--import", "plasmid-store/capture"]);
   expect(output).toMatch(/plasmid-store\/capture needs Bun .* but this is Node\.js 24.* capture\(fn/);

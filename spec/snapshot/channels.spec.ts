@@ -120,7 +120,7 @@ test("records have limited size, and a message that is an object has one to itse
   const sizesFor = async (values: unknown[]) => {
     using jobs = Channel.open(store, "jobs");
     await jobs.sendMany(values);
-    const records = [...STRUCTURES.records(raw)].filter(record => record !== undefined);
+    const records = [...STRUCTURES.records(raw).before].filter(record => record !== undefined);
     jobs.purge();
     return records.map(({ fields }) => (fields as unknown as ChannelRecord).messages.length);
   };
@@ -207,7 +207,7 @@ test("whatever happens between the steps of a save, each message that stays in t
       else job.retry();
     };
     const records: Record<string, unknown>[] = [];
-    for (const record of STRUCTURES.records(raw)) {
+    for (const record of STRUCTURES.records(raw).before) {
       if (record !== undefined) records.push(record.fields);
       for (const step of steps.splice(0, 2)) await act(step);
     }

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CapacityError, type OpenOptions, Store } from "../../src/index.ts";
+import { CapacityError, FreedError, type ObjectRef, type OpenOptions, Store } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { DEFAULTS } from "../../src/store/options.ts";
 import { Counter } from "../../src/sync/index.ts";
@@ -9,7 +9,7 @@ import { output, run } from "../cli/plasmid.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { Child } from "../store/process.ts";
-import { fill, namesIn, rebooted, snapshotPath } from "./support.ts";
+import { fill, namesIn, putLayered, rebooted, snapshotPath } from "./support.ts";
 
 cleanUpAfterEach();
 
@@ -179,4 +179,33 @@ test("plasmid serve --snapshot saves regularly and at SIGTERM, loads at start, a
   await using server = await ServeProcess.start(boot.path, args);
   expect([await server.child.exited, server.log]).toEqual([1, expect.stringContaining(`${file} was not loaded`)]);
   expect([readFileSync(file).equals(damaged), readdirSync(snapshots)]).toEqual([true, ["main.save"]]);
+}, 60_000);
+
+test("plasmid save exits with 1 if a name is missing, and the server logs an error", async () => {
+  using path = snapshotPath();
+  const lacking = expect.stringContaining('lacks "users"');
+  const store = freshStore();
+  store.free(putLayered(store, "users"));
+  for (const file of [path.file, "-"])
+    expect(await run(["save", store.name, file])).toMatchObject({ code: 1, err: lacking });
+
+  using boot = new TestFolder();
+  await using server = await ServeProcess.start(boot.path, ["--capacity", "16MiB", "--snapshot", path.folder]);
+  using served = Store.open("main", { directory: boot.path, mustExist: true });
+  served.free(putLayered(served, "users"));
+  server.child.kill("SIGTERM");
+  await server.logged(" error ");
+  expect([await server.child.exited, server.log]).toEqual([1, expect.stringMatching(/ error .*lacks/)]);
+  expect(server.log).not.toContain("snapshot saved");
+}, 60_000);
+
+test("plasmid cp keeps a dead ref, and refuses a pending one", async () => {
+  const [from, to] = [freshStore(), freshStore()];
+  const photo = from.put("photo");
+  putLayered(from, "users", photo);
+  from.free(photo);
+  from.put([from.put([from.internals.pending.promise()])], { name: "pending" });
+  expect((await run(["cp", "users", "pending", "--store", from.name, "--to", to.name])).code).toBe(1);
+  expect(namesIn(to)).toEqual(["users"]);
+  expect(() => to.getSync(to.getSync<Map<number, ObjectRef>>("users").get(1)!)).toThrow(FreedError);
 }, 60_000);

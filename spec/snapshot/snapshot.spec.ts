@@ -19,7 +19,7 @@ import { LoadState, Mark } from "../../src/snapshot/marks.ts";
 import { messagesOf } from "../../src/snapshot/messages.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
-import { fill, namesIn, rebooted, snapshotPath } from "./support.ts";
+import { fill, namesIn, rebooted, snapshotPath, warnings } from "./support.ts";
 
 cleanUpAfterEach();
 
@@ -77,15 +77,6 @@ test("load keeps newer objects unless told to replace them, and containers keep 
   expect(to.peek<string>("a")).toBe("old");
 });
 
-test("an object that contains a pending result is left out, instead of failing the save", async () => {
-  using path = snapshotPath();
-  const [from, to] = [fill(freshStore(), 1), freshStore()];
-  from.put([from.put("first"), from.internals.pending.promise()], { name: "pending" });
-  expect((await save(from, path.file)).left).toBe(1);
-  await load(to, path.file);
-  expect(namesIn(to)).toEqual(["n0"]);
-});
-
 test("a name that is replaced throughout a save is in the file exactly once", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore()), freshStore()];
@@ -101,6 +92,7 @@ test("a name that is replaced throughout a save is in the file exactly once", as
 
 test("with once, one caller loads and the others wait, under any path to the file", async () => {
   using path = snapshotPath();
+  using _ = warnings();
   let store = fill(freshStore());
   new Counter(store, "served").add(5n);
   await save(store, path.file);
@@ -122,6 +114,7 @@ test("with once, one caller loads and the others wait, under any path to the fil
 
 test("once ignores a missing file for good, and a file that this very store has saved", async () => {
   using path = snapshotPath();
+  using _ = warnings();
   const [store, other] = [freshStore(), fill(freshStore(), 1)];
   expect(await load(store, path.file, { once: true })).toEqual({ loaded: false, objects: 0, skipped: 0 });
   await expect(load(store, path.file)).rejects.toMatchObject(SAVE_FILE);

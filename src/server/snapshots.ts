@@ -1,7 +1,8 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { now, startTimeout, type Timeout } from "../base/clock.ts";
-import { load, save } from "../snapshot/index.ts";
+import { load, SaveFileError } from "../snapshot/index.ts";
+import { missingText, saveFile } from "../snapshot/save.ts";
 import type { Store } from "../store/store.ts";
 import type { Log } from "./log.ts";
 import { SettingsError } from "./settings/settings-error.ts";
@@ -67,8 +68,11 @@ export class Snapshots {
       const where = { store: store.name, file: this.#fileOf(store) };
       const start = now();
       try {
-        const { objects, bytes } = await save(store, where.file, { signal });
-        this.#log.write("snapshot saved", { ...where, objects, bytes, ms: msSince(start) });
+        const { objects, bytes, missing } = await saveFile(store, where.file, { signal, isPrivate: true });
+        const details = { ...where, objects, bytes, ms: msSince(start) };
+        const reason = missing && missingText(store, missing);
+        this.#log.write(reason ? "error" : "snapshot saved", { ...details, ...(reason && { reason }) });
+        if (reason) errors.push(new SaveFileError(reason));
       } catch (error) {
         if (signal?.aborted) break;
         this.#log.write("snapshot not saved", { ...where, reason: (error as Error).message });

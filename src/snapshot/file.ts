@@ -1,15 +1,20 @@
-import { closeSync, constants, fstatSync, openSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
+import { xxHash64 } from "../runtime/hash.ts";
 import { ByteReader } from "../transfer/bytes.ts";
 import { SavedStore } from "../transfer/load.ts";
-import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
+import type { PinnedRecords } from "../transfer/pinned-records.ts";
+import { decodeHeader, readWord, SaveFileError, START, type StoreHeader } from "../transfer/save-format.ts";
 import { checkRecord } from "./records.ts";
 
 /** What a pass over the whole file has found. */
 export interface Verified {
   digest: string;
   cacheState: unknown;
-  records: number;
+  pinned: PinnedRecords;
 }
+
+/** How much of each end of a file identifies it. That includes the first header. */
+const END_BYTES = 2 ** 16;
 
 /** An open snapshot. It stays the same if a save replaces the file at its path. */
 export class SnapshotFile implements Disposable {
@@ -46,13 +51,31 @@ export class SnapshotFile implements Disposable {
   }
 
   /** Returns undefined if the file does not begin like a snapshot. */
-  async header(): Promise<StoreHeader | undefined> {
+  header(): StoreHeader | undefined {
+    const head = this.#endAt(0);
+    const at = START.length + 4;
     try {
-      return (await this.read()).header;
-    } catch (error) {
-      if (error instanceof SaveFileError) return undefined;
-      throw withFile(error, this.#path, "read");
+      const header = decodeHeader(head.subarray(at, at + readWord(head, START.length)), START.length);
+      return "store" in header ? header : undefined;
+    } catch {
+      return undefined;
     }
+  }
+
+  /** Tells this file from others, without reading all of it. */
+  fingerprint(): bigint {
+    return xxHash64(this.#endAt(0), xxHash64(this.#endAt(Math.max(0, this.bytes - END_BYTES)), BigInt(this.bytes)));
+  }
+
+  /** When the save began that wrote the file, in Unix milliseconds, or 0 if it is a copy with new times. */
+  savedAt(): number {
+    const { mtimeMs, ctimeMs } = fstatSync(this.#fd);
+    return mtimeMs === ctimeMs ? 0 : mtimeMs;
+  }
+
+  #endAt(position: number): Uint8Array {
+    const bytes = new Uint8Array(END_BYTES);
+    return bytes.subarray(0, readSync(this.#fd, bytes, 0, END_BYTES, position));
   }
 
   /** Checks the whole file, unless that has been done. The callbacks may throw to stop it. @throws SaveFileError */
@@ -60,13 +83,11 @@ export class SnapshotFile implements Disposable {
     if (this.#verified !== undefined) return this.#verified;
     try {
       const saved = await this.read();
-      let records = 0;
-      await saved.verify(header => {
-        records++;
+      const pinned = await saved.verify(header => {
         if ("structure" in header) checkRecord(header.structure);
         else if (header.name !== undefined) onName?.(header.name);
       }, onPause);
-      this.#verified = { digest: saved.digest, cacheState: saved.cacheState, records };
+      this.#verified = { digest: saved.digest, cacheState: saved.cacheState, pinned };
       return this.#verified;
     } catch (error) {
       if (!(error instanceof SaveFileError)) throw withFile(error, this.#path, "read");

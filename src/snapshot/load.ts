@@ -1,4 +1,4 @@
-import { showValue } from "../base/arguments.ts";
+import { showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
 import type { Cache } from "../cache/cache.ts";
 import { cacheNameOf } from "../cache/entries.ts";
@@ -6,7 +6,7 @@ import { SavedEntries } from "../cache/saved-entries.ts";
 import { attachmentOf, inspectorOf, maintenanceOf } from "../store/access.ts";
 import type { OpenOptions } from "../store/options.ts";
 import { openMessages, type Store } from "../store/store.ts";
-import type { SavedStore } from "../transfer/load.ts";
+import type { LoadSettings as RecordSettings, SavedStore } from "../transfer/load.ts";
 import type { ObjectSettings } from "../transfer/load-objects.ts";
 import { canonicalPath } from "../transfer/replace-file.ts";
 import { SaveFileError, type StoreHeader, type StructureCounts } from "../transfer/save-format.ts";
@@ -23,7 +23,7 @@ export interface LoadOptions extends SnapshotOptions {
    * wait, and one of them takes over if the loader dies or fails. A missing file counts as loaded. Default: false.
    */
   once?: boolean;
-  /** Replaces the objects or keys that exist, instead of keeping them. Not allowed with `once`. Default: false. */
+  /** Replaces the objects or keys that exist, and raises counters. Not allowed with `once`. Default: false. */
   replace?: boolean;
 }
 
@@ -79,30 +79,50 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
   try {
     const path = canonicalPath(name);
     const state = stateOf(store, path);
-    if (once) return state === LoadState.DONE ? { ...NOTHING } : await loadMarked(store, path, settings);
+    if (once) return state === LoadState.DONE ? ignore(store, path) : await loadMarked(store, path, settings);
     using own = opened === undefined ? SnapshotFile.open(path) : undefined;
     const file = opened ?? own;
     if (file === undefined) throw new SaveFileError(`${name} cannot be read: ENOENT. The option once allows that.`);
     // The service that uses this file will ask for it with `once`, and must find it loaded.
-    if (state !== LoadState.DONE && (state !== LoadState.NONE || (await file.header())?.once))
+    if (state !== LoadState.DONE && (state !== LoadState.NONE || file.header()?.once))
       return await loadMarked(store, path, { ...settings, opened: file });
-    return await loadVerified(store, file, settings);
+    const result = await loadVerified(store, file, settings);
+    using mark = state === LoadState.DONE && settings.replace ? Mark.ofPath(store, path) : undefined;
+    mark?.noteLoaded(file);
+    return result;
   } catch (error) {
     throw withFile(error, name, "read");
   }
 }
 
-/** Loads a file unless the store has done so, and records each step for a successor and for `save`. */
+/** For a store that has had its load with `once`. */
+function ignore(store: Store, path: string): LoadResult {
+  using mark = Mark.ofPath(store, path);
+  try {
+    if (mark.fingerprint !== 0n && mark.mismatchAt(path) !== undefined)
+      warnOnce(
+        `${path} was not loaded: it has been replaced, but the store "${store.name}" still exists. To restore a backup, ` +
+          "destroy the store first, or load the file with the option replace. The next save keeps it under another name.",
+      );
+  } catch {
+    // The store does not need the file, so it need not be readable.
+  }
+  return { ...NOTHING };
+}
+
+/** Loads a file, with `once` unless the store has done so, and records each step for a successor and for `save`. */
 async function loadMarked(store: Store, path: string, settings: LoadSettings): Promise<LoadResult> {
   using _ = await takeTurn(store, settings.signal);
   using mark = Mark.ofPath(store, path);
-  if (mark.state === LoadState.DONE) return { ...NOTHING };
+  if (mark.state === LoadState.DONE && settings.once) return { ...NOTHING };
   mark.state = LoadState.BEGUN;
   using own = settings.opened === undefined ? SnapshotFile.open(path) : undefined;
   const file = settings.opened ?? own;
   let result = { ...NOTHING };
+  const { origin, generation = 0 } = file?.header() ?? {};
   // A file that this very store has saved holds nothing but old data.
-  if (file !== undefined && !(settings.once && (await file.header())?.origin === inspectorOf(store).id)) {
+  if (settings.once && origin === inspectorOf(store).id) mark.noteSaved(generation, 0);
+  else if (file !== undefined) {
     const { digest } = await file
       .verify(() => checkRunning(store, settings))
       .catch(error => {
@@ -112,6 +132,7 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
     // Without `onObject`, the caller cannot remove objects that the mark counts as loaded.
     result = await loadVerified(store, file, { ...settings, onObject: undefined }, digest);
   }
+  mark.noteLoaded(file);
   mark.state = LoadState.DONE;
   return result;
 }
@@ -123,14 +144,14 @@ async function loadVerified(
   digest?: string,
 ): Promise<LoadResult> {
   const { once = false, replace = false, isVerbatim } = settings;
-  const { cacheState, records } = await file.verify(() => checkRunning(owner, settings));
+  const { cacheState, pinned } = await file.verify(() => checkRunning(owner, settings));
   const saved = await file.read();
   const isCache = cacheNameOf(owner.name) !== undefined;
   if (!isVerbatim && isCache !== (cacheNameOf(saved.header.store) !== undefined))
     throw new SaveFileError(`the file holds "${saved.header.store}", which is ${isCache ? "not " : ""}a cache`);
-  makeRoom(owner, saved.header, file.bytes, records);
+  makeRoom(owner, saved.header, file.bytes, pinned.total);
   using entries = isCache && !isVerbatim ? new SavedEntries(owner, cacheState, { once, replace }) : undefined;
-  return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries }, digest);
+  return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries, pinned }, digest);
 }
 
 /** Also loads from a pipe, which cannot be verified in advance. With `digest`, it is resumable, and needs `takeTurn`. */
@@ -138,23 +159,25 @@ export async function loadRecords(
   owner: Store,
   saved: SavedStore,
   totalBytes: number,
-  settings: LoadSettings & Pick<ObjectSettings, "converter">,
+  settings: LoadSettings & Pick<RecordSettings, "converter" | "pinned">,
   digest?: string,
 ): Promise<LoadResult> {
-  const { replace = false, isVerbatim, signal, onProgress, onObject, converter } = settings;
+  const { once, replace = false, isVerbatim, signal, onProgress, onObject, converter, pinned } = settings;
   checkRunning(owner, settings);
   using store = messagesOf(owner);
   using mark = digest === undefined ? undefined : Mark.ofContents(store, digest);
-  if (mark?.state === LoadState.DONE) return { ...NOTHING };
-  using restorer = new StructureLoader(store, saved.header, signal);
-  const report = (objects: number) => onProgress?.({ objects, bytes: saved.position, totalBytes });
+  const isRepeated = mark?.state === LoadState.DONE;
+  if (isRepeated && once) return { ...NOTHING };
+  using restorer = new StructureLoader(store, saved.header, signal, replace);
+  const report = (objects: number) => onProgress?.({ objects, bytes: saved.progress, totalBytes });
   const objects = await saved.load(store, replace, {
     keepsExisting: !replace && !isVerbatim,
     signal,
     onObject,
     converter,
     restorer,
-    completed: mark?.completed,
+    pinned,
+    completed: isRepeated || replace ? 0 : mark?.completed,
     onCompleted(records) {
       // Closing the store releases the lock of `takeTurn`, so another loader may be using the mark.
       if (owner.closed) checkRunning(owner, settings);

@@ -2,17 +2,18 @@
 
 import { basename } from "node:path";
 import { xxHash64 } from "../runtime/hash.ts";
-import { structuresOf } from "../store/access.ts";
+import { inspectorOf, structuresOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
+import { SnapshotFile } from "./file.ts";
 
 export const LoadState = {
   NONE: 0,
   /** A load is running, or it failed and left the store incomplete. */
   BEGUN: 1,
   DONE: 2,
-  /** The file is damaged, so a save may replace it. */
+  /** The file is damaged, so a save may set it aside. */
   REFUSED: 3,
 } as const;
 
@@ -24,6 +25,10 @@ const COMPLETED = 2;
 /** Indexes of 64-bit words. */
 const SAVE = 2;
 const JOURNAL = 3;
+/** The mark of a path has other uses for the last three. */
+const GENERATION = 2;
+const FINGERPRINT = 2;
+const SAVED_AT = 6;
 const BYTES = 40;
 
 const LOCK_NAME = "plasmid load";
@@ -72,6 +77,43 @@ export class Mark implements Disposable {
 
   set completed(records: number) {
     Atomics.store(this.#words, COMPLETED, records);
+  }
+
+  /** The generation of the last file that the store has saved to the path. */
+  get generation(): number {
+    return Atomics.load(this.#words, GENERATION);
+  }
+
+  /** Call it once the store's own file is at the path. `startMs` is the Unix time at which its save began. */
+  noteSaved(generation: number, startMs: number): void {
+    // A race can only leave a lower generation, which makes `mismatchAt` less strict until the next save.
+    if (generation > this.generation) Atomics.store(this.#words, GENERATION, generation);
+    Atomics.store(this.#words, SAVED_AT, startMs / 1000);
+    this.noteLoaded();
+  }
+
+  /** Without a file, forgets the one that was loaded. */
+  noteLoaded(file?: SnapshotFile): void {
+    Atomics.store(new BigUint64Array(this.#structure.buffer), FINGERPRINT, file?.fingerprint() ?? 1n);
+  }
+
+  /** Of the file that was loaded, until the next save. It is 0 if only release 0.4 has used the mark. */
+  get fingerprint(): bigint {
+    return Atomics.load(new BigUint64Array(this.#structure.buffer), FINGERPRINT);
+  }
+
+  /** Returns the fingerprint of the file at the path, unless the store has loaded it, or it is the store's latest save. */
+  mismatchAt(path: string): bigint | undefined {
+    // Read the mark first, because a save changes it after the file.
+    const [loaded, latest, latestAt] = [this.fingerprint, this.generation, 1000 * Atomics.load(this.#words, SAVED_AT)];
+    using file = SnapshotFile.open(path);
+    if (file === undefined) return undefined;
+    const { origin, generation } = file.header() ?? {};
+    // Release 0.4 may share the store, and writes no generation.
+    const isLatest = generation === undefined ? file.savedAt() > latestAt : generation >= latest;
+    if (origin === inspectorOf(this.#store).id && isLatest) return undefined;
+    const fingerprint = file.fingerprint();
+    return fingerprint === loaded ? undefined : fingerprint;
   }
 
   /** Records the id of the first save that is loaded. Returns whether that is `save`. */

@@ -1,23 +1,31 @@
-import { mkdirSync, statSync } from "node:fs";
+import { copyFileSync, existsSync, linkSync, mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { warnOnce } from "../base/arguments.ts";
 import type { Cache } from "../cache/cache.ts";
 import { saveCacheState } from "../cache/saved-state.ts";
+import { xxHash64 } from "../runtime/hash.ts";
+import { unixMs } from "../runtime/process.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "../transfer/bytes.ts";
 import { canonicalPath, replaceFile } from "../transfer/replace-file.ts";
 import { type SaveResult, saveStore } from "../transfer/save.ts";
-import { SaveFileError } from "../transfer/save-format.ts";
+import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
 import { SnapshotFile, withFile } from "./file.ts";
-import { LoadState, stateOf, takeTurn } from "./marks.ts";
+import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { STRUCTURES } from "./structures.ts";
+
+const LISTED_NAMES = 10;
 
 /**
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
  * the store meanwhile, and may save to the same file. The file is replaced atomically, and is on the disk when the promise
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
+ *
+ * A previous file that may have data which the store lacks, such as a backup that was never loaded, is kept under another
+ * name, with a warning. So is the last one before a save with `missing`.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;
@@ -34,7 +42,13 @@ export async function save<T>(
   options?: SnapshotOptions,
 ): Promise<SaveResult> {
   const { store, path } = checkArguments(source as Store, file, options, SAVE_OPTION_NAMES);
-  return await saveFile(store, path, { signal: options?.signal, onProgress: options?.onProgress, isPrivate: true });
+  const saved = await saveFile(store, path, {
+    signal: options?.signal,
+    onProgress: options?.onProgress,
+    isPrivate: true,
+  });
+  if (saved.missing !== undefined) warnOnce(missingText(store, saved.missing));
+  return saved;
 }
 
 export interface SaveSettings extends SnapshotOptions {
@@ -51,14 +65,32 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
     if (isPrivate) mkdirSync(dirname(path), { recursive: true });
     if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
       throw new SaveFileError(`${file} cannot be replaced, because it is not a regular file`);
+    const { id } = inspectorOf(owner);
+    const startMs = unixMs();
+    using marks = new DisposableStack();
     let state: LoadState;
+    let mark: Mark | undefined;
+    let generation = 0;
     const write = async (writer: ByteWriter) => {
       state = await awaitLoad(owner, path, signal);
-      return await writeSnapshot(owner, writer, settings, state !== LoadState.NONE);
+      if (state !== LoadState.NONE) mark ??= marks.use(Mark.ofPath(owner, path));
+      // Other processes may know the file by another path, which has its own mark.
+      const previous = headerAt(path);
+      generation = 1 + Math.max(mark?.generation ?? 0, previous?.origin === id ? (previous.generation ?? 0) : 0);
+      return await writeSnapshot(owner, writer, settings, { generation, ...(mark && { once: true }) });
     };
-    // A load that begins during the save adds objects that the save has missed.
-    const isCurrent = () => stateOf(owner, path) === state;
-    return await replaceFile(path, write, { signal, isCurrent, isSynced: true, mode: isPrivate ? 0o600 : undefined });
+    const beforeRename = ({ missing }: SaveResult) => {
+      // A load that begins during the save adds objects that the save has missed.
+      if (stateOf(owner, path) !== state) return false;
+      const other = mark?.mismatchAt(path);
+      if (other !== undefined) keep(path, other, `the store "${owner.name}" has not loaded it`);
+      else if (missing) keep(path, xxHash64(`${id} ${missing.toSorted()}`), `the new one lacks ${listed(missing)}`);
+      return true;
+    };
+    const mode = isPrivate ? 0o600 : undefined;
+    const saved = await replaceFile(path, write, { signal, beforeRename, isSynced: true, mode });
+    if (!owner.closed) mark?.noteSaved(generation, startMs);
+    return saved;
   } catch (error) {
     checkRunning(owner, settings);
     throw withFile(error, file, "written");
@@ -69,14 +101,14 @@ export async function writeSnapshot(
   owner: Store,
   to: ByteWriter,
   settings: SaveSettings,
-  once = false,
+  header?: Pick<StoreHeader, "once" | "generation">,
 ): Promise<SaveResult> {
   const { format, onProgress } = settings;
   using store = messagesOf(owner);
   const { used, diskBytes } = store.stats();
   const saved = await saveStore(store, to, {
     format,
-    once,
+    header,
     structures: format === undefined ? STRUCTURES : undefined,
     cacheState: () => saveCacheState(store),
     onPause(objects) {
@@ -85,7 +117,37 @@ export async function writeSnapshot(
     },
   });
   onProgress?.({ objects: saved.objects, bytes: saved.bytes, totalBytes: saved.bytes });
+  if (saved.incomplete !== undefined)
+    warnOnce(`In the snapshot of "${owner.name}", refs without a value became dead in ${listed(saved.incomplete)}.`);
   return saved;
+}
+
+export function missingText({ name }: Store, missing: readonly string[]): string {
+  return `The snapshot of "${name}" lacks ${listed(missing)}, because data was freed or lost. Put it again, or free it.`;
+}
+
+function listed(names: readonly string[]): string {
+  const shown = names.slice(0, LISTED_NAMES).map(name => JSON.stringify(name));
+  return shown.join(", ") + (names.length > shown.length ? " and more" : "");
+}
+
+/** Gives the file at `path` a second name, which it keeps when it is replaced. Does so only once for each `id`. */
+function keep(path: string, id: bigint, reason: string): void {
+  const kept = `${path}.${id.toString(16)}.kept`;
+  try {
+    linkSync(path, kept);
+  } catch (error) {
+    if (["EEXIST", "ENOENT"].includes((error as NodeJS.ErrnoException).code!)) return;
+    // Not all file systems have links, and Linux refuses one to another user's file.
+    if (existsSync(kept)) return;
+    copyFileSync(path, kept);
+  }
+  process.emitWarning(`The previous ${path} was kept as ${kept}, because ${reason}.`, "PlasmidWarning");
+}
+
+function headerAt(path: string): StoreHeader | undefined {
+  using file = SnapshotFile.open(path);
+  return file?.header();
 }
 
 /** Waits for a running load of the file. @throws SaveFileError if the store lacks what the file holds */
@@ -101,8 +163,7 @@ async function awaitLoad(store: Store, path: string, signal: AbortSignal | undef
     if (state === LoadState.BEGUN)
       throw refuse(`its load into the store "${store.name}" did not finish`, "which resumes that load");
     if (state !== LoadState.NONE) return state;
-    using file = SnapshotFile.open(path);
-    const header = await file?.header();
+    const header = headerAt(path);
     if (stateOf(store, path) !== state) continue;
     if (!header?.once || header.store !== store.name || header.origin === inspectorOf(store).id) return state;
     throw refuse(`it holds an earlier life of the store "${store.name}", and has not been loaded`, "or remove it");

@@ -1,7 +1,7 @@
 import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
-import { COUNTER_LAYOUT, counterValueOf } from "../sync/counter.ts";
+import { COUNTER_LAYOUT, Counter, counterValueOf } from "../sync/counter.ts";
 import type { Restorer, StoreHeader, StructureCounts, StructureRecord, Structures } from "../transfer/save-format.ts";
 import { ChannelLoader } from "./load-channel.ts";
 import { Mark, takeTurn } from "./marks.ts";
@@ -13,11 +13,11 @@ const LOCK_NAME = "plasmid load channels and counters";
 
 /** The records of channels and counters. */
 export const STRUCTURES: Structures = {
-  *records(store) {
+  records(store) {
     const save = Number(crypto.getRandomValues(new BigUint64Array(1))[0]! >> 12n) + 1;
-    // Counters come last, so they include the finished jobs that the file lacks, and the ids of the jobs that it has.
-    yield* channelRecords(store, save);
-    yield* counterRecords(store, save);
+    // Channels come first, so the file has each job's inputs, and the results of each job that it lacks. Counters come
+    // last, so they include the ids of all objects and messages in the file.
+    return { before: channelRecords(store, save), after: counterRecords(store, save) };
   },
   count: countRecord,
 };
@@ -30,21 +30,26 @@ function countRecord(fields: Record<string, unknown>, counts: StructureCounts): 
 
 /**
  * Adds a file's messages and counts to what the store has, and does so once, however often the file is loaded. Two files of
- * one store overlap, as do a store and its own file. So all but the first restore only the structures that are missing.
+ * one store overlap, as do a store and its own file. So all but the first restore only the structures that are missing,
+ * and raise the counters that are behind the file's objects.
  */
 export class StructureLoader implements Restorer, Disposable {
   /** What has been restored so far. */
   readonly counts: StructureCounts = {};
   readonly #store: Store;
-  readonly #origin: string;
+  readonly #header: StoreHeader;
+  readonly #replace: boolean;
   readonly #signal: AbortSignal | undefined;
   readonly #held = new DisposableStack();
   #mark: Mark | undefined;
+  #isFirstFile = false;
+  #raisesCounters = false;
   #channel: ChannelLoader | undefined;
 
-  constructor(store: Store, { origin = "" }: StoreHeader, signal?: AbortSignal) {
+  constructor(store: Store, header: StoreHeader, signal?: AbortSignal, replace = false) {
     this.#store = store;
-    this.#origin = origin;
+    this.#header = header;
+    this.#replace = replace;
     this.#signal = signal;
   }
 
@@ -62,19 +67,30 @@ export class StructureLoader implements Restorer, Disposable {
   async #restore({ fields, objects }: StructureRecord, number: number): Promise<boolean> {
     const store = this.#store;
     const record = fields as unknown as CounterRecord | ChannelRecord;
-    if (this.#mark === undefined) {
-      this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
-      this.#mark = this.#held.use(Mark.ofOrigin(store, this.#origin));
+    this.#mark ??= await this.#begin(record.save);
+    if (record.type === "counter") {
+      const isAdded = this.#isFirstFile && addCounter(store, record, number, this.#mark.journal);
+      return isAdded || createCounter(store, record) || (this.#raisesCounters && raiseCounter(store, record));
     }
-    const isFirstFile = this.#origin !== inspectorOf(store).id && this.#mark.isFirstSave(record.save);
-    if (record.type === "counter")
-      return (isFirstFile && addCounter(store, record, number, this.#mark.journal)) || createCounter(store, record);
     if (this.#channel?.name !== record.name) {
       this.#channel?.[Symbol.dispose]();
       this.#channel = undefined;
-      this.#channel = new ChannelLoader(store, record, !isFirstFile, this.#signal);
+      this.#channel = new ChannelLoader(store, record, !this.#isFirstFile, this.#signal);
     }
     return await this.#channel.load(record, objects?.[0]);
+  }
+
+  async #begin(save: number): Promise<Mark> {
+    const store = this.#store;
+    const { origin = "", store: name } = this.#header;
+    this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
+    const mark = this.#held.use(Mark.ofOrigin(store, origin));
+    const isOwn = origin === inspectorOf(store).id;
+    // A backup from an earlier life has another origin, but the store has inherited its counts and messages.
+    using lives = isOwn ? undefined : Mark.ofOrigin(store, `store ${name}`);
+    this.#isFirstFile = lives !== undefined && (lives.isFirstSave(save) || !this.#replace) && mark.isFirstSave(save);
+    this.#raisesCounters = this.#replace || !(isOwn || this.#isFirstFile);
+    return mark;
   }
 }
 
@@ -116,6 +132,14 @@ function seemsAdded(cell: BigInt64Array, before: bigint, added: bigint): boolean
   const value = Atomics.load(cell, 0);
   const distanceTo = (other: bigint) => BigInt.asIntN(64, value - other) ** 2n;
   return distanceTo(before + added) <= distanceTo(before);
+}
+
+/** Returns false if the counter has the saved value or a greater one. */
+function raiseCounter(store: Store, { name, value }: CounterRecord): boolean {
+  const counter = new Counter(store, name);
+  for (let seen = counter.value; seen < BigInt(value); seen = counter.value)
+    if (counter.compareAndSet(seen, BigInt(value))) return true;
+  return false;
 }
 
 /** Creates the counter with its saved value. Returns false if it exists. */

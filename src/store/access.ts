@@ -101,7 +101,7 @@ export interface Attachment {
   readonly gc: Pick<Governor, "mode" | "onRequest">;
   readonly waits: Pick<WaitQueue, "poll" | "pollingOption" | "usesPoller">;
   readonly pendingReads: Pick<PendingReads, "beforeBlocking">;
-  readonly spilled: Pick<SpilledObjects, "copyWhenFull">;
+  readonly spilled: Pick<SpilledObjects, "copyWhenFull" | "readsFromDisk">;
   clusterNames: ClusterNames | undefined;
   staysOpen: boolean;
 }

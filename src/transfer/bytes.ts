@@ -29,6 +29,12 @@ export class ByteReader {
     this.#offset = offset;
   }
 
+  /** Needs a reader that was created with `offset` 0. */
+  seek(position: number): void {
+    this.#taken = this.#buffered.length;
+    this.position = this.#offset = position;
+  }
+
   /** Returns the next `bytes` bytes if that needs no waiting. Later reads don't overwrite them. */
   tryTake(bytes: number): Uint8Array | undefined {
     const start = this.#taken;

@@ -3,6 +3,7 @@ import type { Store } from "../store/store.ts";
 import type { ByteReader } from "./bytes.ts";
 import { ObjectLoader, type ObjectSettings } from "./load-objects.ts";
 import { Pace } from "./pace.ts";
+import { isPinned, PinnedRecords } from "./pinned-records.ts";
 import { RecordReader } from "./read-records.ts";
 import {
   messageBytes,
@@ -18,7 +19,9 @@ import {
 export interface LoadSettings extends ObjectSettings {
   /** Without it, counters and channels are left out. */
   restorer?: Restorer;
-  /** The number of records that earlier loaders have completed. */
+  /** The result of `verify`. Without it, all records are loaded in the order of the file. */
+  pinned?: PinnedRecords | undefined;
+  /** How far earlier loaders have come. The records of a second pass are numbered on from those of the first. */
   completed?: number;
   /** Called with each later value for `completed`. */
   onCompleted?: (records: number) => void;
@@ -26,19 +29,24 @@ export interface LoadSettings extends ObjectSettings {
   onPause?: (objects: number) => void;
 }
 
-/** One pass over a saved file: either `verify` or `load`. */
+/** A saved file that is read once: by either `verify` or `load`. */
 export class SavedStore {
   readonly #records: RecordReader;
+  /** The position after the first header. */
+  readonly #start: number;
   readonly header: StoreHeader;
   /** `EndHeader.cache`, after the pass. */
   cacheState: unknown;
   /** The number of objects and structure records that `load` left out. */
   skipped = 0;
   #objects = 0;
+  #passes = 1;
+  #earlierBytes = 0;
 
   private constructor(records: RecordReader, header: StoreHeader) {
     this.#records = records;
     this.header = header;
+    this.#start = records.position;
   }
 
   /** Reads the file header. If the format is wrong, `explain` may name the actual one. @throws SaveFileError */
@@ -53,23 +61,26 @@ export class SavedStore {
     return new SavedStore(records, header);
   }
 
-  /** The bytes read so far. */
-  get position(): number {
-    return this.#records.position;
+  /** The bytes read so far, divided by the number of passes. */
+  get progress(): number {
+    return Math.floor((this.#earlierBytes + this.#records.position) / this.#passes);
   }
 
   /** Identifies the file's contents, after the pass. */
   get digest(): string {
-    return `${this.#records.digest.toString(16)}-${this.position}`;
+    return `${this.#records.digest.toString(16)}-${this.#records.position}`;
   }
 
   /** Checks all records without loading any. `check` gets each header. @throws SaveFileError */
-  async verify(check: (header: ObjectHeader | StructureHeader) => void, onPause: () => void): Promise<void> {
+  async verify(check: (header: ObjectHeader | StructureHeader) => void, onPause: () => void): Promise<PinnedRecords> {
     const pace = new Pace(onPause);
+    const pinned = new PinnedRecords();
     await this.#each(pace, async header => {
       if ("inband" in header) await this.#records.skipToEnd(messageBytes(header), pace);
       check(header);
+      pinned.add(header, this.#objects);
     });
+    return pinned;
   }
 
   /**
@@ -79,7 +90,7 @@ export class SavedStore {
    * @throws SaveFileError, and the errors of `Store.put`
    */
   async load(store: Store, replace: boolean, settings: LoadSettings = {}): Promise<number> {
-    const { completed = 0, onCompleted, onPause, restorer } = settings;
+    const { completed = 0, onCompleted, onPause, restorer, pinned } = settings;
     let loaded = 0;
     const pace = new Pace(() => onPause?.(loaded));
     using objects = new ObjectLoader(store, this.#records, pace, replace, settings);
@@ -88,16 +99,31 @@ export class SavedStore {
       if (!(refs && (await restorer?.restore({ fields: header.structure, objects: refs }, number)))) this.skipped++;
       objects.endContainer(header);
     };
-    await this.#each(pace, async (header, number) => {
-      const isCompleted = number <= completed;
-      if ("structure" in header) {
-        if (!isCompleted) await restore(header, number);
-      } else if (isCompleted) await objects.recall(header, this.#objects);
-      else if (await objects.load(header, this.#objects)) loaded++;
-      else this.skipped++;
-      // Objects that wait for their container don't outlive this process, so a successor must load them again.
-      if (!isCompleted && !objects.awaitsContainer) onCompleted?.(number);
-    });
+    if (pinned !== undefined && pinned.count > 0 && pinned.count < pinned.total) this.#passes = 2;
+    for (let pass = 0; pass < this.#passes; pass++) {
+      this.#earlierBytes = pass * this.#records.position;
+      if (pass > 0) this.#records.seek(this.#start);
+      this.#objects = 0;
+      await this.#each(pace, async (header, number) => {
+        const step = number + pass * (pinned?.total ?? 0);
+        const isCompleted = step <= completed;
+        const isKept = isPinned(header) || (pinned?.has(this.#objects) ?? "isContained" in header);
+        objects.isOptional = !isKept || settings.converter !== undefined;
+        if (this.#passes > 1 && isKept !== (pass === 0)) {
+          if ("inband" in header) await this.#records.skipToEnd(messageBytes(header), pace);
+          objects.endContainer(header);
+        } else if ("structure" in header) {
+          if (!isCompleted) await restore(header, number);
+        } else if (isCompleted) await objects.recall(header, this.#objects);
+        else {
+          const isLoaded = await objects.load(header, this.#objects);
+          if (isLoaded) loaded++;
+          else if (isLoaded === false) this.skipped++;
+        }
+        // Objects that wait for their container don't outlive this process, so a successor must load them again.
+        if (!isCompleted && !objects.awaitsContainer) onCompleted?.(step);
+      });
+    }
     return loaded;
   }
 

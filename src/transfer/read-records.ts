@@ -24,6 +24,11 @@ export class RecordReader {
     return this.#from.position;
   }
 
+  /** Continues at the record at this position of a regular file. */
+  seek(position: number): void {
+    this.#from.seek(position);
+  }
+
   async header(): Promise<Header> {
     this.at = this.#from.position;
     this.#sum = 0;

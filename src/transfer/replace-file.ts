@@ -6,10 +6,10 @@
  */
 
 import {
+  chmodSync,
   closeSync,
-  fchmodSync,
+  constants,
   fsync,
-  futimesSync,
   openSync,
   readdirSync,
   readlinkSync,
@@ -17,8 +17,8 @@ import {
   renameSync,
   rmSync,
   statSync,
+  utimesSync,
 } from "node:fs";
-import { open } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { ownPidNamespace } from "../base/procfs.ts";
@@ -29,7 +29,7 @@ import { ByteWriter } from "./bytes.ts";
 /** A partial file that has not grown for this long is removed, even if its writer may be alive. */
 const ABANDONED_MS = 60_000;
 
-export interface ReplaceSettings {
+export interface ReplaceSettings<T> {
   /** Aborting it removes the partial file at once, so that the process can exit. */
   signal?: AbortSignal | undefined;
   /** The permissions if the file is new. */
@@ -37,7 +37,7 @@ export interface ReplaceSettings {
   /** Whether to wait until the file is on the disk. */
   isSynced?: boolean;
   /** Called right before the rename. If it returns false, the file is written again. */
-  isCurrent?: () => boolean;
+  beforeRename?: (result: T) => boolean;
 }
 
 /** Resolves symbolic links, also in a path that does not exist yet. */
@@ -57,7 +57,7 @@ export function canonicalPath(path: string): string {
 export async function replaceFile<T>(
   file: string,
   write: (writer: ByteWriter) => Promise<T>,
-  settings: ReplaceSettings,
+  settings: ReplaceSettings<T>,
 ): Promise<T> {
   const target = canonicalPath(file);
   for (;;) {
@@ -71,7 +71,7 @@ export async function replaceFile<T>(
 async function tryReplace<T>(
   target: string,
   write: (writer: ByteWriter) => Promise<T>,
-  { signal, mode, isSynced, isCurrent }: ReplaceSettings,
+  { signal, mode, isSynced, beforeRename }: ReplaceSettings<T>,
 ): Promise<{ result: T } | undefined> {
   const startMs = unixMs();
   const before = statSync(target, { throwIfNoEntry: false });
@@ -79,19 +79,23 @@ async function tryReplace<T>(
   const earlier = partialFiles(dirname(target), prefix);
   for (const path of earlier) if (isAbandoned(path)) remove(path);
   const partial = join(dirname(target), `${prefix}${ownPidNamespace()}-${process.pid}-${crypto.randomUUID()}.partial`);
-  const fd = openSync(partial, "wx", before?.mode ?? mode);
+  // The permission model of Node.js has no fsync, so there each write waits for the disk.
+  const syncsWrites = isSynced && process.permission !== undefined;
+  const { O_WRONLY, O_CREAT, O_EXCL, O_DSYNC } = constants;
+  const fd = openSync(partial, syncsWrites ? O_WRONLY | O_CREAT | O_EXCL | O_DSYNC : "wx", before?.mode ?? mode);
   const removeOwn = () => remove(partial);
   signal?.addEventListener("abort", removeOwn);
   try {
     const writer = new ByteWriter(fd);
     const result = await write(writer);
     await writer.flush();
-    if (before !== undefined) fchmodSync(fd, before.mode);
+    // Some file systems and sandboxes allow neither change.
+    if (before !== undefined) attempt(() => chmodSync(partial, before.mode));
     // The contents are at least as recent as this time.
-    futimesSync(fd, startMs / 1000, startMs / 1000);
-    if (isSynced) await promisify(fsync)(fd);
+    attempt(() => utimesSync(partial, startMs / 1000, startMs / 1000));
+    if (isSynced && !syncsWrites) await promisify(fsync)(fd);
     signal?.throwIfAborted();
-    if (isCurrent?.() === false) return undefined;
+    if (beforeRename?.(result) === false) return undefined;
     for (const path of earlier) remove(path);
     try {
       renameSync(partial, target);
@@ -132,10 +136,11 @@ function isRunning(pid: number): boolean {
 /** Makes a rename durable. Some systems cannot open or sync a directory. */
 async function syncDirectory(path: string): Promise<void> {
   try {
-    await using directory = await open(path, "r");
-    await directory.sync();
+    // Not a FileHandle, because the one that Yarn's Plug'n'Play substitutes can neither sync nor be disposed of.
+    const fd = openSync(path, "r");
+    await promisify(fsync)(fd).finally(() => closeSync(fd));
   } catch (error) {
-    if (!["EACCES", "EINVAL", "EISDIR", "ENOTSUP", "EPERM"].includes(codeOf(error)!)) throw error;
+    if (!["EACCES", "EINVAL", "EISDIR", "ENOTSUP", "EPERM", "ERR_ACCESS_DENIED"].includes(codeOf(error)!)) throw error;
   }
 }
 

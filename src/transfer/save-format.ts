@@ -9,7 +9,7 @@ import { isCount } from "../base/arguments.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { decode } from "../codec/index.ts";
 import type { StandardWriter } from "../codec/standard.ts";
-import type { ObjectRef } from "../object/ref.ts";
+import { deadCopyOf, type ObjectRef } from "../object/ref.ts";
 import type { Store } from "../store/store.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
@@ -23,6 +23,8 @@ export interface StoreHeader {
   origin?: string;
   /** Whether the saved store began by loading this path with `once`. Its successor must do the same before it saves. */
   once?: true;
+  /** Grows with each save of one store to one path, which shows a file that was put back from a backup. */
+  generation?: number;
   /** The store's spill settings, if objects were on disk. `bytes` is the size of all objects, in memory or on disk. */
   spill?: { directories: readonly string[]; limit: number; fileBytes: number; bytes: number };
 }
@@ -70,8 +72,11 @@ export interface StructureCounts {
 
 /** Produces the records for a save. `store` has been opened with `openMessages`. */
 export interface Structures {
-  /** Yields undefined during long stretches without a record. A record's objects are saved before the next is requested. */
-  records(store: Store): Iterable<StructureRecord | undefined>;
+  /**
+   * The records that come before the objects, and those after them. Both yield undefined during long stretches without a
+   * record. A record's objects are saved before the next is requested.
+   */
+  records(store: Store): Record<"before" | "after", Iterable<StructureRecord | undefined>>;
   /** Adds a record to `counts`. */
   count(fields: Record<string, unknown>, counts: StructureCounts): void;
 }
@@ -94,6 +99,21 @@ export type Header = StoreHeader | ObjectHeader | StructureHeader | EndHeader;
 /** The size of an object's message in the file. */
 export function messageBytes({ inband, buffers }: ObjectHeader): number {
   return buffers.reduce((sum, length) => sum + length, inband);
+}
+
+/** No message begins with this byte, so release 0.4 loads a dead ref as an object that cannot be decoded. */
+const DEAD_MARK = 0xc1;
+const DEAD_BYTES = 9;
+
+/** The message of the record that stands for the object of a dead ref. */
+export function deadMessageOf({ a, b }: ObjectRef): Uint8Array {
+  return Uint8Array.of(DEAD_MARK, ...wordOf(a), ...wordOf(b));
+}
+
+/** The reverse of `deadMessageOf`. Returns undefined for any other message. */
+export function deadRefIn(message: Uint8Array): ObjectRef | undefined {
+  if (message.length !== DEAD_BYTES || message[0] !== DEAD_MARK) return undefined;
+  return deadCopyOf({ a: readWord(message, 1), b: readWord(message, 5) });
 }
 
 /**
@@ -130,8 +150,8 @@ export function wordOf(value: number): Uint8Array {
   return Uint8Array.of(value, value >>> 8, value >>> 16, value >>> 24);
 }
 
-export function readWord(bytes: Uint8Array): number {
-  return (bytes[0]! | (bytes[1]! << 8) | (bytes[2]! << 16) | (bytes[3]! << 24)) >>> 0;
+export function readWord(bytes: Uint8Array, at = 0): number {
+  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }
 
 /** `format` is that of an object's message. */

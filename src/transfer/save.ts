@@ -1,5 +1,4 @@
 import { crc32 } from "node:zlib";
-import { FreedError, NotSealedError, ObjectLostError, ObjectNotFoundError } from "../base/errors.ts";
 import { StandardWriter } from "../codec/standard.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import { formatOf } from "../codec/wire/header.ts";
@@ -11,9 +10,10 @@ import { inspectorOf, refsOf, valuesOf } from "../store/access.ts";
 import type { ObjectInfo, ObjectRows } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import type { ByteWriter } from "./bytes.ts";
-import { type CopiedObject, ObjectCopier } from "./copy-objects.ts";
+import { type Containers, type CopiedObject, isLoss, isUnreadable, ObjectCopier } from "./copy-objects.ts";
 import { Pace, PIECE_BYTES } from "./pace.ts";
 import {
+  deadMessageOf,
   encodeHeader,
   type Header,
   type ObjectHeader,
@@ -28,21 +28,29 @@ import {
 /** Names are saved in batches of this size, each in the order of its slots. */
 const BATCH = 1024;
 
+const MAX_REPORTED_NAMES = 1000;
+
 /** What `save` has written. */
 export interface SaveResult extends StructureCounts {
   /** The number of objects. */
   objects: number;
   /** The size of the file. */
   bytes: number;
-  /** The number of objects left out: those that only a process holds, and those that contain a ref without a value. */
+  /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
   left: number;
+  /**
+   * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
+   * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
+   */
+  missing?: string[];
+  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object or a lost one. */
+  incomplete?: string[];
 }
 
 export interface SaveSettings {
   /** Messages of a later format are converted. */
   format?: number | undefined;
-  /** See `StoreHeader.once`. */
-  once?: boolean;
+  header?: Pick<StoreHeader, "once" | "generation">;
   structures?: Structures | undefined;
   /** Called after the last object. Returns `EndHeader.cache`. */
   cacheState?: () => unknown;
@@ -62,16 +70,27 @@ interface Root {
 export async function saveStore(store: Store, to: ByteWriter, settings: SaveSettings = {}): Promise<SaveResult> {
   const saver = new Saver(store, to, settings);
   await to.write(START);
-  await saver.record({ ...headerOf(store), ...(settings.once && { once: true }) });
+  await saver.record({ ...headerOf(store), ...settings.header });
   const { left, hasUnnamedRoots } = await saver.survey();
-  // Channels come first: the file then has each job's inputs, and the results of each job that it lacks.
-  const counts = settings.structures && (await saver.saveStructures(settings.structures));
+  const { before = [], after = [] } = settings.structures?.records(store) ?? {};
+  const counts: StructureCounts = {};
+  const count = ({ fields }: StructureRecord) => settings.structures!.count(fields, counts);
+  await saver.saveStructures(before, count);
   await saver.saveNamed();
   if (hasUnnamedRoots) await saver.saveUnnamed();
+  await saver.saveStructures(after, count);
   const cache = settings.cacheState?.();
   await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
   await to.flush();
-  return { objects: saver.count, bytes: to.position, left: left + saver.incomplete, ...counts };
+  const { missing, incomplete } = saver;
+  return {
+    objects: saver.count - saver.deadRefs,
+    bytes: to.position,
+    left: left + missing.size,
+    ...counts,
+    ...(missing.size > 0 && { missing: [...missing] }),
+    ...(incomplete.size > 0 && { incomplete: [...incomplete] }),
+  };
 }
 
 function headerOf(store: Store): StoreHeader {
@@ -82,9 +101,11 @@ function headerOf(store: Store): StoreHeader {
 }
 
 class Saver {
+  /** The number of object records, and of those among them that stand for dead refs. */
   count = 0;
-  /** The number of roots that were left out because something that they contain is missing. */
-  incomplete = 0;
+  deadRefs = 0;
+  readonly missing = new Set<string>();
+  readonly incomplete = new Set<string>();
   readonly #store: Store;
   readonly #to: ByteWriter;
   readonly #format: number;
@@ -100,12 +121,18 @@ class Saver {
     this.#store = store;
     this.#to = to;
     this.#format = format;
-    this.#pace = new Pace(() => onPause?.(this.count));
+    this.#pace = new Pace(() => onPause?.(this.count - this.deadRefs));
     this.#copier = new ObjectCopier(
       store,
       { format, sharesParts: true },
-      object => this.#write(object),
-      ref => this.#bindings.has(idText(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
+      {
+        copy: object => this.#write(object),
+        dead: (ref, containers) => {
+          this.deadRefs++;
+          return this.#writeObject(sharingOf(containers), { inband: deadMessageOf(ref), buffers: [], references: [] });
+        },
+        isShared: ref => this.#bindings.has(idText(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
+      },
     );
   }
 
@@ -154,13 +181,14 @@ class Saver {
     }
   }
 
-  async saveStructures(structures: Structures): Promise<StructureCounts> {
-    const counts: StructureCounts = {};
-    for (const record of structures.records(this.#store)) {
-      if (record !== undefined && (await this.#saveStructure(record))) structures.count(record.fields, counts);
+  async saveStructures(
+    records: Iterable<StructureRecord | undefined>,
+    onSaved: (record: StructureRecord) => void,
+  ): Promise<void> {
+    for (const record of records) {
+      if (record !== undefined && (await this.#saveStructure(record))) onSaved(record);
       if (this.#pace.isDue()) await this.#pace.pause();
     }
-    return counts;
   }
 
   async record(header: Header, message?: EncodedValue): Promise<void> {
@@ -195,12 +223,13 @@ class Saver {
       while (root !== undefined) {
         if (contained !== undefined && contained.id !== idText(root.ref)) this.#bindings.delete(contained.id);
         root = (await this.#saveRoot(root)) ? undefined : this.#successorOf(name, root.ref);
+        if (root !== undefined) this.missing.delete(name);
       }
       if (this.#pace.isDue()) await this.#pace.pause();
     }
   }
 
-  /** Returns false if the object has been removed since it was listed, or contains one that was freed. */
+  /** Returns false if the object has been removed since it was listed, or cannot be read. */
   async #saveRoot({ ref, binding }: Root): Promise<boolean> {
     const id = this.#bindings.size > 0 ? idText(ref) : undefined;
     const isContained = id !== undefined && this.#bindings.has(id);
@@ -211,43 +240,46 @@ class Saver {
       await this.#writeObject(binding, small);
       return true;
     }
-    const held = refsOf(this.#store).tryHold(ref);
-    if (held === undefined) return false;
-    try {
-      if (isContained) await this.#copier.copy(held, true);
-      else await this.#copier.copy(held, false, object => this.#write(object, binding));
-      return true;
-    } catch (error) {
-      if (!isUnreadable(error)) throw error;
-      if (this.#store.contains(held)) this.incomplete++;
-      return false;
-    } finally {
-      held[Symbol.dispose]();
-    }
+    const copyRoot = isContained ? undefined : (object: CopiedObject<number>) => this.#write(object, binding);
+    return (await this.#copy(ref, binding.name ?? String(ref), copyRoot)) !== undefined;
   }
 
   async #saveStructure({ fields, objects = [] }: StructureRecord): Promise<boolean> {
     const contains: number[] = [];
-    try {
-      for (const ref of objects) contains.push(await this.#copier.copy(ref, true));
-    } catch (error) {
-      if (isUnreadable(error)) return false;
-      throw error;
+    for (const ref of objects) {
+      const number = await this.#copy(ref, `${fields.type} ${fields.name}`);
+      if (number === undefined) return false;
+      contains.push(number);
     }
     await this.record({ structure: fields, ...(contains.length > 0 && { contains }) });
     return true;
   }
 
-  #write({ ref, message, contained, containers }: CopiedObject<number>, own?: Binding): Promise<number> {
+  /** Returns the number of an object's record, unless it is left out. Without `copyRoot`, others may contain it. */
+  async #copy(
+    ref: ObjectRef,
+    label: string,
+    copyRoot?: (object: CopiedObject<number>) => Promise<number>,
+  ): Promise<number | undefined> {
+    using held = refsOf(this.#store).tryHold(ref);
+    if (held === undefined) return undefined;
+    try {
+      const { key, loss } = await this.#copier.copy(held, copyRoot === undefined, copyRoot);
+      if (loss !== undefined && this.incomplete.size < MAX_REPORTED_NAMES) this.incomplete.add(label);
+      return key;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      if (isLoss(this.#store, held, error) && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(label);
+      return undefined;
+    }
+  }
+
+  #write({ ref, message, contained, containers, loss }: CopiedObject<number>, own?: Binding): Promise<number> {
     const binding = own ?? this.#bindings.get(idText(ref));
     const named = binding?.name === undefined ? undefined : this.#containedByName.get(binding.name);
     if (named !== undefined) named.isWritten = true;
-    const header = {
-      ...binding,
-      ...(containers !== "none" && { isContained: true as const }),
-      ...(containers === "one" && { sole: true as const }),
-      ...(contained.length > 0 && { contains: contained }),
-    };
+    if (named && loss && this.incomplete.size < MAX_REPORTED_NAMES) this.incomplete.add(binding!.name!);
+    const header = { ...binding, ...sharingOf(containers), ...(contained.length > 0 && { contains: contained }) };
     return this.#writeObject(header, message);
   }
 
@@ -310,9 +342,8 @@ function isReadable(state: string | undefined): boolean {
   return state === "sealed" || state === "spilled";
 }
 
-function isUnreadable(error: unknown): boolean {
-  // A contained object is not sealed if it is a task's pending result, or on another node.
-  return [FreedError, ObjectLostError, ObjectNotFoundError, NotSealedError].some(Class => error instanceof Class);
+function sharingOf(containers: Containers): Pick<ObjectHeader, "isContained" | "sole"> {
+  return containers === "none" ? {} : { isContained: true, ...(containers === "one" && { sole: true }) };
 }
 
 /** Empty objects don't count: each thread that uses shared structures has an empty draft as its session. */

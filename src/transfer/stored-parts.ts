@@ -4,7 +4,7 @@ import { envelopeOf } from "../codec/wire/envelope.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
 import type { EncodedValue } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { inspectorOf } from "../store/access.ts";
+import { attachmentOf, inspectorOf } from "../store/access.ts";
 import type { Lease } from "../store/read/lease.ts";
 import type { Store } from "../store/store.ts";
 import { PART_FETCH_TIMEOUT_MS } from "../store/timeouts.ts";
@@ -31,7 +31,8 @@ export async function withParts<R>(
   try {
     for (const [index, ref] of partRefsOf(message)) {
       // A lease would block while it reads from disk, and can't wait for another node.
-      if (inspectorOf(store).objectInfo(ref)?.state !== "sealed")
+      const state = inspectorOf(store).objectInfo(ref)?.state;
+      if (state !== "sealed" && !(state === "spilled" && attachmentOf(store).spilled.readsFromDisk))
         await store.get(ref, { timeoutMs: PART_FETCH_TIMEOUT_MS });
       leases.set(index, store.lease(ref));
     }

@@ -1,5 +1,5 @@
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
-import { ObjectRef } from "../../object/ref.ts";
+import { deadCopyOf, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf } from "../../store/access.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
@@ -57,14 +57,18 @@ export const cp = command("cp", {
         if (info?.structure !== undefined)
           throw new Failure(`${objectLabel(info)} belongs to its store, and cannot be copied`);
         const newName = as ?? (typeof object === "string" ? object : info?.name);
-        const copier = new ObjectCopier<ObjectRef>(from, PLAIN, ({ ref: copied, message, contained }) => {
-          const isRoot = copied.equals(ref);
-          const { inband, buffers } = message;
-          bytes += buffers.reduce((sum, { byteLength }) => sum + byteLength, inband.byteLength);
-          const binding = isRoot ? { name: newName, replace, pin } : {};
-          return target.putAsync({ inband, buffers, references: contained }, binding);
+        const copier = new ObjectCopier<ObjectRef>(from, PLAIN, {
+          async copy({ ref: copied, message: { inband, buffers }, contained, loss }) {
+            // Unlike a save, a copy can be repeated once the missing object is there.
+            if (loss !== undefined) throw loss;
+            bytes += buffers.reduce((sum, { byteLength }) => sum + byteLength, inband.byteLength);
+            const binding = copied.equals(ref) ? { name: newName, replace, pin } : {};
+            return await target.putAsync({ inband, buffers, references: contained }, binding);
+          },
+          dead: deadCopyOf,
+          isShared: () => true,
         });
-        const copy = await copier.copy(ref, false);
+        const { key: copy } = await copier.copy(ref, false);
         // Remember the copy, so that Ctrl-C can remove it. Skip this with --replace: the old object cannot be restored.
         if (!replace) created.push(ObjectRef.parse(copy.toString()));
         if (options.json) printJson({ name: newName, ref: copy.toString() });

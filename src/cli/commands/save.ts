@@ -1,7 +1,8 @@
 import { printable } from "../../base/printable.ts";
 import { formatBytes } from "../../base/size-text.ts";
-import { saveFile, writeSnapshot } from "../../snapshot/save.ts";
+import { missingText, saveFile, writeSnapshot } from "../../snapshot/save.ts";
 import { openMessages } from "../../store/store.ts";
+import { Failure } from "../shared/command.ts";
 import { isStream, writingFile } from "../shared/files.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { jsonText } from "../shared/output.ts";
@@ -21,7 +22,8 @@ export const saveCommand = storeCommand("save", {
     "Writes all named or pinned objects, the objects they contain, and all counters and channels to a file that " +
     "`plasmid load` can restore. Locks and rate limits are not saved. Objects reachable only through refs " +
     "in running processes are skipped, because they could not be found later. FILE is replaced atomically, and may " +
-    "be - for standard output. Clients may use the store during the save, so the file is not a point-in-time snapshot.",
+    "be - for standard output. Clients may use the store during the save, so the file is not a point-in-time snapshot. " +
+    "The exit code is 1 if a name or message had to be left out because its data is lost.",
   examples: ["plasmid save main main.save", "plasmid save main - | zstd > main.save.zst"],
 })
   .argument("[store]")
@@ -39,10 +41,11 @@ export const saveCommand = storeCommand("save", {
       return await writingFile(file, signal, writer => writeSnapshot(store, writer, settings));
     });
     // Print the summary to standard error, because standard output may be the saved file.
-    const { bytes, left } = saved;
-    const others = left === 0 ? "" : `, without ${left} that have no name`;
+    const { bytes, left, missing = [] } = saved;
+    const others = left === missing.length ? "" : `, without ${left - missing.length} that have no name`;
     const text = json
       ? jsonText(saved)
       : `${printable(name)}: ${contentsText(saved)} saved, ${formatBytes(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
+    if (missing.length > 0) throw new Failure(missingText(store, missing));
   });
