@@ -104,7 +104,9 @@ test(
     const random = randomFrom(seed);
     const store = freshStore();
     using messages = openMessages(store.name, { directory });
-    const whole = store.put(mapFrom(tablesOf(false).slice(0, 1)).without(["sku-1"]));
+    // Too many changes for a tail, so that the layer is a part too.
+    const added = Array.from({ length: 40 }, (_, i) => [100 + i, i] as const);
+    const whole = store.put(mapFrom(tablesOf(false).slice(0, 1)).without(["sku-1"]).with(added));
     const { inband, references } = messages.peek<EncodedValue>(String(whole))!;
     const others = [whole, store.put(7), store.put({ version: 2 })].map(ref => messages.parse(String(ref)));
     const { start } = envelopeOf(inband)!;
@@ -122,7 +124,7 @@ test(
       if (isRefused) failures++;
     }
     expect(failures).toBeGreaterThan(runs / 3);
-    expect(store.peek(whole)!.size).toBe(30);
+    expect(store.peek(whole)!.size).toBe(70);
   }),
   600_000,
 );

@@ -3,7 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { SharedMap } from "../../src/collections/index.ts";
 import type { Stack } from "../../src/collections/read/stack.ts";
 import { Table } from "../../src/collections/read/table.ts";
-import { mergeStart } from "../../src/collections/versions/merge.ts";
+import { mergeStart } from "../../src/collections/versions/merge-policy.ts";
 import type { Store } from "../../src/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { layersOf } from "./layers.ts";
@@ -17,9 +17,12 @@ const COUNT = 600;
 const storedBytes = (store: Store) => store.objects().reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** Returns the index from which to merge these layers above a base of 6,000 bytes and 600 entries. */
-function startOf(layerBytes: number[], { hiddenByEach = 0, min = 0 } = {}): number {
-  const base = { byteLength: 6000, items: { count: 600 } };
-  const layers = layerBytes.map(byteLength => ({ byteLength, removed: new Uint32Array(hiddenByEach) }));
+function startOf(layerBytes: number[], { hiddenByEach = 0, hidden = 0, min = 0, hasTail = false } = {}): number {
+  const base = { byteLength: 6000, items: { count: 600 }, removed: [], hidden: 0, isLayer: false };
+  const layers = layerBytes.map((byteLength, i) => {
+    const isSmallLayer = hasTail && i === layerBytes.length - 1;
+    return { byteLength, isSmallLayer, removed: new Uint32Array(hiddenByEach), hidden, isLayer: true };
+  });
   return mergeStart({ base, tables: [base, ...layers] } as unknown as Stack, min);
 }
 
@@ -32,6 +35,15 @@ test("layers are merged from the first that is not much larger than the later on
 test("the base is merged too once the layers together are large, or hide many of its entries", () => {
   expect([startOf([800, 100]), startOf([900, 200]), startOf([900, 200], { min: 1 })]).toEqual([2, 0, 2]);
   expect([45, 55].map(hiddenByEach => startOf([400, 100], { hiddenByEach }))).toEqual([2, 0]);
+  expect([450, 550].map(hidden => startOf([400, 100], { hidden }))).toEqual([2, 0]);
+});
+
+test("a tail causes no merge of layers, but is included in one", () => {
+  const stacks = [
+    [200, 100],
+    [200, 100, 10],
+  ];
+  expect(stacks.map(layerBytes => startOf(layerBytes, { hasTail: true }))).toEqual([2, 1]);
 });
 
 test("with and without leave the merging of stored tables to the next put", () => {

@@ -2,7 +2,7 @@
 
 import { TimeSlice } from "./time-slice.ts";
 
-const TIME_SLICE_MS = 2;
+export const TIME_SLICE_MS = 2;
 
 export function runSteps<T>(steps: Generator<void, T>): T {
   for (;;) {

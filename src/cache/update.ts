@@ -3,6 +3,7 @@ import { valuesOf } from "../store/access.ts";
 import type { Version } from "../store/read/resolver.ts";
 import type { Store } from "../store/store.ts";
 import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
+import type { Turn } from "../store/update/turn.ts";
 import { checkResult } from "../store/update/update-options.ts";
 import type { Updated } from "../store/update/updater.ts";
 import { type Entries, withValuePath } from "./entries.ts";
@@ -37,11 +38,11 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
     const value = checkResult(change(old?.value as never), store.name, "await what it needs before the update");
     if ((old !== undefined && !isFresh(old)) || !turn.mayPut()) continue;
     const { packed, lifeMs } = successorOf(entries, update, old, value, sequence);
-    let stored = lifeMs > 0 ? put(store, name, packed, version) : "not stored";
+    let stored = lifeMs > 0 ? put(store, name, packed, version, turn) : "not stored";
     // As for `set`, the old value must not remain. Its space may be just what is missing.
     if (stored === "not stored" && version.ref !== undefined) {
       if (!store.free(version.ref)) continue;
-      if (lifeMs > 0) stored = put(store, name, packed, { ref: undefined });
+      if (lifeMs > 0) stored = put(store, name, packed, { ref: undefined }, turn);
     }
     if (stored === "not stored") return value;
     if (stored === undefined) continue;
@@ -51,9 +52,15 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
 }
 
 /** Returns undefined if the name no longer has the version `old`. */
-function put(store: Store, name: string, packed: unknown[], old: Version): Updated | "not stored" | undefined {
+function put(
+  store: Store,
+  name: string,
+  packed: unknown[],
+  old: Version,
+  turn: Turn,
+): Updated | "not stored" | undefined {
   try {
-    return valuesOf(store).updater.put(packed, old, { name, replace: true });
+    return valuesOf(store).updater.put(packed, old, { name, replace: true }, turn);
   } catch (error) {
     if (isFull(error)) return "not stored";
     throw withValuePath(error);

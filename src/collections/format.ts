@@ -78,6 +78,10 @@ export const MAX_ENTRY_BYTES = 1 << 30;
 export const MAX_CHUNKS = 256;
 /** Maximum number of tables per version. Writers stay far below it, because layer sizes decrease geometrically. */
 export const MAX_TABLES = 64;
+// A version's last layer is its *tail* up to these limits, and is written into the version's own object. Each update decodes
+// and copies the tail, while the part that replaces a full one costs as much as several updates.
+export const MAX_TAIL_ENTRIES = 32;
+export const MAX_TAIL_BYTES = 1 << 14;
 
 /**
  * A numbered sequence of byte strings, spread over chunks so that it can exceed the size limit of one buffer. Item `i`
@@ -106,12 +110,18 @@ export interface Layout {
   readonly positions?: Uint32Array;
   /** In a layer: the positions in the previous version of the entries that it replaces or deletes. */
   readonly removed?: Uint32Array;
+  /** In a layer: about how many bytes those entries take. */
+  readonly hidden?: number;
+  /** In a layer: it only appends entries, and counts as a piece of the base. */
+  readonly slice?: boolean;
 }
 
 /** A collection whose tables are objects of their own in a store: a base, and then layers of changes. */
 export interface Layered {
   readonly version: number;
   readonly parts: readonly Layout[];
+  /** Set if a merge did not fit into the store: the size of the changes at which it is tried again. */
+  readonly retryAt?: number;
 }
 
 /** The number of offsets that precede the elements of an array or record. */

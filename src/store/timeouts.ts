@@ -14,6 +14,8 @@ export const TURN_MS = {
   patience: 50,
   /** A turn lasts this much longer than twice the update's longest attempt. */
   slack: 50,
+  /** The minimum length of a turn for a merge, whose steps include a wait for others to release old versions. */
+  merge: 5000,
   /** The longest pause between two polls. A waiter then notices a turn that has expired or whose process is dead. */
   poll: 10,
 } as const;

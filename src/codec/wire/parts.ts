@@ -14,6 +14,40 @@ export abstract class Part {
    * has already stored or read by its identity.
    */
   abstract build(): Generator<void, object>;
+
+  /** The result of `build`, if that takes no work. A store that has this value need not call `store`. */
+  get stored(): object | undefined {
+    return undefined;
+  }
+
+  /**
+   * Puts the value of the part, and returns it. If the store lacks the room, it may put others and return a
+   * `Substitute`. Yields undefined before long work, and between its steps.
+   */
+  abstract store(target: PartTarget): Steps<object>;
+}
+
+/** Work that a store drives. It yields undefined, and whatever the methods of `PartTarget` yield. */
+export type Steps<T> = Generator<unknown, T, unknown>;
+
+/** How long the put of a part waits for space: not at all, while garbage is being collected, or as the whole put does. */
+export type Wait = "none" | "brief" | "full";
+
+/** The store, as a `Part` sees it. It retains the objects of the parts until their container is stored. */
+export interface PartTarget {
+  /** Retains the object that has this value. Returns false if the store has none. */
+  hold(value: object): boolean;
+  /** Like `hold`, but stores a missing value. Returns false if that doesn't fit; with "full", it throws instead. */
+  put(value: object, wait: Wait): Steps<boolean>;
+  release(value: object): void;
+}
+
+/** Stands for a part in the property `parts` of an object: `values` take its place, and the object gets `properties`. */
+export class Substitute {
+  constructor(
+    readonly values: readonly object[],
+    readonly properties: object,
+  ) {}
 }
 
 /** Returns the reference table with which a message that this thread has encoded can be decoded again. */

@@ -61,9 +61,23 @@ function isIndex(index: unknown): boolean {
   return types.isInt32Array(index) && index.length > 0 && index.length % 2 === 0;
 }
 
+/** Reads a size that only guides merges. Earlier releases write none, and a damaged one is ignored. */
+export function sizeHint(size: unknown): number {
+  return Number.isSafeInteger(size) ? Math.max(size as number, 0) : 0;
+}
+
+export function sizeOf(chunks: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const chunk of chunks) bytes += chunk.length;
+  return bytes;
+}
+
 /** Returns all typed arrays of a layout. */
 export function viewsOf({ entries, index, strings, shapes, buffers, positions, removed }: f.Layout): ArrayBufferView[] {
-  return [entries, index, strings, shapes, buffers, positions, removed].flat(2).filter(view => view !== undefined);
+  const views: ArrayBufferView[] = [];
+  for (const area of [entries, strings, shapes, buffers]) if (area) views.push(area[0], area[1], ...area[2]);
+  for (const list of [index, positions, removed]) if (list) views.push(list);
+  return views;
 }
 
 /** The total size of a layout's buffers, in bytes. @throws if they have been released */

@@ -11,6 +11,8 @@ export class Stack {
   readonly tables: readonly Table[];
   readonly base: Table;
   readonly count: number;
+  /** See `Layered`; 0 if no merge is postponed. */
+  readonly retryAt: number;
   /** The second result of `locate`: the entry's number within its table. */
   item = 0;
   // Caches a run: the positions `[#runStart, #runEnd)` are consecutive items of one table. A scan rarely leaves it.
@@ -19,8 +21,9 @@ export class Stack {
   #runEnd = 0;
   #runShift = 0;
 
-  constructor(tables: readonly Table[]) {
+  constructor(tables: readonly Table[], retryAt = 0) {
     this.tables = tables;
+    this.retryAt = retryAt;
     this.base = this.#runTable = tables[0]!;
     this.count = this.base.items.count;
     for (let i = 1; i < tables.length; i++) {
@@ -94,12 +97,15 @@ export class Stack {
     let p = position;
     let table = this.base;
     for (let i = this.tables.length - 1; i > 0; i--) {
-      const { positions, removed } = this.tables[i]!;
+      const { positions, removed, isLayer } = this.tables[i]!;
       // A layer can be released before the base, which later versions share.
       this.tables[i]!.checkMemory();
       const own = countBelow(positions, p);
       if (positions[own] === p) {
-        [table, p, before, after] = [this.tables[i]!, own, 0, 0];
+        [table, p] = [this.tables[i]!, own];
+        // The entries of a slice are consecutive.
+        before = isLayer ? 0 : Math.min(before, own);
+        after = isLayer ? 0 : Math.min(after, positions.length - own - 1);
         break;
       }
       if (own > 0) before = Math.min(before, p - positions[own - 1]! - 1);

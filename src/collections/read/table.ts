@@ -1,11 +1,11 @@
 import { partitionPoint } from "../../base/binary-search.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
-import { DELETED, type Layout } from "../format.ts";
+import { DELETED, type Layout, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";
 import { CHUNK_MASK, firstSlot, hashOf, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import type { Key } from "../keys.ts";
 import { checkNotReleased, failReleased, Items } from "./cursor.ts";
-import { byteLengthOf } from "./layout.ts";
+import { byteLengthOf, sizeHint, sizeOf } from "./layout.ts";
 import { ValueReader } from "./value-reader.ts";
 
 const NO_INDEX = new Int32Array(2);
@@ -21,9 +21,14 @@ export class Table {
   /** See `Layout`. They are empty for a base. */
   readonly positions: Uint32Array;
   readonly removed: Uint32Array;
+  readonly hidden: number;
+  /** False for a base and for its slices. */
+  readonly isLayer: boolean;
+  /** Whether it is small enough to be a tail. */
+  readonly isSmallLayer: boolean;
   /** Null for a base. */
   readonly filter: TagFilter | null;
-  /** The stores that this table was read from or put into. */
+  /** The stores that this table was read from or put into. A tail has none, because no other version shares it. */
   stores: readonly string[];
   /** Whether a store holds this table as a `Part`, which other versions can share. */
   isPart = false;
@@ -43,7 +48,10 @@ export class Table {
     this.reader = new ValueReader(layout, options);
     this.positions = layout.positions ?? NO_POSITIONS;
     this.removed = layout.removed ?? NO_POSITIONS;
-    this.stores = options?.store === undefined ? [] : [options.store];
+    this.hidden = sizeHint(layout.hidden);
+    this.isLayer = layout.positions !== undefined && layout.slice !== true;
+    this.isSmallLayer = this.isLayer && this.items.count <= MAX_TAIL_ENTRIES && this.byteLength <= MAX_TAIL_BYTES;
+    this.stores = options?.store === undefined || this.isSmallLayer ? [] : [options.store];
     this.#index = layout.index ?? NO_INDEX;
     this.filter = layout.positions === undefined ? null : new TagFilter(this.#index, this.items.count);
   }
@@ -51,6 +59,15 @@ export class Table {
   get byteLength(): number {
     this.#byteLength ??= byteLengthOf(this.layout);
     return this.#byteLength;
+  }
+
+  /** The size of the entries with their large buffers. */
+  get entryBytes(): number {
+    return sizeOf(this.layout.entries[2]) + sizeOf(this.layout.buffers?.[2] ?? []);
+  }
+
+  addStore(store: string): void {
+    if (!this.stores.includes(store)) this.stores = [...this.stores, store];
   }
 
   /** Call before using `positions` or `removed`, which look empty once released. @throws if they are released */

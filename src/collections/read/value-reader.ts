@@ -9,6 +9,7 @@ import { borrow } from "../refs.ts";
 import { AsciiWindow } from "./ascii-window.ts";
 import { Cursor, checkNotReleased, Items } from "./cursor.ts";
 import { handOutFrom } from "./handed-out.ts";
+import { sizeOf } from "./layout.ts";
 import { isCollection, NestedCache } from "./nested-cache.ts";
 import { Shape } from "./shape.ts";
 import { type Classes, StoredKind } from "./stored-kind.ts";
@@ -128,6 +129,23 @@ export class ValueReader extends Cursor implements Classes {
     const value = this.read(0);
     noteGarbage(((this.p - start) >> this.#pacingShift) * f.HEAP_BYTES_PER_BYTE);
     return value;
+  }
+
+  /** Returns the size of the entry that was just opened, with its large buffers. */
+  measureEntry(): number {
+    const { end } = this;
+    const size = end - this.p;
+    this.startValue();
+    // Containers need no recursion, because their contents follow their headers.
+    for (; this.#totalBufferBytes > 0 && this.p < end; this.end = end) {
+      const tag = this.peek();
+      if (tag < f.ARRAY || tag === f.ARRAY_KEY) this.pass(tag);
+      else this.enter();
+      if (tag === f.MESSAGE) this.readMessage();
+      else if (tag === f.RECORD) this.skipOffsets(this.shape(this.readVarint()).names.length);
+      else if (tag === f.ARRAY || tag === f.FROZEN_ARRAY) this.skipOffsets(this.readLength());
+    }
+    return size + this.#bufferBytes;
   }
 
   /** Forgets the state of the previous entry's value. */
@@ -407,10 +425,6 @@ export class ValueReader extends Cursor implements Classes {
     this.end = end;
     return result;
   }
-}
-
-function sizeOf(chunks: readonly Uint8Array[]): number {
-  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }
 
 /** Creates an object for `setProperty` to fill. */

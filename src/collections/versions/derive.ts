@@ -6,7 +6,8 @@ import { compareKeys, isKey, isSameKey, type Key } from "../keys.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";
 import type { Builder } from "../write/builder.ts";
-import { finishLayer, merge, mergeStart, newLayerBuilder } from "./merge.ts";
+import { finishLayer, merge, newLayerBuilder } from "./merge.ts";
+import { mergeStart } from "./merge-policy.ts";
 
 /** Returns a new version with the entries in `builder` added or replaced. */
 export function withEntries(stack: Stack, builder: Builder): Stack {
@@ -32,7 +33,7 @@ export function withEntries(stack: Stack, builder: Builder): Stack {
     if (place & 1) removed.push(place >>> 1);
     copy(item);
   }
-  return withLayer(stack, runSteps(finishLayer(stack.base, output, positions, Uint32Array.from(removed))));
+  return withLayer(stack, output, positions, Uint32Array.from(removed));
 }
 
 /** Returns a new version without these keys. Missing keys are ignored. */
@@ -46,15 +47,22 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
     output.addTombstone(key);
   }
   if (removed.size === 0) return stack;
-  const layer = finishLayer(stack.base, output, new Uint32Array(0), Uint32Array.from(removed).sort());
-  return withLayer(stack, runSteps(layer));
+  return withLayer(stack, output, new Uint32Array(0), Uint32Array.from(removed).sort());
 }
 
-/** Adds a layer, and merges only unstored tables. Stored ones are left to the next put, which may be asynchronous. */
-function withLayer({ tables }: Stack, layer: Table): Stack {
-  const stack = new Stack([...tables, layer]);
-  const start = mergeStart(stack, tables.findLastIndex(({ stores }) => stores.length > 0) + 1);
-  return start === tables.length ? stack : runSteps(merge(stack, start));
+/**
+ * Adds a layer, which absorbs a tail, and merges only unstored tables. Stored ones are left to the next put, which may be
+ * asynchronous.
+ */
+function withLayer(old: Stack, builder: Builder, positions: Uint32Array, removed: Uint32Array): Stack {
+  let hidden = 0;
+  for (const position of removed) hidden += old.open(position).measureEntry();
+  const layer = runSteps(finishLayer(old.base, builder, { positions, removed, hidden }));
+  let stack = new Stack([...old.tables, layer], old.retryAt);
+  const last = old.tables.at(-1)!;
+  if (last.isSmallLayer && last.stores.length === 0) stack = runSteps(merge(stack, old.tables.length - 1));
+  const start = mergeStart(stack, stack.tables.findLastIndex(({ stores }) => stores.length > 0) + 1);
+  return start === stack.tables.length - 1 ? stack : runSteps(merge(stack, start));
 }
 
 function positionOf(stack: Stack, key: Key): number {

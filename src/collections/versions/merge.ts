@@ -1,4 +1,4 @@
-// Which tables of a version are merged, and how. Merges copy encoded entries, so they need no classes.
+// How the tables of a version are merged. Merges copy encoded entries, so they need no classes.
 
 import { type Layout, VERSION } from "../format.ts";
 import { Stack } from "../read/stack.ts";
@@ -6,34 +6,12 @@ import { Table } from "../read/table.ts";
 import { Builder } from "../write/builder.ts";
 import { KEYS_PER_STEP } from "../write/index-builder.ts";
 
-/**
- * Each layer stays at least this many times as large as all later ones together. A higher ratio leaves fewer layers
- * for a lookup to probe, but copies each change more often.
- */
-const LAYER_RATIO = 3;
-/** Everything is merged once the layers exceed this share of the base's bytes, or hide this share of its entries. */
-const MAX_CHANGED_SHARE = 1 / 6;
-
-/** Returns the index, at least `min`, from which tables should be merged. That of the last table means no merge. */
-export function mergeStart({ tables, base }: Stack, min = 0): number {
-  let start = tables.length - 1;
-  let bytes = 0;
-  let hidden = 0;
-  for (let i = start; i >= Math.max(min, 1); i--) {
-    if (tables[i]!.byteLength < LAYER_RATIO * bytes) start = i;
-    bytes += tables[i]!.byteLength;
-    hidden += tables[i]!.removed.length;
-  }
-  const isDue = bytes > base.byteLength * MAX_CHANGED_SHARE || hidden > base.items.count * MAX_CHANGED_SHARE;
-  return min === 0 && isDue ? 0 : start;
-}
-
 /** Returns the same version with the tables from index `start` on merged into one. Yields between steps. */
 export function* merge(stack: Stack, start: number): Generator<void, Stack> {
   const table = start === 0 ? yield* mergeAll(stack) : yield* mergeLayers(stack, start);
   // The tables may have been released while the merge was paused.
   stack.checkMemory();
-  const merged = new Stack([...stack.tables.slice(0, start), table]);
+  const merged = new Stack([...stack.tables.slice(0, start), table], start === 0 ? 0 : stack.retryAt);
   return merged.count === stack.count ? merged : stack.fail();
 }
 
@@ -54,7 +32,7 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
     const above = removed;
     removed = translateAll(above, layer.positions, { positions: layer.removed }, 0).positions;
     own = translateAll(layer.positions, above, own, level);
-    yield;
+    if (layer.items.count > KEYS_PER_STEP) yield;
   }
   const builder = newLayerBuilder();
   const copiers = layers.map(layer => builder.copierFrom(layer.layout));
@@ -70,7 +48,27 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
       if (stack.search(key) === layer && below.find(key) !== null) copiers[level]!(item);
     });
   }
-  return yield* finishLayer(stack.base, builder, positions, removed);
+  // The entries that these layers hid among themselves are gone now.
+  const hidden = layers.reduce((sum, layer) => sum + layer.hidden - layer.entryBytes, builder.entryBytes);
+  return yield* finishLayer(stack.base, builder, { positions, removed, hidden: Math.max(hidden, 0) });
+}
+
+/** Copies consecutive entries of a base, with about `share` of its bytes. The first slice is a base itself. */
+export function* sliceOf(base: Table, from: number, share: number): Generator<void, Table> {
+  const builder = new Builder();
+  const copy = builder.copierFrom(base.layout);
+  const { count } = base.items;
+  const maxBytes = base.entryBytes * share;
+  let end = from;
+  // Take a short remainder along, which would otherwise need a slice of its own.
+  while (end < count && (builder.entryBytes <= maxBytes || count - end < (end - from) / 16)) {
+    copy(end++);
+    if (end % KEYS_PER_STEP === 0) yield;
+  }
+  if (from === 0) return yield* finishBase(base, builder);
+  const positions = new Uint32Array(end - from).map((_, i) => from + i);
+  const layout = yield* builder.finishInOrder(base.seed);
+  return newTable(base, layout, { version: 2, positions, removed: new Uint32Array(0), slice: true }, base.stores);
 }
 
 /** Calls `work` for each index below `count`. */
@@ -135,16 +133,14 @@ function* finishBase(base: Table, builder: Builder): Generator<void, Table> {
   return newTable(base, layout, base.layout.sorted === true ? { sorted: true } : {}, base.stores);
 }
 
+/** How a layer changes the sequence of entries below it; see `Layout`. */
+export type Changes = Required<Pick<Layout, "positions" | "removed" | "hidden">>;
+
 /** Indexes a new layer above `base`. The builder must have the entries in their final order, and then the tombstones. */
-export function* finishLayer(
-  base: Table,
-  builder: Builder,
-  positions: Uint32Array,
-  removed: Uint32Array,
-): Generator<void, Table> {
+export function* finishLayer(base: Table, builder: Builder, changes: Changes): Generator<void, Table> {
   // With the base's seed, one hash serves all tables.
   const layout = yield* builder.finishInOrder(base.seed, LAYER_SLOTS_PER_ENTRY);
-  return newTable(base, layout, { version: 2, positions, removed }, []);
+  return newTable(base, layout, { version: 2, ...changes }, []);
 }
 
 function newTable(base: Table, layout: Layout | null, more: Partial<Layout>, stores: readonly string[]): Table {

@@ -14,6 +14,8 @@ const ITEM_GARBAGE_BYTES = 200;
 /** Appends items to an `Area`. */
 export class AreaBuilder {
   count = 0;
+  /** The size of all items that were added. */
+  bytes = 0;
   offsets: Uint32Array<ArrayBuffer> = new Uint32Array(0);
   chunkNumbers: Uint8Array<ArrayBuffer> = new Uint8Array(0);
   readonly chunks: Uint8Array[] = [];
@@ -50,6 +52,7 @@ export class AreaBuilder {
     const chunk = this.#chunkFor(size);
     const offset = this.#used[chunk]!;
     this.#used[chunk] = offset + size;
+    this.bytes += size;
     if (this.count === this.offsets.length)
       this.#resize(Math.max(8, Math.ceil(this.count * (this.count < 512 ? 4 : 1.5))));
     this.offsets[this.count] = offset;

@@ -35,6 +35,11 @@ export class Builder {
     this.#isLayer = isLayer;
   }
 
+  /** The size of the entries so far, with their large buffers. */
+  get entryBytes(): number {
+    return this.#entries.bytes + this.#writer.bufferBytes;
+  }
+
   /** Adds a `[key, value]` pair to a map. */
   addEntry(entry: unknown): void {
     if (typeof entry !== "object" || entry === null) {

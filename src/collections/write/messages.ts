@@ -100,6 +100,10 @@ export class Messages {
     }
   }
 
+  get bufferBytes(): number {
+    return this.#buffers.bytes;
+  }
+
   /** Forgets the buffers and refs of the messages since the last `commit`. */
   discard(): void {
     if (this.#newBuffers.length > 0) this.#newBuffers = [];

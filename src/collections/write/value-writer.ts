@@ -93,6 +93,11 @@ export class ValueWriter extends ByteWriter {
     return this.close(start, p);
   }
 
+  /** The size of the large buffers so far. */
+  get bufferBytes(): number {
+    return this.#messages?.bufferBytes ?? 0;
+  }
+
   /** Stores the buffers and refs of the messages that were written for entry number `entry`. */
   commit(entry: number): void {
     this.#messages?.commit(entry);

@@ -3,7 +3,7 @@
 import { TimedOutError } from "../../base/errors.ts";
 import { SharedMap } from "../../collections/index.ts";
 import { ENTRIES } from "../../collections/read/entries.ts";
-import { mergeStart } from "../../collections/versions/merge.ts";
+import { dueMergeStart } from "../../collections/versions/merge-policy.ts";
 import { checkKeyed, withoutSpelled } from "../../formats/change-collection.ts";
 import { isGzip } from "../../formats/chunks.ts";
 import { isCollection } from "../../formats/collections.ts";
@@ -29,7 +29,7 @@ export const SMALL_COLLECTION_BYTES = 2 ** 22;
 function isSlowToStore(value: unknown): boolean {
   if (!isCollection(value)) return false;
   const { stack } = value[ENTRIES];
-  const written = stack.tables.slice(stack.base.isPart ? mergeStart(stack) : 0);
+  const written = stack.tables.slice(stack.base.isPart ? dueMergeStart(stack) : 0);
   return written.reduce((sum, table) => sum + table.byteLength, 0) > SMALL_COLLECTION_BYTES;
 }
 

@@ -72,6 +72,13 @@ export class Turn implements Disposable {
     return this.#isNext(isAsync ? ASYNC : 0);
   }
 
+  /** Takes the turn, or renews it, so that no other update repeats or spoils long work. Returns false if one is ahead. */
+  claim(isAsync: boolean): boolean {
+    this.#longestMs = Math.max(this.#longestMs, TURN_MS.merge / 2);
+    this.#enqueue();
+    return this.mayPut(isAsync);
+  }
+
   /** Records a failed attempt. @throws TimedOutError if turns don't help, and `limitMs` have been wasted. */
   lost(limitMs: number): void {
     const ms = now() - this.#attemptAt;

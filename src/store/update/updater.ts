@@ -14,7 +14,7 @@ import type { Resolver, Version } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
-import { CONDITION, updateOf } from "../write/put-condition.ts";
+import { CONDITION, type PutCondition, updateOf } from "../write/put-condition.ts";
 import type { Writer } from "../write/writer.ts";
 import { Turn, Turns } from "./turn.ts";
 import {
@@ -26,6 +26,9 @@ import {
 } from "./update-options.ts";
 
 const OPTIONS = '{ pin: "name" }';
+
+/** Thrown to stop a put whose merge another update would do as well, or has made useless. */
+const OVERTAKEN = Symbol("overtaken");
 
 /** The components of a Store that an update uses. */
 interface Parts {
@@ -72,18 +75,18 @@ export class Updater {
       turn.wait();
       const old = this.#parts.resolver.resolveVersion(name, ReadMode.BLOCKING);
       const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
-      const updated = turn.mayPut() ? this.put(value, old, putOptions) : undefined;
+      const updated = turn.mayPut() ? this.put(value, old, putOptions, turn) : undefined;
       if (updated !== undefined) return updated;
     }
   }
 
   /** Stores the version that follows `old`. Returns undefined if the name has changed. */
-  put(value: unknown, old: Version, options: NamedPutOptions): Updated | undefined {
+  put(value: unknown, old: Version, options: NamedPutOptions, turn: Turn): Updated | undefined {
     let ref: BareRef;
     try {
-      ref = this.#parts.writer.putIf(value, options, updateOf(old.ref));
+      ref = this.#parts.writer.putIf(value, options, this.#conditionOf(old, turn, false));
     } catch (error) {
-      if (isConflict(error)) return undefined;
+      if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;
     }
     if (ref.token !== 0) ref.handle = this.#parts.segment.handle(ref.token);
@@ -107,7 +110,10 @@ export class Updater {
       let value = change(current.value as never);
       if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
       if (!turn.mayPut(true)) continue;
-      const ref = await this.#putAsync(value, old, { ...options, timeoutMs: timeLeft() });
+      const ref = await this.#putAsync(value, this.#conditionOf(old, turn, true), {
+        ...options,
+        timeoutMs: timeLeft(),
+      });
       if (ref !== undefined) return { value: this.#stored(ref, value, ReadMode.IN_MEMORY), ref };
     }
   }
@@ -115,15 +121,22 @@ export class Updater {
   // Returns undefined if the name has changed.
   async #putAsync(
     value: unknown,
-    old: Version,
+    condition: PutCondition,
     options: NamedPutOptions & WaitOptions,
   ): Promise<ObjectRef | undefined> {
     try {
-      return await this.#parts.writer.putAsync(value, { ...options, [CONDITION]: () => updateOf(old.ref) });
+      return await this.#parts.writer.putAsync(value, { ...options, [CONDITION]: () => condition });
     } catch (error) {
-      if (isConflict(error)) return undefined;
+      if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;
     }
+  }
+
+  #conditionOf({ ref }: Version, turn: Turn, isAsync: boolean): PutCondition {
+    const onLongWork = () => {
+      if (!turn.claim(isAsync) || (ref !== undefined && this.#parts.segment.byRef.isBound(ref) === 0)) throw OVERTAKEN;
+    };
+    return { ...updateOf(ref), onLongWork };
   }
 
   async #lost(turn: Turn, deadline: number): Promise<void> {

@@ -1,17 +1,26 @@
-import { runSteps, runStepsAsync } from "../../base/steps.ts";
+import { TIME_SLICE_MS } from "../../base/steps.ts";
+import { TimeSlice } from "../../base/time-slice.ts";
+import { Encoder } from "../../codec/index.ts";
 import { enclose, envelopeOf } from "../../codec/wire/envelope.ts";
-import { Part } from "../../codec/wire/parts.ts";
+import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { EncodedObject, EncodedValue } from "../../object/item.ts";
-import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { EncodedObject } from "../../object/item.ts";
+import { BUFFER_THRESHOLD, type ObjectCodec } from "../../object/object-codec.ts";
 import { addLocation, locationsOf } from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
 
 const HOME = new Uint32Array(Home.size / 4);
+
+type Put<R> = (part: EncodedObject, wait: Wait) => R;
+
+interface Request {
+  readonly part: EncodedObject;
+  readonly wait: Wait;
+}
 
 /**
  * Replaces the `Part`s among an encoded value's references with refs, and stores the parts that the store lacks. Parts
@@ -29,29 +38,80 @@ export class PartWriter {
   }
 
   /**
-   * Adds the refs to `object.parts`, which the caller must release even if this fails. Returns false if `put` returns
-   * undefined for a part. A later call continues with that part.
+   * Adds the refs to `object.parts`, which the caller must release even if this fails. `put` returns undefined if a part
+   * doesn't fit. If it returns null, this stops and returns false, and a later call starts over with what has been stored.
    */
-  write(object: EncodedObject, put: (part: EncodedObject) => ObjectRef | undefined): boolean {
-    for (const [i, part] of partsOf(object)) {
-      const value = runSteps(part.build());
-      const ref = this.#find(value) ?? located(value, put(this.#encode(value)));
-      if (ref === undefined) return false;
-      adopt(object, i, ref);
+  write(object: EncodedObject, put: Put<ObjectRef | undefined | null>, onLongWork?: () => void): boolean {
+    const steps = this.#steps(object);
+    for (let step = steps.next(); !step.done; ) {
+      const request = step.value as Request | undefined;
+      const ref = request === undefined ? onLongWork?.() : put(request.part, request.wait);
+      if (ref === null) return false;
+      step = steps.next(ref);
     }
     return true;
   }
 
-  /** Like `write`, but in time slices, which `check` may cancel. */
+  /** Like `write`, but in time slices. `onLongWork` may throw to cancel it. */
   async writeAsync(
     object: EncodedObject,
-    put: (part: EncodedObject) => Promise<ObjectRef>,
-    check: () => void,
+    put: Put<Promise<ObjectRef | undefined>>,
+    onLongWork: () => void,
   ): Promise<void> {
-    for (const [i, part] of partsOf(object)) {
-      const value = await runStepsAsync(part.build(), check);
-      adopt(object, i, this.#find(value) ?? located(value, await put(this.#encode(value))));
+    const slice = new TimeSlice(TIME_SLICE_MS);
+    const steps = this.#steps(object);
+    for (let step = steps.next(); !step.done; ) {
+      const request = step.value as Request | undefined;
+      if (request === undefined && slice.isOver()) await slice.yield();
+      step = steps.next(request === undefined ? onLongWork() : await put(request.part, request.wait));
     }
+  }
+
+  *#steps(object: EncodedObject): Steps<void> {
+    // The lists may be those of a snapshot, which can be put again.
+    const table: object[] = [...object.references];
+    const parts = [...object.parts!];
+    object.parts = parts;
+    const refs = new Map<object, ObjectRef>();
+    const target = this.#targetFor(refs, parts);
+    let hasSubstitute = false;
+    for (const [i, part] of table.entries()) {
+      if (!(part instanceof Part)) continue;
+      const value = part.stored && target.hold(part.stored) ? part.stored : yield* part.store(target);
+      hasSubstitute ||= value instanceof Substitute;
+      table[i] =
+        value instanceof Substitute
+          ? new Substitute(
+              value.values.map(each => refs.get(each)!),
+              value.properties,
+            )
+          : refs.get(value)!;
+    }
+    if (hasSubstitute) substitute(object, table);
+    else object.references = table as ObjectRef[];
+  }
+
+  #targetFor(refs: Map<object, ObjectRef>, parts: ObjectRef[]): PartTarget {
+    const keep = (value: object, ref: ObjectRef | undefined) => {
+      if (ref !== undefined) refs.set(value, ref);
+      if (ref !== undefined) parts.push(ref);
+      return ref !== undefined;
+    };
+    const hold = (value: object) => refs.has(value) || keep(value, this.#find(value));
+    const encode = (value: object) => this.#encode(value);
+    return {
+      hold,
+      *put(value, wait) {
+        if (hold(value)) return true;
+        const ref = (yield { part: encode(value), wait } satisfies Request) as ObjectRef | undefined;
+        if (ref !== undefined) addLocation(value, weakCopyOf(ref));
+        return keep(value, ref);
+      },
+      release(value) {
+        refs.get(value)![Symbol.dispose]();
+        refs.delete(value);
+      },
+    };
   }
 
   /** Returns a ref to an object of this store that has the value, in memory or on disk. */
@@ -84,19 +144,17 @@ export class PartWriter {
   }
 }
 
-function partsOf({ references }: EncodedValue): Iterable<[number, Part]> {
-  return (references as readonly object[])
-    .entries()
-    .filter((entry): entry is [number, Part] => entry[1] instanceof Part);
-}
-
-function located<T extends ObjectRef | undefined>(value: object, ref: T): T {
-  if (ref !== undefined) addLocation(value, weakCopyOf(ref));
-  return ref;
-}
-
-// The lists may be those of a snapshot, which can be put again.
-function adopt(object: EncodedObject, index: number, ref: ObjectRef): void {
-  object.references = object.references.with(index, ref);
-  object.parts = [...object.parts!, ref];
+/** Encodes the object again, with other parts. The caller's value may have changed since, so this starts from the message. */
+function substitute(object: EncodedObject, table: readonly object[]): void {
+  const { SubstitutingDecoder } =
+    require("../../collections/versions/flatten.ts") as typeof import("../../collections/versions/flatten.ts");
+  const encoder = new Encoder({ bufferThreshold: BUFFER_THRESHOLD, acceptReferences: true });
+  const message = encoder.encode(new SubstitutingDecoder().decode(object.inband, object.buffers, table));
+  const parts = new Set<object>(object.parts);
+  object.references = encoder.references as ObjectRef[];
+  object.buffers = encoder.buffers;
+  object.inband = enclose(
+    message,
+    encoder.references.flatMap((ref, i) => (parts.has(ref) ? i : [])),
+  );
 }

@@ -1,10 +1,12 @@
 import { showValue } from "../../base/arguments.ts";
 import { now } from "../../base/clock.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { InvalidArgumentError, SpillError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
+import type { Wait } from "../../codec/wire/parts.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
+import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
@@ -16,6 +18,7 @@ import { privateCopy } from "../../object/snapshot.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
+import { FULL_TIMEOUT_MS } from "../timeouts.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
@@ -201,7 +204,36 @@ export class Writer {
   writeParts(object: EncodedObject, condition?: PutCondition): void {
     if (object.parts === undefined) return;
     using _ = this.#holdPrevious(condition);
-    this.#partWriter().write(object, part => this.#putObjects([part])[0]);
+    this.#partWriter().write(object, (part, wait) => this.#putPart(part, wait), condition?.onLongWork);
+  }
+
+  // The wait of a synchronous put is brief anyway.
+  #putPart(part: EncodedObject, wait: Wait): ObjectRef | undefined {
+    try {
+      return wait === "none" ? this.#putIfFits(part) : this.#putObjects([part])[0];
+    } catch (error) {
+      if (wait === "full" || !lacksRoom(error)) throw error;
+      return undefined;
+    }
+  }
+
+  async #putPartAsync(
+    part: EncodedObject,
+    wait: Wait,
+    options: WaitOptions,
+    deadline: number,
+  ): Promise<ObjectRef | undefined> {
+    if (wait === "none") return this.#putPart(part, wait);
+    if (wait === "full") return await this.#putAwaited(part, options, deadline, true);
+    for (const limit = Math.min(deadline, now() + FULL_TIMEOUT_MS.collecting); ; ) {
+      try {
+        return await this.#putAwaited(part, options, Math.min(limit, now() + FULL_TIMEOUT_MS.usual), true);
+      } catch (error) {
+        if (!lacksRoom(error)) throw error;
+        const isLast = now() >= limit;
+        if (!this.#reclaimer.reuse.expectsRelease(isLast) || isLast) return undefined;
+      }
+    }
   }
 
   // An update must not evict the version that it is based on. The core sees to that only for the conditional put itself.
@@ -214,7 +246,7 @@ export class Writer {
     if (object.parts === undefined) return put();
     let result: T | Promise<T> | undefined;
     try {
-      result = this.#partWriter().write(object, part => this.#putIfFits(part))
+      result = this.#partWriter().write(object, part => this.#putIfFits(part) ?? null)
         ? put()
         : this.#writePartsAsync(object, options, now() + timeoutOf(options), false).then(put);
       return result instanceof Promise ? result.finally(() => releaseParts(object)) : result;
@@ -231,11 +263,15 @@ export class Writer {
   ): Promise<void> {
     if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
     const { signal } = options;
-    using _ = this.#holdPrevious(options[CONDITION]?.());
+    const condition = options[CONDITION]?.();
+    using _ = this.#holdPrevious(condition);
     await this.#partWriter().writeAsync(
       object,
-      part => this.#putAwaited(part, { signal }, deadline, true),
-      () => checkSignal(options, this.#segment.name),
+      (part, wait) => this.#putPartAsync(part, wait, { signal }, deadline),
+      () => {
+        checkSignal(options, this.#segment.name);
+        condition?.onLongWork?.();
+      },
     );
   }
 
@@ -438,6 +474,10 @@ export class Writer {
       "do not modify the value until the promise settles",
     );
   }
+}
+
+function lacksRoom(error: unknown): boolean {
+  return isFull(error) || error instanceof SpillError;
 }
 
 function failedName(objects: readonly EncodedObject[], items: Items): string | undefined {

@@ -1,0 +1,166 @@
+// Updates of collections in stores that are tight or fragmented. These tests also run with in-process stores.
+import { describe, expect, spyOn, test } from "bun:test";
+import { SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { ENTRIES } from "../../src/collections/read/entries.ts";
+import { Builder } from "../../src/collections/write/builder.ts";
+import type { ObjectRef, Store } from "../../src/index.ts";
+import { cleanUpAfterEach, collected, freshStore, sameStore } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
+import { type Product, product, products, tableCount } from "./support.ts";
+
+cleanUpAfterEach();
+
+type Catalog = SharedMap<string, Product>;
+const COUNT = 12_000;
+const NAMED = { name: "catalog", replace: true, pin: "name" } as const;
+
+const storedBytes = (store: Store) => store.objects().reduce((sum, { bytes }) => sum + bytes, 0);
+const sliceCount = (map: Catalog) => map[ENTRIES].stack.tables.filter(({ isLayer }) => !isLayer).length;
+const batch = (n: number, count = 100) =>
+  Array.from({ length: count }, (_, i) => [`sku-${((n * count + i) * 7) % COUNT}`, product(n + i)] as const);
+
+/** A store of `factor` times the catalog's size, and a model of the catalog. With `gap`, the catalog is in its middle. */
+function tightStore(factor: number, { sorted = false, gap = 0 } = {}) {
+  const catalog = SharedMap.from(products(COUNT), { sorted });
+  const store = freshStore({ capacity: Math.ceil(factor * catalog.byteLength) });
+  const before = store.put(new Uint8Array(Math.ceil(gap * catalog.byteLength)));
+  store.put(catalog, NAMED)[Symbol.dispose]();
+  store.free(before);
+  return { store, model: new Map(catalog), bytes: catalog.byteLength };
+}
+
+function expectContents(store: Store, model: Map<string, Product>): void {
+  store.lease<Catalog>("catalog").use(catalog => {
+    expect([...catalog]).toEqual([...model]);
+    expect([...model.keys()].filter(key => catalog.getIn(key, "sku") !== model.get(key)!.sku)).toEqual([]);
+  });
+}
+
+const writers = {
+  update: (store: Store, change: (old: Catalog) => Catalog) =>
+    void store.update<Catalog>("catalog", old => change(old!)),
+  updateAsync: async (store: Store, change: (old: Catalog) => Catalog) =>
+    void (await store.updateAsync<Catalog>("catalog", old => change(old!))),
+  putAsync: async (store: Store, change: (old: Catalog) => Catalog) =>
+    (await store.putAsync(change(store.peek("catalog")!), NAMED))[Symbol.dispose](),
+};
+
+test.each([
+  ["update", false],
+  ["updateAsync", true],
+  ["putAsync", false],
+] as const)("%s goes on for ever in a store with no range for a second copy (sorted: %p)", async (method, sorted) => {
+  const { store, model, bytes } = tightStore(2.9, { sorted, gap: 0.95 });
+  let slices = 0;
+  for (let n = 0; n < scaled(90, 1500); n++) {
+    await writers[method](store, old => {
+      slices = Math.max(slices, sliceCount(old));
+      return old.with(batch(n));
+    });
+    for (const [key, value] of batch(n)) model.set(key, value);
+    if (n === 1) expectContents(store, model);
+  }
+  expectContents(store, model);
+  expect(slices).toBeGreaterThan(1);
+  expect(await collected(() => storedBytes(store) < 1.35 * bytes)).toBe(true);
+});
+
+test("a base in slices answers ordered queries, and is merged whole once there is room", () => {
+  const { store, model } = tightStore(2.9, { sorted: true, gap: 0.95 });
+  const sliced = store.update<Catalog>("catalog", old => old!.without(["sku-5"]));
+  const keys = [...model.keys()].filter(key => key !== "sku-5");
+  expect(sliceCount(sliced)).toBeGreaterThan(1);
+  expect([...sliced.range("sku-1", "sku-8", { reverse: true })].map(([key]) => key)).toEqual(
+    keys.filter(key => key >= "sku-1" && key < "sku-8").reverse(),
+  );
+  expect([sliced.countWithPrefix("sku-9"), sliced.floor("sku-5")![0]]).toEqual([1111, "sku-4999"]);
+  store.resize("16MiB");
+  expect(tableCount(store.update<Catalog>("catalog", old => old!.with(batch(0, COUNT / 4))))).toBe(1);
+});
+
+test("the other contents of a value are unchanged if its collections are stored in slices", async () => {
+  const { store, model } = tightStore(2.9, { gap: 0.95 });
+  const pin = store.put("pinned");
+  const cycle: Record<string, unknown> = { at: new Date(5), set: SharedSet.from([[1, "a"]]), url: new URL("a:b") };
+  cycle.self = cycle;
+  const catalog = store.peek<Catalog>("catalog")!.without(["sku-1"]);
+  const value = { catalog, again: catalog, pin, cycle, floats: new Float64Array(5000).fill(0.5), n: 1 };
+  const putting = store.putAsync(value);
+  value.n = 2;
+  const read = store.peek(await putting)!;
+  expect(sliceCount(read.catalog)).toBeGreaterThan(1);
+  expect([read.n, read.again === read.catalog, read.cycle.self === read.cycle]).toEqual([1, true, true]);
+  expect([read.floats, read.cycle, store.peek(read.pin)]).toEqual([value.floats, cycle, "pinned"]);
+  model.delete("sku-1");
+  expect([...read.catalog]).toEqual([...model]);
+});
+
+describe.each(["update", "updateAsync"] as const)("%s without room for a merge", method => {
+  test("stores the changes, tries again seldom, and merges once there is room", async () => {
+    const { store, model, bytes } = tightStore(4);
+    await writers[method](store, old => old.with(batch(0, 1)));
+    await collected(() => storedBytes(store) < 1.1 * bytes);
+    // Three of these leave about 0.9 times the catalog's size free.
+    const blockers = [0, 1, 2].map(() => store.put(new Uint8Array(Math.ceil(0.7 * bytes))));
+    const other = sameStore(store);
+    using finish = spyOn(Builder.prototype, "finishInOrder");
+    let n = 0;
+    const change = async () => {
+      await writers[method](n % 2 === 0 ? store : other, old => old.with(batch(n)));
+      for (const [key, value] of batch(n++)) model.set(key, value);
+    };
+    while (n < 35) await change();
+    expectContents(store, model);
+    expect(store.peek<Catalog>("catalog")!.byteLength).toBeGreaterThan(1.3 * bytes);
+    const fullMerges = (finish.mock.contexts as Builder[]).filter(builder => builder.entryBytes > 0.7 * bytes);
+    expect(fullMerges.length).toBeWithin(1, 8);
+    finish.mockRestore();
+    for (const blocker of blockers) store.free(blocker);
+    while (n < 45) await change();
+    expectContents(store, model);
+    expect(store.peek<Catalog>("catalog")!.byteLength).toBeLessThan(1.2 * bytes);
+  });
+});
+
+test("concurrent updates share one merge", async () => {
+  const store = freshStore({ capacity: "64MiB" });
+  store.put(SharedMap.from(products(COUNT)), NAMED);
+  const { byteLength } = store.update<Catalog>("catalog", old => old!.with(batch(0, 1400)));
+  const stores = [store, sameStore(store)];
+  using copier = spyOn(Builder.prototype, "copierFrom");
+  const change = (n: number) => (old: Catalog | undefined) => old!.with([[`new-${n}`, product(n)], ...batch(n, 400)]);
+  await Promise.all(Array.from({ length: 20 }, (_, n) => stores[n % 2]!.updateAsync("catalog", change(n))));
+  const catalog = store.peek<Catalog>("catalog")!;
+  expect(catalog.size).toBe(COUNT + 20);
+  // 8,000 changes are due four merges, and each copies one base.
+  const bases = copier.mock.calls.filter(([layout]) => layout.entries[0].length >= COUNT);
+  expect([bases.length <= 5, catalog.byteLength < 1.2 * byteLength]).toEqual([true, true]);
+});
+
+test.each([
+  ["strings", (i: number) => String(i).padEnd(200_000)],
+  ["large arrays inside records", (i: number) => ({ list: [1, { data: new Uint8Array(200_000).fill(i) }] })],
+])("the space of a few large %s returns when they are deleted or replaced", async (_, large) => {
+  const store = freshStore({ capacity: "64MiB" });
+  const entries = Array.from({ length: 40 }, (_, i) => [`large-${i}`, large(i)] as const);
+  store.put(SharedMap.from<string, unknown>([...products(2000), ...entries]), NAMED)[Symbol.dispose]();
+  for (const [i, [key]] of entries.entries())
+    store.update<SharedMap<string>>("catalog", old => (i % 2 === 0 ? old!.without([key]) : old!.with([[key, 0]])));
+  const live = SharedMap.from(store.peek<SharedMap>("catalog")!).byteLength;
+  expect(await collected(() => storedBytes(store) < 1.3 * live)).toBe(true);
+});
+
+test("a tail holds the objects of its refs, and its versions share the tables below it", () => {
+  const store = freshStore();
+  store.put(SharedMap.from<string, unknown>(products(COUNT)), NAMED);
+  for (let n = 0; n < 40; n++) {
+    using ref = store.put(n);
+    store.update<SharedMap<string>>("catalog", old => old!.with([[`ref-${n}`, ref]]));
+  }
+  const catalog = store.peek<SharedMap<string, ObjectRef>>("catalog")!;
+  expect(tableCount(catalog)).toBe(3);
+  for (const n of [0, 39]) {
+    expect(store.peek(catalog.get(`ref-${n}`)!)).toBe(n);
+    expect(store.holders(catalog.get(`ref-${n}`)!).map(({ kind }) => kind)).toContain("containment");
+  }
+});

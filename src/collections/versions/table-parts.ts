@@ -1,0 +1,177 @@
+// Stores the tables of a version as parts. A merge that the store has no room for is postponed, and a base that finds no
+// contiguous range is stored in slices, so that neither fails the put.
+
+import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
+import { type Layered, type Layout, VERSION } from "../format.ts";
+import type { Entries } from "../read/entries.ts";
+import { Stack } from "../read/stack.ts";
+import type { Table } from "../read/table.ts";
+import { merge, sliceOf } from "./merge.ts";
+import { dueMergeStart, isPostponed, MAX_UNMERGED_TABLES, mergeStart, nextAttemptAt } from "./merge-policy.ts";
+
+/** A slice has at least this share of the base. Each one adds a probe to lookups. */
+const MIN_SLICE_SHARE = 1 / 32;
+const MAX_SLICES = 40;
+/** From this size, merging or copying tables counts as long work; see `Part.store`. */
+const LONG_WORK_BYTES = 1 << 16;
+
+/** One Part per table, because the encoder deduplicates parts by identity. */
+const tableParts = new WeakMap<Table, Part>();
+/** The bases that a put has replaced with a merged one. */
+const replaced = new WeakSet<Table>();
+/** The slices in which a base was stored, for the versions that are derived from it without being read back. */
+const slicesOf = new WeakMap<Table, Table[]>();
+
+/** Returns the `Layered` of a collection, with a `Part` for each table. A tail is written in place. */
+export function layeredOf(entries: Entries, store: string): object {
+  const slices = slicesOf.get(entries.stack.base);
+  if (slices) entries.stack = new Stack([...slices, ...entries.stack.tables.slice(1)], entries.stack.retryAt);
+  const { stack } = entries;
+  const { tables, retryAt } = stack;
+  const start = needsRewrite(stack) ? 0 : dueMergeStart(stack);
+  const parts: object[] = tables.slice(0, start).map(table => partOf(table, store));
+  if (start < tables.length - 1) parts.push(new MergedPart(entries, start, store));
+  else parts.push(tables[start]!.isSmallLayer ? tables[start]!.layout : partOf(tables[start]!, store));
+  return isPostponed(stack) ? { version: VERSION, parts, retryAt } : { version: VERSION, parts };
+}
+
+/**
+ * `with` finds positions faster if the entries of the base are in address order, which a merge restores. Do that only
+ * once per base: otherwise each version derived from it would get its own copy.
+ */
+function needsRewrite({ base, tables }: Stack): boolean {
+  return !base.isPart && tables.length > 1 && !replaced.has(base) && base.layout.sorted !== true && base.isScattered();
+}
+
+function partOf(table: Table, store: string): Part {
+  table.addStore(store);
+  return tableParts.getOrInsertComputed(table, () => new TablePart(table));
+}
+
+class TablePart extends Part {
+  readonly #table: Table;
+
+  constructor(table: Table) {
+    super();
+    this.#table = table;
+  }
+
+  // biome-ignore lint/correctness/useYield: the table is complete
+  *build(): Generator<void, Layout> {
+    return this.#table.layout;
+  }
+
+  override get stored(): Layout {
+    return this.#table.layout;
+  }
+
+  *store(target: PartTarget): Steps<object> {
+    return storedValueOf(yield* storeRequired(target, this.#table));
+  }
+}
+
+class MergedPart extends Part {
+  readonly #entries: Entries;
+  readonly #stack: Stack;
+  readonly #start: number;
+  readonly #store: string;
+
+  constructor(entries: Entries, start: number, store: string) {
+    super();
+    this.#entries = entries;
+    this.#stack = entries.stack;
+    this.#start = start;
+    this.#store = store;
+  }
+
+  *build(): Generator<void, Layout> {
+    return (yield* this.#merge(this.#start)).layout;
+  }
+
+  *store(target: PartTarget): Steps<object> {
+    const { tables, base } = this.#stack;
+    // Without the merge, the base would have to be copied all the same, or the version would have too many tables.
+    if ((this.#start === 0 && !base.isPart) || tables.length > MAX_UNMERGED_TABLES)
+      return this.#finish(yield* storeRequired(target, yield* this.#merge(this.#start)), false);
+    let start = this.#start;
+    let merged: Table[] | undefined;
+    for (; start < tables.length - 1; start = mergeStart(this.#stack, start + 1)) {
+      merged = yield* storeIfFits(target, yield* this.#merge(start), start === this.#start ? "brief" : "none");
+      if (merged !== undefined) break;
+      this.#entries.stack = this.#stack;
+    }
+    if (start === this.#start) return this.#finish(merged!, false);
+    const kept: Table[] = [];
+    for (const table of tables.slice(this.#start, merged === undefined ? undefined : start))
+      kept.push(...(yield* storeRequired(target, table)));
+    return this.#finish([...kept, ...(merged ?? [])], true);
+  }
+
+  *#merge(start: number): Generator<void, Table> {
+    // Another occurrence of the collection, or an earlier put of the same snapshot, may have merged it.
+    const { tables } = this.#entries.stack;
+    if (tables.length !== start + 1 || tables[start - 1] !== this.#stack.tables[start - 1]) {
+      if (this.#stack.tables[start]!.byteLength >= LONG_WORK_BYTES) yield;
+      // Switch to the merged tables, which have the same contents, so that derived versions don't repeat the merge.
+      this.#entries.stack = yield* merge(this.#stack, start);
+    }
+    if (start === 0) replaced.add(this.#stack.base);
+    return this.#entries.stack.tables[start]!;
+  }
+
+  #finish(tables: Table[], wasPostponed: boolean): object {
+    for (const table of tables) table.addStore(this.#store);
+    if (!wasPostponed) return storedValueOf(tables);
+    const all = [...this.#stack.tables.slice(0, this.#start), ...tables];
+    const retryAt = nextAttemptAt(all);
+    this.#entries.stack = new Stack(all, retryAt);
+    return storedValueOf(tables, { retryAt });
+  }
+}
+
+function storedValueOf(tables: readonly Table[], properties?: Partial<Layered>): object {
+  const layouts = tables.map(({ layout }) => layout);
+  return properties || layouts.length > 1 ? new Substitute(layouts, properties ?? {}) : layouts[0]!;
+}
+
+/** Returns the tables that the store has for this one. @throws StoreFullError */
+function* storeRequired(target: PartTarget, table: Table): Steps<Table[]> {
+  const stored = isSliceable(table) ? yield* storeIfFits(target, table, "brief") : undefined;
+  if (stored !== undefined) return stored;
+  yield* target.put(table.layout, "full");
+  table.isPart = true;
+  return [table];
+}
+
+function* storeIfFits(target: PartTarget, table: Table, wait: Wait): Steps<Table[] | undefined> {
+  const known = slicesOf.get(table);
+  if (known?.every(({ layout }) => target.hold(layout))) return known;
+  if (!target.hold(table.layout) && table.byteLength >= LONG_WORK_BYTES) yield;
+  const isWhole = yield* target.put(table.layout, wait);
+  const stored = isWhole ? [table] : isSliceable(table) ? yield* storeSlices(target, table) : undefined;
+  if (stored === undefined) return undefined;
+  for (const each of [table, ...stored]) each.isPart = true;
+  if (!isWhole) slicesOf.set(table, stored);
+  return stored;
+}
+
+function isSliceable({ layout }: Table): boolean {
+  return layout.index !== undefined && layout.positions === undefined;
+}
+
+/** Halves the size of the slices whenever one doesn't fit. Returns undefined, and stores nothing, if that doesn't help. */
+function* storeSlices(target: PartTarget, base: Table): Steps<Table[] | undefined> {
+  const slices: Table[] = [];
+  for (let from = 0, share = 1 / 2; share >= MIN_SLICE_SHARE && slices.length < MAX_SLICES; ) {
+    const slice = yield* sliceOf(base, from, share);
+    if (yield* target.put(slice.layout, "none")) {
+      slices.push(slice);
+      from += slice.items.count;
+      if (from === base.items.count) return slices;
+    } else {
+      share /= 2;
+    }
+  }
+  for (const { layout } of slices) target.release(layout);
+  return undefined;
+}
