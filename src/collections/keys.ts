@@ -55,6 +55,8 @@ function literalOf(key: ScalarKey): string {
  * a prefix before its extensions. `1` and `1n` are tied.
  */
 export function compareKeys(a: Key, b: Key): number {
+  // Testing strings for equality is faster than ordering them a second time.
+  if (typeof a === "string" && typeof b === "string") return a < b ? -1 : a === b ? 0 : 1;
   const byRank = rankOf(a) - rankOf(b);
   if (byRank !== 0) return byRank;
   if (typeof a === "object") return compareArrays(a, b as typeof a);

@@ -5,28 +5,24 @@ import { KEYS_PER_STEP, type Keys } from "./index-builder.ts";
 /** At most this many keys are in the heap at once. More would survive young collections, and pile up as garbage. */
 const RUN_LENGTH = 1 << 12;
 
-/** Returns the entry numbers in key order, in steps. It is a stable merge sort, which decodes a key once per pass. */
+/** Returns the entry numbers in key order, in steps. It is a stable merge sort, which decodes a key twice. */
 export function* sortedOrder(keys: Keys): Generator<void, Uint32Array<ArrayBuffer>> {
   const { count } = keys;
-  let order = new Uint32Array(count);
+  const runs = new Uint32Array(count);
+  let isInOrder = true;
   for (let start = 0; start < count; start += RUN_LENGTH) {
     if (start > 0) yield;
-    order.set(sortRun(keys, start, Math.min(start + RUN_LENGTH, count)), start);
+    runs.set(sortRun(keys, start, Math.min(start + RUN_LENGTH, count)), start);
+    isInOrder &&= start === 0 || compareKeys(keys.keyAt(runs[start - 1]!), keys.keyAt(runs[start]!)) <= 0;
   }
-  let merged = new Uint32Array(count > RUN_LENGTH ? count : 0);
-  for (let length = RUN_LENGTH; length < count; length *= 2) {
-    for (let start = 0; start < count; start += 2 * length) {
-      const middle = start + length;
-      yield* merge(
-        keys,
-        order.subarray(start, middle),
-        order.subarray(middle, middle + length),
-        merged.subarray(start),
-      );
-    }
-    [order, merged] = [merged, order];
+  if (isInOrder) return runs;
+  const order = new Uint32Array(count);
+  const merger = new Merger(keys, runs);
+  for (let start = 0; start < count; start += KEYS_PER_STEP) {
+    yield;
+    merger.fill(order.subarray(start, start + KEYS_PER_STEP));
   }
-  free(merged);
+  free(runs);
   return order;
 }
 
@@ -40,38 +36,45 @@ function sortRun(keys: Keys, start: number, end: number): number[] {
   return entries.sort((a, b) => compareKeys(run[a - start]!, run[b - start]!));
 }
 
-function* merge(keys: Keys, left: Uint32Array, right: Uint32Array, target: Uint32Array): Generator<void> {
-  const taken = { left: 0, right: 0 };
-  // Skip the merge if the runs are already in order, which saves decoding their keys.
-  if (right.length > 0 && compareKeys(keys.keyAt(left.at(-1)!), keys.keyAt(right[0]!)) > 0)
-    while (mergeStep(keys, left, right, target, taken)) yield;
-  target.set(left.subarray(taken.left), taken.left + taken.right);
-  target.set(right.subarray(taken.right), left.length + taken.right);
-}
+/** Merges all runs in one pass, with a tournament tree. Decoding a key costs far more than comparing it. */
+class Merger {
+  readonly #keys: Keys;
+  readonly #runs: Uint32Array;
+  /** For each run, the position of its next entry, and that entry's key unless the run has ended. */
+  readonly #positions: Uint32Array;
+  readonly #heads: (Key | undefined)[];
+  /** Node `i` has the run that wins among the nodes `2i` and `2i + 1`. The second half are the runs themselves. */
+  readonly #tree: Uint32Array;
 
-/** Continues a merge after the entries that are `taken`. Returns whether both sides have more. */
-function mergeStep(
-  keys: Keys,
-  left: Uint32Array,
-  right: Uint32Array,
-  target: Uint32Array,
-  taken: { left: number; right: number },
-): boolean {
-  let { left: i, right: k } = taken;
-  let leftKey: Key | undefined;
-  let rightKey: Key | undefined;
-  for (const end = i + k + KEYS_PER_STEP; i + k < end && i < left.length && k < right.length; ) {
-    leftKey ??= keys.keyAt(left[i]!);
-    rightKey ??= keys.keyAt(right[k]!);
-    if (compareKeys(leftKey, rightKey) <= 0) {
-      target[i + k] = left[i++]!;
-      leftKey = undefined;
-    } else {
-      target[i + k] = right[k++]!;
-      rightKey = undefined;
+  constructor(keys: Keys, runs: Uint32Array) {
+    const length = Math.ceil(runs.length / RUN_LENGTH);
+    this.#keys = keys;
+    this.#runs = runs;
+    this.#positions = Uint32Array.from({ length }, (_, run) => run * RUN_LENGTH);
+    this.#heads = Array.from(this.#positions, position => keys.keyAt(runs[position]!));
+    this.#tree = new Uint32Array(2 * length);
+    for (let run = 0; run < length; run++) this.#tree[length + run] = run;
+    for (let node = length - 1; node > 0; node--) this.#play(node);
+  }
+
+  /** Writes the next entries to `target`. */
+  fill(target: Uint32Array): void {
+    const runs = this.#runs;
+    for (let i = 0; i < target.length; i++) {
+      const run = this.#tree[1]!;
+      const next = ++this.#positions[run]!;
+      target[i] = runs[next - 1]!;
+      this.#heads[run] = next % RUN_LENGTH === 0 || next === runs.length ? undefined : this.#keys.keyAt(runs[next]!);
+      for (let node = (this.#heads.length + run) >> 1; node > 0; node >>= 1) this.#play(node);
     }
   }
-  taken.left = i;
-  taken.right = k;
-  return i < left.length && k < right.length;
+
+  #play(node: number): void {
+    const left = this.#tree[2 * node]!;
+    const right = this.#tree[2 * node + 1]!;
+    const a = this.#heads[left];
+    const b = this.#heads[right];
+    const order = a === undefined ? 1 : b === undefined ? -1 : compareKeys(a, b) || left - right;
+    this.#tree[node] = order < 0 ? left : right;
+  }
 }
