@@ -5,7 +5,7 @@
 
 #include "node/host.h"
 
-/* Adds countNames to `exports`, if V8's functions work as expected. */
+/* Adds countNames and hasClassOf to `exports`, if V8's functions work as expected. */
 void pm_export_names(napi_env env, napi_value exports);
 
 #endif

@@ -103,6 +103,7 @@ test("without V8's functions, the addon warns once, and releases objects when th
       dlopen(module, ...rest);
       delete module.exports.promptBuffer;
       delete module.exports.countNames;
+      delete module.exports.hasClassOf;
     };
     process.on("warning", ({ message }) => console.log(message));
     using store = Store.open("fallback", { capacity: "16MiB", lifetime: "last-close" });

@@ -413,3 +413,24 @@ test("the `using` block of a frozen ref exits without an error", () => {
   ref[Symbol.dispose]();
   expect(store.peek(ref)).toBe(1);
 });
+
+// On Node.js, the addon that a store loads recognizes ordinary arrays by their hidden class.
+test("an array with any kind of elements keeps its properties and its integrity level", () => {
+  const store = freshStore();
+  const changes: ((array: unknown[]) => unknown)[] = [
+    array => array,
+    array => Object.assign(array, { name: 1 }),
+    array => Object.assign(array, { [Symbol.for("name")]: 1 }),
+    array => Object.defineProperty(array, "hidden", { value: 1 }),
+    Object.preventExtensions,
+    Object.seal,
+    Object.freeze,
+  ];
+  const traitsOf = (array: object) => [Object.getOwnPropertyDescriptors(array), Object.isExtensible(array)];
+  for (const change of changes) {
+    for (const json of ["[]", "[1]", "[0.5]", '["a"]']) {
+      const arrays = [JSON.parse(json), JSON.parse(json).concat(new Array(1))].map(change) as object[];
+      expect(store.peek<object[]>(store.put(arrays))!.map(traitsOf)).toEqual(arrays.map(traitsOf));
+    }
+  }
+});

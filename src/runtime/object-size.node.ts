@@ -44,7 +44,14 @@ function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp):
 
 const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (length ? `${length - 1}` : undefined);
 
+// Ordinary arrays with each kind of elements. Adding a property or freezing gives an array another hidden class.
+const [INTEGERS, DOUBLES, VALUES] = [[0], [0.5], [""]];
+const [HOLEY_INTEGERS, HOLEY_DOUBLES, HOLEY_VALUES] = [INTEGERS, DOUBLES, VALUES].map(array =>
+  array.concat(new Array(1)),
+);
+
 export function isOrdinaryArray(array: readonly unknown[]): boolean {
+  if (addon.hasClassOf?.(array, INTEGERS, DOUBLES, VALUES, HOLEY_INTEGERS!, HOLEY_DOUBLES!, HOLEY_VALUES!)) return true;
   return hasNoOtherNames(array, 1, END_OF_ARRAY) && Object.isExtensible(array);
 }
 
