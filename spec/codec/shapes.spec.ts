@@ -261,3 +261,9 @@ describe("shape profiles", () => {
     expect(made).toEqual([]);
   });
 });
+
+test("a page of records has the same bytes once it has been encoded often", () => {
+  const page = Array.from({ length: 50 }, (_, i) => ({ pageId: i, label: `row ${i % 7}`, inner: { list: [i, null] } }));
+  const first = encode(page).toHex();
+  for (let i = 0; i < 100; i++) expect(encode(page).toHex()).toBe(first);
+});

@@ -33,6 +33,8 @@ const objectPrototype = Object.prototype;
  * faster, because it is always optimized and stays in the processor's cache.
  */
 const COMPILED_USES = 128;
+/** It also gets one once it has had this many objects in that many messages, as the records of pages do. */
+const PAGES = { uses: 32, messages: 64 };
 
 /** JavaScriptCore caches the keys of objects up to this many. Those with more are dictionaries. */
 const MAX_RECORD_KEYS = 128;
@@ -279,7 +281,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   private writeValues(object: Record<string, unknown>, shape: WrittenShape, p: number, depth: number): number {
     if (shape.writer !== null) return shape.writer(this, object, p, depth);
-    if (++shape.uses === COMPILED_USES) shape.writer = valuesWriterOf(shape.keys);
+    if (++shape.uses === COMPILED_USES || (shape.uses === PAGES.uses && ++shape.pages === PAGES.messages))
+      shape.writer = valuesWriterOf(shape.keys);
     return this.writeProperties(object, shape.keys, false, p, depth);
   }
 
