@@ -48,3 +48,20 @@ test("a character beyond ASCII is noticed at every position of a string", () => 
   );
   for (const text of texts) expect(decode(encode([text, "x".repeat(1024)]))).toEqual([text, "x".repeat(1024)]);
 });
+
+test("short strings are right in a window, also in small messages that overwrite each other", () => {
+  const decoder = new Decoder();
+  const all = new Uint8Array(200);
+  for (let size = 2; size <= 9; size++) {
+    for (let at = -1; at < size - 1; at++) {
+      const short = at < 0 ? "b".repeat(size) : `${"a".repeat(at)}é`.padEnd(size - 1, "a");
+      const value = [`before ${size} ${at}`, short, "x".repeat(30), "y".repeat(30), short];
+      const bytes = encode(value);
+      all.set(bytes);
+      expect(decoder.decodeFrom(all, 0, bytes.length, null, null)).toEqual(value);
+      all[bytes.length - 1] = 0xff;
+      if (bytes.at(-size - 1) === (0xa0 | size))
+        expect(() => decoder.decodeFrom(all, 0, bytes.length, null, null)).toThrow(/invalid UTF-8/);
+    }
+  }
+});

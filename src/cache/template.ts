@@ -47,13 +47,14 @@ class Walk {
     if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return undefined;
     if (this.#seen.has(value) || !Object.isExtensible(value) || (isArray && value.length > MAX_PARTS)) return undefined;
     this.#seen.add(value);
-    const members = Object.entries(Object.getOwnPropertyDescriptors(value));
+    const members = Object.getOwnPropertyNames(value);
     this.parts += members.length;
     if (this.parts > MAX_PARTS || Object.getOwnPropertySymbols(value).length > 0) return undefined;
     // Reject arrays with holes or named properties. In any other array, `length` is the last key.
-    if (isArray && (members.length !== value.length + 1 || !isLength(members.pop()!))) return undefined;
+    if (isArray && (members.length !== value.length + 1 || !isLength(value, members.pop()!))) return undefined;
     const inner: Node["inner"][number][] = [];
-    for (const [key, { value: member, writable, enumerable, configurable }] of members) {
+    for (const key of members) {
+      const { value: member, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(value, key)!;
       if (!(writable && enumerable && configurable)) return undefined;
       if (!isObject(member)) continue;
       const node = this.nodeOf(member);
@@ -64,8 +65,8 @@ class Walk {
   }
 }
 
-function isLength([key, { writable }]: [string, PropertyDescriptor]): boolean {
-  return key === "length" && writable === true;
+function isLength(array: object, key: string): boolean {
+  return key === "length" && Object.getOwnPropertyDescriptor(array, key)!.writable === true;
 }
 
 /** Whether a value must be copied. Functions are not: they are decoded by name, so all copies share them. */

@@ -7,8 +7,12 @@ import { latin1Slice, readText, textProblem } from "./text.ts";
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
-/** Strings up to this size use the string cache in `readText`, which is as fast for them as slicing a window. */
+/** A message this short has a window too if it is in the same memory as the last one, which spares it a new DataView. */
+const MIN_REUSED_BYTES = 64;
+/** Strings up to this size start no window, because the string cache in `readText` is as fast if it has them. */
 const SHORT_BYTES = 8;
+/** From this size on, they often miss that cache, so they are sliced from a window that covers them. */
+const MIN_SLICED_BYTES = 4;
 /** If fewer strings than this are sliced from a window, the next `UNWINDOWED_STRINGS` get none. */
 const MIN_WINDOW_USES = 3;
 const UNWINDOWED_STRINGS = 16;
@@ -61,6 +65,7 @@ export abstract class Input {
   private viewed: Uint8Array = EMPTY;
 
   protected open(bytes: Uint8Array, start: number, end: number): void {
+    this.windows = end - start >= (bytes === this.bytes ? MIN_REUSED_BYTES : WINDOW_BYTES);
     this.bytes = bytes;
     this.failure = null;
     this.reservable = MAX_RESERVED_BYTES;
@@ -70,10 +75,11 @@ export abstract class Input {
     this.p = start;
     this.end = end;
     this.budget = end - start;
-    this.windows = end - start >= WINDOW_BYTES;
+    this.windowStart = end;
+    // A short message has only one window, so the last messages have to tell whether that pays.
+    if (end - start < WINDOW_BYTES) return;
     this.windowUses = MIN_WINDOW_USES;
     this.unwindowed = 0;
-    this.windowStart = end;
   }
 
   /** Releases the reference to the message's memory. */
@@ -247,6 +253,9 @@ export abstract class Input {
     if (size > SHORT_BYTES && size <= WINDOWED_BYTES && this.windows) {
       const text = this.readWindowed(p, end);
       if (text !== null) return text;
+    } else if (size >= MIN_SLICED_BYTES && size <= SHORT_BYTES && p >= this.windowStart && end <= this.windowEnd) {
+      const view = this.dataView();
+      if (((view.getInt32(p, true) | view.getInt32(end - 4, true)) & 0x80808080) === 0) return this.sliceWindow(p, end);
     }
     return readText(this.bytes, p, end) ?? this.fail(textProblem(size), p);
   }
@@ -274,6 +283,10 @@ export abstract class Input {
       this.windowEnd = this.end - p < 2 * WINDOW_BYTES ? this.end : p + WINDOW_BYTES;
       this.window = latin1Slice.call(bytes, p, this.windowEnd);
     }
+    return this.sliceWindow(p, end);
+  }
+
+  private sliceWindow(p: number, end: number): string {
     this.windowUses++;
     return this.window.substring(p - this.windowStart, end - this.windowStart);
   }
