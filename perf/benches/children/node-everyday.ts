@@ -124,14 +124,21 @@ async function read(): Promise<Timing[]> {
 
   const page = pages[0]![1];
   deepStrictEqual(decode(encode(page)), page);
-  const packr = new Packr();
+  // Like `encode`, the first one preserves shared objects and cycles.
+  const [cloning, plain] = [new Packr({ structuredClone: true }), new Packr()];
   const encoding =
     (pack: (value: unknown) => unknown): Batch =>
     count => {
       for (let i = 0; i < count; i++) do_not_optimize(pack(page));
     };
-  const ns = await inRounds({ own: encoding(encode), other: encoding(value => packr.pack(value)) });
-  return [...timings, { what: "encode a page of 50 records", unit: "ns", peer: "msgpackr", goal: 1, ...ns }];
+  const { own, ...peers } = await inRounds({
+    own: encoding(encode),
+    msgpackr: encoding(value => cloning.pack(value)),
+    "msgpackr, records": encoding(value => plain.pack(value)),
+  });
+  for (const [peer, other] of Object.entries(peers))
+    timings.push({ what: "encode a page of 50 records", unit: "ns", peer, goal: 1, own, other });
+  return timings;
 }
 
 async function build(): Promise<Timing[]> {
