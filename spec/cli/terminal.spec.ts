@@ -84,7 +84,7 @@ test("a slow load shows its progress, and Ctrl-C removes its store", async () =>
   await onTerminal(["save", store.name, file]);
   Bun.spawnSync(["mkfifo", pipe]);
   // The pipe stays open, so the input never ends.
-  const writer = Bun.spawn(["sh", "-c", 'exec 3> "$1"; head -c 100 "$0" >&3; exec sleep 60', file, pipe]);
+  const writer = Bun.spawn(["sh", "-c", 'exec 3> "$1"; head -c -4 "$0" >&3; exec sleep 60', file, pipe]);
   const { code, shown } = await onTerminal(["load", pipe, name], { until: shown => shown.includes("loading ") });
   writer.kill();
   expect([code, Store.list({ directory }).includes(name)]).toEqual([130, false]);

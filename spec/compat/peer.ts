@@ -4,6 +4,7 @@ import { writeSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { SharedMap } from "../../src/collections/index.ts";
+import type { ObjectRef } from "../../src/index.ts";
 import type { Permit } from "../../src/sync/index.ts";
 
 type Lifetime = "explicit" | "last-close";
@@ -71,6 +72,12 @@ export async function openPeer(checkout: string, directory: string, name: string
     },
     stockOf: async (owner: string) => Array.from(store.peek<Stock>("stock")!.withPrefix([owner]), ([, value]) => value),
     requeue: () => Channel.open(store, "failed").requeue(),
+    async putDeadRef() {
+      const ref = store.put("freed");
+      store.put({ ref }, { name: "dead", pin: "name" });
+      store.free(ref);
+    },
+    readDeadRef: () => store.get(store.getSync<{ ref: ObjectRef }>("dead").ref).catch(error => error.code),
     async save(file: string) {
       const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
       await save(store, file);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "bun:test";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { installNode } from "../../scripts/node/install.ts";
 import { root } from "../../scripts/paths.ts";
@@ -169,6 +170,23 @@ for (const release of LATER_RELEASES) {
     );
 
     if (release.isAtLeast("0.4")) {
+      test("they take turns saving to one file, and a dead ref passes through the release", async () => {
+        using files = temporaryFolder("snapshots");
+        const file = join(files.path, "shop.save");
+        const [first, second] = [await openPeer(root, directory, "dead-1"), await openPeer(root, directory, "dead-2")];
+        await first.putDeadRef();
+        await first.save(file);
+        const old = await startPeer(sharing.path, "dead-2");
+        expect(await old.loadOnce(file)).toBe(true);
+        expect(await old.readDeadRef()).toMatch(/^ERR_PLASMID_(DECODE|FREED)$/);
+        for (const saver of [old, second, old, second, old]) await saver.save(file);
+        expect(readdirSync(files.path)).toEqual(["shop.save"]);
+        const third = await openPeer(root, directory, "dead-3");
+        await third.loadOnce(file);
+        expect(await third.readDeadRef()).toBe("ERR_PLASMID_FREED");
+        for (const side of [first, second, third, old]) await side.close();
+      }, 60_000);
+
       test.each(scaled(["Node.js"], runtimes))(
         "they grow one limiter, update one map and load each other's snapshots, with the release on %s",
         async runtime => {

@@ -53,7 +53,7 @@ test("every kind of container keeps its dead refs through two reboots, and they 
 
 test("more dead refs than a store remembers all read as freed", async () => {
   using path = snapshotPath();
-  const [from, to] = [freshStore({ maxObjects: 10_000 }), freshStore({ maxObjects: 64 })];
+  const [from, to] = [freshStore({ maxObjects: 10_000 }), freshStore()];
   const refs = Array.from({ length: 5000 }, (_, i) => from.put(i));
   from.put(refs, { name: "all", pin: "name" });
   for (const ref of refs) from.free(ref);
