@@ -4,6 +4,7 @@ import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { ENTRIES } from "../../src/collections/read/entries.ts";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import type { EncodedValue } from "../../src/object/item.ts";
 import { openMessages } from "../../src/store/store.ts";
@@ -309,4 +310,23 @@ test("a cache updates a collection, and evicts it with its parts", () => {
   fill();
   cache.set("large", new Uint8Array(3_600_000));
   expect([cache.has("large"), cache.has("en")]).toEqual([true, false]);
+});
+
+test("a collection that was never derived is shared once a field beside it is updated", () => {
+  const store = freshStore();
+  store.put({ catalog: newCatalog(), n: 0 }, NAMED);
+  const next = () => store.put({ ...store.peek<{ catalog: Catalog }>("catalog")!, n: 1 }, NAMED);
+  const versions = [next()];
+  const before = storedBytes(store);
+  versions.push(next(), next());
+  expect(storedBytes(store) - before).toBeLessThan(2000);
+  for (const version of versions) expectChanges(store.peek(version)!.catalog, 0);
+});
+
+test("the parts of a value with thousands of collections are read only once", () => {
+  const store = freshStore({ capacity: "64MiB" });
+  const maps = Array.from({ length: 1200 }, (_, i) => SharedMap.from([[i, "x".repeat(17_000)]]));
+  const first = store.peek(store.put([change(newCatalog(), 1), ...maps] as SharedMap[], NAMED))!;
+  const second = store.peek<SharedMap[]>("catalog")!;
+  expect(second.filter((map, i) => map[ENTRIES].stack.base !== first[i]![ENTRIES].stack.base)).toHaveLength(0);
 });

@@ -1,16 +1,19 @@
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
+import { SharedMap } from "../../src/collections/index.ts";
 import {
   BadNameError,
   DecodeError,
   type Follower,
   InvalidArgumentError,
   type ObjectRef,
+  registerSerializer,
   Store,
   StoreClosedError,
   StoreDestroyedError,
 } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 
@@ -239,4 +242,53 @@ test("a program that follows a name exits when it awaits nothing", async () => {
   const child = startProcess(program, store.name, directory);
   expect(await child.json<number[]>()).toEqual([1, 1]);
   expect(await child.exited).toBe(0);
+});
+
+class Counted {
+  static decoded: number[] = [];
+  constructor(
+    readonly n: number,
+    readonly data: unknown,
+  ) {}
+}
+
+registerSerializer(Counted, {
+  serialize: ({ n, data }) => [n, data] as const,
+  deserialize([n, data]) {
+    Counted.decoded.push(n);
+    return new Counted(n, data);
+  },
+});
+
+describe.each([undefined, 0])("with retireAfter %p, a current value", retireAfter => {
+  const VERSION = { name: "config", replace: true, pin: "name" } as const;
+  const start = async () => {
+    Counted.decoded = [];
+    const store = freshStore();
+    const publish = async (n: number, data: unknown) => {
+      using ref = store.put(new Counted(n, data), VERSION);
+      await until(() => current.ref?.equals(ref));
+      current.ref![Symbol.dispose]();
+    };
+    store.put(new Counted(0, null), VERSION)[Symbol.dispose]();
+    const current = await store.current<Counted>("config", { retireAfter }).ready;
+    return { store, current, publish };
+  };
+
+  test("decodes only the versions that are read, and releases the others without a collection", async () => {
+    const { store, current, publish } = await start();
+    for (let n = 1; n <= 30; n++) await publish(n, n % 2 ? new Uint8Array(2 ** 20).fill(n) : "x".repeat(2 ** 20));
+    expect([Counted.decoded, store.stats().used < 2 ** 21]).toEqual([[0], true]);
+    expect([current.value.n, current.value.data, Counted.decoded]).toEqual([30, "x".repeat(2 ** 20), [0, 30]]);
+  });
+
+  test.each([false, true])("keeps a version that is freed unread (after a turn: %p)", async turns => {
+    const { store, current, publish } = await start();
+    const map = SharedMap.from(Array.from({ length: 5000 }, (_, i) => [i, i])).without([0]);
+    await publish(1, [map, new Uint8Array(2 ** 20).fill(1)]);
+    store.free("config");
+    if (turns) await until(() => Counted.decoded.length === 2);
+    for (let i = 0; i < 20; i++) store.put(new Uint8Array(2 ** 20))[Symbol.dispose]();
+    expect(current.value.data).toEqual([map, new Uint8Array(2 ** 20).fill(1)]);
+  });
 });

@@ -45,16 +45,16 @@ function viewLike(original: Uint8Array, { buffer, byteOffset }: Uint8Array): Arr
 }
 
 /**
- * If a value contains a derived collection, all its large collections become parts; otherwise each update would copy
- * the unchanged ones. That needs a second pass if one was already written plain. Other values stay plain, so that
- * earlier releases can read them.
+ * If a value contains a derived collection, or a large one from the same store, it is a new version of something. All its
+ * large collections then become parts; otherwise each update would copy the unchanged ones. That needs a second pass if
+ * one was already written plain. Other values stay plain, so that earlier releases can read them.
  */
 class Sharing implements MessageState {
-  hasDerived = false;
+  isVersion = false;
   hasPlain = false;
 
   get needsSecondPass(): boolean {
-    return this.hasDerived && this.hasPlain;
+    return this.isVersion && this.hasPlain;
   }
 }
 
@@ -64,9 +64,10 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): object {
   const { stack, isDerived } = entries;
   const { stores } = stack.base;
   const sharing = encoder.stateOf(Sharing);
-  sharing.hasDerived ||= isDerived;
-  if (allowsEnvelope && stack.byteLength >= MIN_SHARED_BYTES && (stores.length === 0 || stores.includes(store))) {
-    if (sharing.hasDerived) {
+  const isLarge = stack.byteLength >= MIN_SHARED_BYTES;
+  sharing.isVersion ||= isDerived || (isLarge && (stack.base.options as FromStore | undefined)?.store === store);
+  if (allowsEnvelope && isLarge && (stores.length === 0 || stores.includes(store))) {
+    if (sharing.isVersion) {
       encoder.needsEnvelope = true;
       return layeredOf(entries, store);
     }

@@ -5,8 +5,10 @@ import { DecodeError } from "../../codec/wire/errors.ts";
 import { isGone } from "../../native/failure.ts";
 import type { RefCalls } from "../../native/ref-calls.ts";
 import type { Segment } from "../../native/segment.ts";
+import type { LeasedMessage, ObjectCodec } from "../../object/object-codec.ts";
 import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { SharedValue } from "../../object/shared-arrays.ts";
+import type { Resolver } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
@@ -28,7 +30,8 @@ export interface CurrentOptions {
 
 /** Reads the value of each version. */
 export interface VersionReader {
-  share(ref: ObjectRef): SharedValue;
+  /** Decodes `message` if it is given, and takes over its leases. */
+  share(ref: ObjectRef, message?: LeasedMessage): SharedValue;
   get(ref: ObjectRef, options: WaitOptions): Promise<unknown>;
   /** With `retireAfter`: reports that the version which was read last has been replaced. Reading another implies it. */
   onReplaced?(): void;
@@ -36,10 +39,19 @@ export interface VersionReader {
   setWatcher?(watcher: object | undefined): void;
 }
 
+/** @internal The components of a Store that following a name uses. */
+export interface Components {
+  readonly segment: Segment;
+  readonly codec: ObjectCodec;
+  readonly refs: Refs;
+  readonly waits: WaitQueue;
+  readonly resolver: Resolver;
+}
+
 const NO_VALUE: SharedValue = { value: undefined, arrays: undefined };
 
 /**
- * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
+ * The latest value of a name, for frequent readers such as request handlers. A version is decoded at its first read and shared by
  * all readers, so don't modify it. Older versions are released once no views of them remain, or after `retireAfter`. It
  * tracks the name until it is collected or the store closes, and does not keep the process alive.
  *
@@ -55,13 +67,14 @@ export class Current<T = unknown> implements Listener {
   /** @internal */
   readonly [IDENTITY] = newIdentity();
   readonly #byRef: RefCalls;
-  readonly #refs: Refs;
-  readonly #waits: WaitQueue;
+  readonly #components: Components;
   readonly #versions: Versions;
   readonly #reader: VersionReader;
   /** A ref that keeps the object of `#shared` in the store; `NO_REF` if there is no value. */
   #kept: ObjectRef = NO_REF;
   #shared = NO_VALUE;
+  /** Replaces `#shared` until the value is read. Its leases preserve the last value if the object is freed before that. */
+  #unread: LeasedMessage | undefined;
   /** The error from reading the latest version, if any. */
   #error: unknown;
   readonly #forget: () => void;
@@ -69,21 +82,13 @@ export class Current<T = unknown> implements Listener {
   #publicRef: ObjectRef<T> | undefined;
 
   /** @internal `onDropped` is called after this object is collected. */
-  constructor(
-    segment: Segment,
-    refs: Refs,
-    waits: WaitQueue,
-    versions: Versions,
-    reader: VersionReader,
-    onDropped: () => void,
-  ) {
-    this.#byRef = segment.byRef;
-    this.#refs = refs;
-    this.#waits = waits;
+  constructor(components: Components, versions: Versions, reader: VersionReader, onDropped: () => void) {
+    this.#byRef = components.segment.byRef;
+    this.#components = components;
     this.#versions = versions;
     this.#reader = reader;
     reader.setWatcher?.(this);
-    this.#forget = listenWeakly(waits, this, () => {
+    this.#forget = listenWeakly(components.waits, this, () => {
       versions.stop?.();
       onDropped();
     });
@@ -101,7 +106,7 @@ export class Current<T = unknown> implements Listener {
    * FreedError if it was freed and a caller has transferred one of its arrays.
    */
   get value(): T | undefined {
-    if (this.#byRef.isBound(this.#kept) !== 1) this.#refresh();
+    if (this.#byRef.isBound(this.#kept) !== 1 || this.#unread !== undefined) this.#refresh();
     if (this.#shared.arrays?.isBroken) this.#shared = this.#reader.share(this.#kept);
     return this.#shared.value as T;
   }
@@ -109,7 +114,8 @@ export class Current<T = unknown> implements Listener {
   /** A ref that retains the version which `value` last returned. After an `await`, it may retain a newer one. */
   get ref(): ObjectRef<T> | undefined {
     if (this.#kept.slot === 0) return undefined;
-    if (!this.#publicRef?.handle) this.#publicRef = this.#refs.tryBind(weakCopyOf(this.#kept)) as ObjectRef<T>;
+    if (!this.#publicRef?.handle)
+      this.#publicRef = this.#components.refs.tryBind(weakCopyOf(this.#kept)) as ObjectRef<T>;
     return this.#publicRef;
   }
 
@@ -123,13 +129,13 @@ export class Current<T = unknown> implements Listener {
       this.#refresh();
       return this.#kept !== NO_REF;
     };
-    return this.#waits.until(poll).then(() => this as ReadyCurrent<T>);
+    return this.#components.waits.until(poll).then(() => this as ReadyCurrent<T>);
   }
 
   /** @internal */
   onWake(): void {
     try {
-      this.#refresh();
+      this.#refresh(true);
     } catch (error) {
       // The next read of the value throws any other error.
       if (error instanceof LockTimeoutError) throw error;
@@ -143,36 +149,54 @@ export class Current<T = unknown> implements Listener {
     this.#versions.repeat();
   }
 
-  // Reads the latest version if it is new, and requests a wake-up for the next one.
-  #refresh(): void {
+  // Reads the latest version if it is new, and requests a wake-up for the next one. With `isLazy`, only leases it.
+  #refresh(isLazy = false): void {
     for (let ref = this.#versions.next(); ref !== undefined; ref = this.#versions.next()) {
       try {
-        this.#keep(ref, this.#reader.share(ref));
+        const unread = isLazy ? this.#components.resolver.leaseMessage(ref) : undefined;
+        this.#keep(ref, unread === undefined ? this.#reader.share(ref) : NO_VALUE, unread);
+        if (unread !== undefined) this.#reader.onReplaced?.();
         this.#error = undefined;
         return;
       } catch (error) {
         ref[Symbol.dispose]();
         // The version was freed during the read.
         if (isGone(error)) continue;
-        // Other errors may be transient, so retry this version on the next read.
-        if (error instanceof DecodeError) {
-          this.#keep(NO_REF, NO_VALUE);
-          this.#reader.onReplaced?.();
-        } else {
-          this.#versions.repeat();
-        }
-        this.#error = error;
+        this.#fail(error, error instanceof DecodeError);
         break;
       }
     }
+    // The leases of a freed object would keep its space.
+    if (this.#unread !== undefined && !(isLazy && this.#versions.isBound)) this.#decode(this.#unread);
     if (this.#error !== undefined) throw this.#error;
   }
 
-  #keep(ref: ObjectRef, shared: SharedValue): void {
+  #decode(message: LeasedMessage): void {
+    this.#unread = undefined;
+    try {
+      this.#shared = this.#reader.share(this.#kept, message);
+    } catch (error) {
+      this.#fail(error, true);
+    }
+  }
+
+  #fail(error: unknown, dropsValue: boolean): void {
+    if (dropsValue) {
+      this.#keep(NO_REF, NO_VALUE);
+      this.#reader.onReplaced?.();
+    }
+    // Other errors may be transient, so retry this version on the next read.
+    if (!(error instanceof DecodeError)) this.#versions.repeat();
+    this.#error = error;
+  }
+
+  #keep(ref: ObjectRef, shared: SharedValue, unread?: LeasedMessage): void {
     const last = this.#kept;
     this.#shared.release?.();
+    if (this.#unread !== undefined) this.#components.codec.release(this.#unread);
     this.#kept = ref;
     this.#shared = shared;
+    this.#unread = unread;
     this.#publicRef = undefined;
     last[Symbol.dispose]();
   }

@@ -2,7 +2,6 @@ import { MAX_TIMER_MS } from "../../base/clock.ts";
 import { parseDuration } from "../../base/duration.ts";
 import { DecodedViews } from "../../codec/tables/decoded-views.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { ObjectCodec } from "../../object/object-codec.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { SharedArrays } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector.ts";
@@ -10,7 +9,7 @@ import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
-import { Current, type CurrentOptions, type VersionReader } from "./current.ts";
+import { type Components, Current, type CurrentOptions, type VersionReader } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions, type Versions } from "./name-versions.ts";
 import { PublishedVersions, type VersionFetcher } from "./published-versions.ts";
@@ -20,17 +19,11 @@ type NewRetiringReader = (name: string, retireAfterMs: number) => VersionReader;
 /** By `retireAfter` in milliseconds, and then by name. */
 type Currents = Map<number, Map<string, Weak<Current>>>;
 
-interface Components {
-  readonly segment: Segment;
-  readonly codec: ObjectCodec;
-  readonly refs: Refs;
-  readonly waits: WaitQueue;
-}
-
 const newMap = () => new Map<string, Weak<Current>>();
 
 /** Implements `Store.follow` and `Store.current`. */
 export class Following {
+  readonly #components: Components;
   readonly #segment: Segment;
   readonly #refs: Refs;
   readonly #waits: WaitQueue;
@@ -40,16 +33,19 @@ export class Following {
   /** All readers of a name that have the same options share one `Current`. */
   readonly #currents: Record<"local" | "published", Currents> = { local: new Map(), published: new Map() };
 
-  constructor({ segment, codec, refs, waits }: Components, store: FollowedStore, retiringReader: NewRetiringReader) {
+  constructor(components: Components, store: FollowedStore, retiringReader: NewRetiringReader) {
+    const { segment, codec, refs, waits, resolver } = components;
+    this.#components = components;
     this.#segment = segment;
     this.#refs = refs;
     this.#waits = waits;
     this.#store = store;
     this.#reader = {
       get: (ref, options) => store.get(ref, options),
-      share(ref) {
+      share(ref, message) {
         const views = new DecodedViews();
-        return { value: codec.recording(views, () => store.peek(ref)), arrays: SharedArrays.of(views) };
+        const read = () => (message ? resolver.decode(message).value : store.peek(ref));
+        return { value: codec.recording(views, read), arrays: SharedArrays.of(views) };
       },
     };
     this.#retiringReader = retiringReader;
@@ -74,7 +70,7 @@ export class Following {
     if (known !== undefined) return known;
     const versions = this.#versionsOf(name, names, true);
     const reader = this.#readerOf(name, retireAfterMs);
-    const current = new Current(this.#segment, this.#refs, this.#waits, versions, reader, () => {
+    const current = new Current(this.#components, versions, reader, () => {
       if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
     currents.set(name, weakRef(current));

@@ -20,8 +20,8 @@ import { Readiness } from "../wait/readiness.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
-/** Maximum number of cached parts per store. */
-const MAX_CACHED_PARTS = 1024;
+/** Collected parts are dropped from the cache whenever it has doubled, from this size on. */
+const MIN_SWEPT_PARTS = 256;
 /** Smaller parts are copied. They are replaced often, and leases would keep each until a garbage collection. */
 const MIN_LEASED_BYTES = 1 << 20;
 /** The limit on those copies for one value. If it has many parts, each gets an equal share. */
@@ -59,8 +59,9 @@ export class PartReader {
   readonly #gc: Governor;
   readonly #spilled: SpilledObjects;
   readonly #resolve: Readers["resolve"];
-  /** By object id, least recently used first. */
+  /** By object id. */
   readonly #cache = new Map<string, CachedPart>();
+  #sweepAt = MIN_SWEPT_PARTS;
   /** For a private reader, the views of each part that was leased. */
   readonly #buffers: WeakMap<object, readonly ArrayBuffer[]> | undefined;
   #isReading = false;
@@ -145,12 +146,14 @@ export class PartReader {
     const cached = this.#cache.get(id);
     let value = cached?.privatized === privatized ? cached.value.deref() : undefined;
     if (value !== undefined && this.#buffers?.get(value)?.some(buffer => buffer.detached)) value = undefined;
-    const found =
-      value === undefined ? this.#load(ref, this.#isBelow(ref, copiedBelow) ? ReadMode.COPY : mode) : { value };
-    this.#cache.delete(id);
+    if (value !== undefined) return { value };
+    const found = this.#load(ref, this.#isBelow(ref, copiedBelow) ? ReadMode.COPY : mode);
     if (found.value === undefined) return found;
-    if (this.#cache.size >= MAX_CACHED_PARTS) this.#cache.delete(this.#cache.keys().next().value!);
-    this.#cache.set(id, value === undefined ? { value: weakRef(found.value as object), privatized } : cached!);
+    if (this.#cache.size >= this.#sweepAt) {
+      for (const [key, part] of this.#cache) if (part.value.deref() === undefined) this.#cache.delete(key);
+      this.#sweepAt = Math.max(MIN_SWEPT_PARTS, 2 * this.#cache.size);
+    }
+    this.#cache.set(id, { value: weakRef(found.value as object), privatized });
     return found;
   }
 
