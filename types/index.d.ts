@@ -99,7 +99,7 @@ export declare class CorruptError extends StoreError {
 }
 
 /**
- * The latest value of a name, for frequent readers such as request handlers. Each version is decoded once and shared by
+ * The latest value of a name, for frequent readers such as request handlers. A version is decoded at its first read and shared by
  * all readers, so don't modify it. Older versions are released once no views of them remain, or after `retireAfter`. It
  * tracks the name until it is collected or the store closes, and does not keep the process alive.
  *

@@ -5,7 +5,9 @@ import { encode } from "../../src/codec/index.ts";
 import { REFERENCE_MARK } from "../../src/codec/wire/constants.ts";
 import { enclose } from "../../src/codec/wire/envelope.ts";
 import type { Layout } from "../../src/collections/format.ts";
+import { SharedMap } from "../../src/collections/index.ts";
 import { ENTRIES, type Entries } from "../../src/collections/read/entries.ts";
+import type { Store } from "../../src/index.ts";
 
 /** Returns the tables of a base, and of one layer for each change that has an effect. */
 export function layersOf<C extends { [ENTRIES]: Entries }>(base: C, ...changes: ((old: C) => C)[]): Layout[] {
@@ -43,4 +45,27 @@ export function layeredVectors(): LayeredVector[] {
   return readdirSync(directory)
     .sort()
     .map(file => JSON.parse(readFileSync(new URL(file, directory), "utf8")) as LayeredVector);
+}
+
+/**
+ * Puts a map under the name "fragmented" into a new store that has no range for a copy of it. Its version has slices, a layer, a
+ * tail and a dead ref. Returns the store and the entries that are not refs.
+ */
+export function fragmentedMap(open: (capacity: number) => Store): [Store, [string, number][]] {
+  const model = new Map(Array.from({ length: 60_000 }, (_, i) => [`key ${i}`, i]));
+  const { byteLength } = SharedMap.from(model);
+  const store = open(Math.ceil(2.9 * byteLength));
+  const [gap, photo] = [store.put(new Uint8Array(Math.ceil(0.95 * byteLength))), store.put("photo")];
+  store
+    .put(SharedMap.from<string, unknown>([["photo", photo], ...model]), { name: "fragmented", pin: "name" })
+    [Symbol.dispose]();
+  for (const ref of [gap, photo]) store.free(ref);
+  for (let i = 0; i < 40; i++) {
+    const key = `key ${i * 1499}`;
+    store.update<SharedMap>("fragmented", old => (i % 2 === 0 ? old!.without([key]) : old!.with([[key, -i]])));
+    i % 2 === 0 ? model.delete(key) : model.set(key, -i);
+  }
+  const { tables } = store.peek<SharedMap>("fragmented")![ENTRIES].stack;
+  if (!tables[1]!.layout.slice || !tables.at(-1)!.isSmallLayer) throw new Error("the map lacks slices or a tail");
+  return [store, [...model]];
 }

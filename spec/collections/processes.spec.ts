@@ -6,6 +6,7 @@ import { builtLibrary, root } from "../../scripts/paths.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
 import { run } from "../cli/plasmid.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { type Body, startProcess } from "../store/process.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 import { scaled } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
@@ -133,4 +134,31 @@ longOnly(test.if(freemem() > 12 * 2 ** 30))(
     expect(() => SharedList.from(["x".repeat(2 ** 30)])).toThrow(/at most 1 GiB/);
   },
   600_000,
+);
+
+test(
+  "several processes update a map through many merges in a store of three times its size",
+  async () => {
+    const catalog = SharedMap.from<string, unknown>([["updates", 0], ...products(12_000)]);
+    const store = freshStore({ capacity: 3 * catalog.byteLength });
+    store.put(catalog, { name: "catalog", pin: "name" })[Symbol.dispose]();
+    const body: Body<[string, string, number, boolean]> = async ({ plasmid, say }, directory, name, count, isAsync) => {
+      const store = plasmid.Store.open(name, { directory, mustExist: true });
+      const change = (old: SharedMap<string> | undefined) => {
+        const keys = Array.from({ length: 150 }, () => `sku-${Math.floor(Math.random() * 12_000)}`);
+        return old!.with([
+          ["updates", Number(old!.get("updates")) + 1],
+          ...keys.map(key => [key, old!.get(key)] as const),
+        ]);
+      };
+      for (let i = 0; i < count; i++) await store[isAsync ? "updateAsync" : "update"]("catalog", change);
+      say("done");
+    };
+    const count = scaled(25, 600);
+    const children = [false, false, true].map(isAsync => startProcess(body, directory, store.name, count, isAsync));
+    for (const child of children) expect(await child.line()).toBe("done");
+    const last = store.peek<SharedMap<string>>("catalog")!;
+    expect([last.get("updates"), last.get("sku-7"), last.size]).toEqual([3 * count, product(7), 12_001]);
+  },
+  scaled(60_000, 600_000),
 );

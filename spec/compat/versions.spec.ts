@@ -4,6 +4,7 @@ import { root } from "../../scripts/paths.ts";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { Store } from "../../src/index.ts";
 import { PATIENT } from "../cluster/cluster.ts";
+import { fragmentedMap } from "../collections/layers.ts";
 import { TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
@@ -140,5 +141,30 @@ for (const release of LATER_RELEASES.filter(each => !each.isAtLeast("0.4"))) {
       const child = new Child(app.command("app.js", target.path), env);
       expect(await run(child, `store.get("shop").then(${READ_SHOP})`)).toEqual(SHOP);
     }, 30_000);
+  });
+}
+
+for (const release of LATER_RELEASES.filter(each => each.isAtLeast("0.4"))) {
+  describe.skipIf(!release.runs)(`${release.name} and versions of collections`, () => {
+    const installed = installForTests(release);
+
+    test("its process reads and changes a map with slices, a tail and a dead ref", async () => {
+      using app = createApp(installed.path, { "app.js": APP });
+      using stores = new TestFolder();
+      const [opened, entries] = fragmentedMap(capacity => Store.open("main", { directory: stores.path, capacity }));
+      using store = opened;
+      const child = new Child(app.command("app.js", stores.path), env);
+      const read = `store.get("fragmented").then(map => [...map.keys()].slice(1).map(key => [key, map.get(key)]))`;
+      expect(await run(child, read)).toEqual(entries);
+      expect(await run(child, `store.contains(store.peek("fragmented").get("photo"))`)).toBe(false);
+      // It merges the slices at its first update, which needs room, and a dead ref would fail that.
+      store.resize("16MiB");
+      expect(await run(child, `store.update("fragmented", map => map.without(["photo"])).size`)).toBe(entries.length);
+      expect([...store.update<SharedMap>("fragmented", old => old!.with([["new", 1]]))]).toEqual([
+        ...entries,
+        ["new", 1],
+      ]);
+      store.check();
+    }, 60_000);
   });
 }

@@ -6,7 +6,7 @@ import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collection
 import type { Store } from "../../src/index.ts";
 import type { EncodedValue } from "../../src/object/item.ts";
 import { openMessages } from "../../src/store/store.ts";
-import { envelopeFor, layeredVectors, layersOf, withParts } from "../collections/layers.ts";
+import { envelopeFor, fragmentedMap, layeredVectors, layersOf, withParts } from "../collections/layers.ts";
 import { type Product, product, products, ROWS, tableCount } from "../collections/support.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
@@ -113,6 +113,17 @@ print(store.stats()["objects"], store.stats()["leases"])`;
   ]);
 });
 
+pythonTest("a map with slices, a tail and a dead ref is read and put back", async () => {
+  const [store, entries] = fragmentedMap(capacity => freshStore({ capacity }));
+  const program = `
+import json
+store.update("fragmented", lambda old: old)
+found = store.get("fragmented")
+print(json.dumps([[key, found[key]] for key in found if key != "photo"]))`;
+  expect(JSON.parse(await run(store, program))).toEqual(entries);
+  expect([...store.update<SharedMap>("fragmented", old => old!.without(["photo"]))]).toEqual(entries);
+});
+
 pythonTest("spilled parts are restored", async () => {
   const store = freshStore({ capacity: "4MiB", spill: spillFolder() });
   store.put(newCatalog(), { name: "catalog", pin: "name" });
@@ -142,10 +153,10 @@ with Store.open(arguments[0]) as other:
   const copies = [...store.peek<Catalog[]>("shared")!, other.peek<Catalog>("copied")!, other.peek<Catalog>("pickled")!];
   for (const copy of copies) expect([tableCount(copy), ...copy]).toEqual([tableCount(catalog), ...catalog]);
   expect(other.peek(other.put(copies[2]!.without(["sku-0"])))!.size).toBe(2998);
-  // An earlier release must be able to tell from the envelope that it cannot read these.
+  // The tail is no part. An earlier release must be able to tell from the envelope that it cannot read these.
   using messages = openMessages(store.name, { directory });
   const partsOf = (name: string) => envelopeOf(messages.peek<EncodedValue>(name)!.inband)?.parts;
-  expect([partsOf("shared"), partsOf("rows")]).toEqual([range(2 * tableCount(catalog), i => i), []]);
+  expect([partsOf("shared"), partsOf("rows")]).toEqual([range(2 * (tableCount(catalog) - 1), i => i), []]);
 });
 
 pythonTest("update keeps sharing a collection that Bun goes on changing", async () => {

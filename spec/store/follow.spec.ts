@@ -267,8 +267,10 @@ describe.each([undefined, 0])("with retireAfter %p, a current value", retireAfte
     const store = freshStore();
     const publish = async (n: number, data: unknown) => {
       using ref = store.put(new Counted(n, data), VERSION);
-      await until(() => current.ref?.equals(ref));
-      current.ref![Symbol.dispose]();
+      await until(() => {
+        using latest = current.ref;
+        return latest?.equals(ref);
+      });
     };
     store.put(new Counted(0, null), VERSION)[Symbol.dispose]();
     const current = await store.current<Counted>("config", { retireAfter }).ready;

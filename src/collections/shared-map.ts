@@ -2,7 +2,7 @@ import type { InspectOptions } from "node:util";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
-import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
+import { RECREATE, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty, INSPECT, inspectEntries } from "./inspect.ts";
 import { mapJson } from "./json.ts";
 import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
@@ -28,8 +28,8 @@ import {
   type Stream,
 } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
-import { newLayerBuilder } from "./versions/merge.ts";
 import { exportedLayout, storedLayout } from "./versions/stored.ts";
+import { differsInTail, layerBuilderFor } from "./versions/tail.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
@@ -156,7 +156,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   with(entries: Iterable<readonly [K, V]>): SharedMap<K, V>;
   with(object: K extends string ? Readonly<Partial<Record<K, V>>> : never): SharedMap<K, V>;
   with(entries: unknown): SharedMap<K, V> {
-    const builder = newLayerBuilder();
+    const builder = layerBuilderFor(this.#entries.stack);
     for (const entry of changes(entriesOf(entries), "with", "[[key, value]]")) builder.addEntry(entry);
     return new SharedMap(withEntries(this.#entries.stack, builder));
   }
@@ -317,6 +317,14 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   /** @internal */
   [REDUCE_FOR_STORE](encoder: EncodeContext): unknown {
     return [SharedMap, [storedLayout(this.#entries, encoder)]];
+  }
+
+  /** @internal */
+  [RECREATE](old: unknown): (() => SharedMap) | undefined {
+    const { stack } = this.#entries;
+    return old instanceof SharedMap && differsInTail(stack, old.#entries.stack)
+      ? () => new SharedMap(stack)
+      : undefined;
   }
 
   /** @internal */

@@ -2,7 +2,7 @@ import type { InspectOptions } from "node:util";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
-import { REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
+import { RECREATE, REDUCE_FOR_STORE } from "../codec/wire/parts.ts";
 import { canonicalOrder, contentsProperty, INSPECT, inspectEntries } from "./inspect.ts";
 import { listJson } from "./json.ts";
 import type { Bound, Key, ScalarKey, TupleHint } from "./keys.ts";
@@ -28,8 +28,8 @@ import {
 } from "./set-operations.ts";
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
-import { newLayerBuilder } from "./versions/merge.ts";
 import { exportedLayout, storedLayout } from "./versions/stored.ts";
+import { differsInTail, layerBuilderFor } from "./versions/tail.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
@@ -123,7 +123,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `[...SharedSet.from([2, 3]).with([5])] // [2, 3, 5]`
    */
   with(members: Iterable<K>): SharedSet<K> {
-    const builder = newLayerBuilder();
+    const builder = layerBuilderFor(this.#entries.stack);
     for (const member of changes(members, "with", "[member]")) if (!this.has(member as K)) builder.addKey(member);
     return new SharedSet(withEntries(this.#entries.stack, builder));
   }
@@ -338,6 +338,14 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   /** @internal */
   [REDUCE_FOR_STORE](encoder: EncodeContext): unknown {
     return [SharedSet, [storedLayout(this.#entries, encoder)]];
+  }
+
+  /** @internal */
+  [RECREATE](old: unknown): (() => SharedSet) | undefined {
+    const { stack } = this.#entries;
+    return old instanceof SharedSet && differsInTail(stack, old.#entries.stack)
+      ? () => new SharedSet(stack)
+      : undefined;
   }
 
   /** @internal */

@@ -77,3 +77,13 @@ export interface FromStore {
  * result may contain `Part`s.
  */
 export const REDUCE_FOR_STORE: unique symbol = Symbol("reduceForStore");
+
+/**
+ * Key of a method of an immutable value that was derived from its argument. If it has the same parts, the method returns a
+ * function that creates the value again, exactly as reading it from the store would.
+ */
+export const RECREATE: unique symbol = Symbol("recreate");
+
+export interface Recreatable {
+  [RECREATE]?(old: unknown): (() => unknown) | undefined;
+}

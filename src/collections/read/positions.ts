@@ -3,7 +3,7 @@
 // the same in both sequences.
 
 /** Counts the listed positions that are less than `position`. */
-export function countBelow(listed: Uint32Array, position: number): number {
+export function countBelow(listed: ArrayLike<number>, position: number): number {
   let low = 0;
   for (let high = listed.length; low < high; ) {
     const middle = (low + high) >> 1;

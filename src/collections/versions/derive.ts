@@ -8,19 +8,21 @@ import { Table } from "../read/table.ts";
 import type { Builder } from "../write/builder.ts";
 import { finishLayer, merge, newLayerBuilder } from "./merge.ts";
 import { mergeStart } from "./merge-policy.ts";
+import { layerBuilderFor, tailOf, withinTail } from "./tail.ts";
 
 /** Returns a new version with the entries in `builder` added or replaced. */
 export function withEntries(stack: Stack, builder: Builder): Stack {
-  const sorted = stack.base.layout.sorted === true;
-  const changes = new Table(builder.finishKeyed(sorted), undefined);
+  if (builder.count === 0) return stack;
+  if (builder.count === 1) {
+    const place = placeOf(stack, builder.last().key);
+    const position = Uint32Array.of(place >>> 1);
+    return withLayer(stack, builder, position, place & 1 ? position : new Uint32Array(0));
+  }
+  const changes = new Table(builder.finishKeyed(stack.base.layout.sorted === true), undefined);
   const { count } = changes.items;
-  if (count === 0) return stack;
-  // The sort key of each change: 2n + 1 if it replaces the entry at position n, or 2n if it is inserted before it.
   const places = new Uint32Array(count).map((_, item) => {
     changes.reader.open(changes.items, item);
-    const key = changes.reader.readKey();
-    const old = positionOf(stack, key);
-    return old >= 0 ? 2 * old + 1 : 2 * (sorted ? upperBound(stack, key) : stack.count);
+    return placeOf(stack, changes.reader.readKey());
   });
   const order = places.map((_, item) => item).sort((a, b) => places[a]! - places[b]! || a - b);
   const output = newLayerBuilder();
@@ -38,7 +40,7 @@ export function withEntries(stack: Stack, builder: Builder): Stack {
 
 /** Returns a new version without these keys. Missing keys are ignored. */
 export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
-  const output = newLayerBuilder();
+  const output = layerBuilderFor(stack);
   const removed = new Set<number>();
   for (const key of keys) {
     const position = isKey(key) ? positionOf(stack, key) : -1;
@@ -57,12 +59,20 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
 function withLayer(old: Stack, builder: Builder, positions: Uint32Array, removed: Uint32Array): Stack {
   let hidden = 0;
   for (const position of removed) hidden += old.open(position).measureEntry();
-  const layer = runSteps(finishLayer(old.base, builder, { positions, removed, hidden }));
-  let stack = new Stack([...old.tables, layer], old.retryAt);
-  const last = old.tables.at(-1)!;
-  if (last.isSmallLayer && last.stores.length === 0) stack = runSteps(merge(stack, old.tables.length - 1));
+  const changes = { positions, removed, hidden };
+  let stack = withinTail(old, builder, changes);
+  if (stack === undefined) {
+    stack = new Stack([...old.tables, runSteps(finishLayer(old.base, builder, changes))], old.retryAt);
+    if (tailOf(old) !== undefined) stack = runSteps(merge(stack, old.tables.length - 1));
+  }
   const start = mergeStart(stack, stack.tables.findLastIndex(({ stores }) => stores.length > 0) + 1);
   return start === stack.tables.length - 1 ? stack : runSteps(merge(stack, start));
+}
+
+/** The sort key of a change: 2n + 1 if it replaces the entry at position n, or 2n if it is inserted before it. */
+function placeOf(stack: Stack, key: Key): number {
+  const old = positionOf(stack, key);
+  return old >= 0 ? 2 * old + 1 : 2 * (stack.base.layout.sorted === true ? upperBound(stack, key) : stack.count);
 }
 
 function positionOf(stack: Stack, key: Key): number {

@@ -121,7 +121,7 @@ function translateAll(
 }
 
 /** Most lookups miss in a layer. At this load, a miss reads 2.5 slots on average instead of 8.5. */
-const LAYER_SLOTS_PER_ENTRY = 2;
+export const LAYER_SLOTS_PER_ENTRY = 2;
 
 export function newLayerBuilder(): Builder {
   return new Builder(VERSION, true);

@@ -1,8 +1,9 @@
 // Stores the tables of a version as parts. A merge that the store has no room for is postponed, and a base that finds no
 // contiguous range is stored in slices, so that neither fails the put.
 
+import { LoneView } from "../../codec/types/views.ts";
 import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
-import { type Layered, type Layout, VERSION } from "../format.ts";
+import { type Area, type Layered, type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import { Stack } from "../read/stack.ts";
 import type { Table } from "../read/table.ts";
@@ -31,7 +32,7 @@ export function layeredOf(entries: Entries, store: string): object {
   const start = needsRewrite(stack) ? 0 : dueMergeStart(stack);
   const parts: object[] = tables.slice(0, start).map(table => partOf(table, store));
   if (start < tables.length - 1) parts.push(new MergedPart(entries, start, store));
-  else parts.push(tables[start]!.isSmallLayer ? tables[start]!.layout : partOf(tables[start]!, store));
+  else parts.push(tables[start]!.isSmallLayer ? inPlace(tables[start]!.layout) : partOf(tables[start]!, store));
   return isPostponed(stack) ? { version: VERSION, parts, retryAt } : { version: VERSION, parts };
 }
 
@@ -41,6 +42,15 @@ export function layeredOf(entries: Entries, store: string): object {
  */
 function needsRewrite({ base, tables }: Stack): boolean {
   return !base.isPart && tables.length > 1 && !replaced.has(base) && base.layout.sorted !== true && base.isScattered();
+}
+
+/** Spares the encoder its checks of each array, for properties and for a shared buffer, which take most of its time. */
+function inPlace(layout: Layout): object {
+  const lone = (view: ArrayBufferView) => new LoneView(view as ArrayBufferView<ArrayBuffer>);
+  const area = ([offsets, chunkNumbers, chunks]: Area) => [lone(offsets), lone(chunkNumbers), chunks.map(lone)];
+  const { entries, shapes, index, positions, removed } = layout;
+  const lists = { entries: area(entries), index: lone(index!), positions: lone(positions!), removed: lone(removed!) };
+  return Object.assign({}, layout, lists, shapes && { shapes: area(shapes) });
 }
 
 function partOf(table: Table, store: string): Part {

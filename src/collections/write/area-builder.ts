@@ -22,7 +22,6 @@ export class AreaBuilder {
   /** The number of bytes in use in each chunk. */
   readonly #used: number[] = [];
   readonly #alignment: number;
-  /** The last chunk, once `addCopy` has written to it. */
   #lastView: DataView | null = null;
 
   /** Items start at multiples of `alignment`. */
@@ -42,8 +41,13 @@ export class AreaBuilder {
   /** Adds the bytes `[start, end)` of `source` as an item, without allocating. */
   addCopy(source: DataView, start: number, end: number): void {
     const offset = this.#append(end - start);
+    copyBytes(source, start, this.lastView, offset, end - start);
+  }
+
+  /** A view of the last chunk. */
+  get lastView(): DataView {
     this.#lastView ??= new DataView(this.chunks.at(-1)!.buffer);
-    copyBytes(source, start, this.#lastView, offset, end - start);
+    return this.#lastView;
   }
 
   /** Appends an item that is not filled yet, and returns its offset in the last chunk. */
@@ -114,6 +118,12 @@ export class AreaBuilder {
     }
     free(offsets);
     free(chunkNumbers);
+  }
+
+  /** Removes all items. Their memory is reused, so an earlier `area` becomes invalid. */
+  clear(): void {
+    this.count = this.bytes = 0;
+    this.#used.fill(0);
   }
 
   /** The items so far. The result shares memory with this builder. */

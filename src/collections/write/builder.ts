@@ -5,7 +5,7 @@ import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep } from "../../codec/wire/path.ts";
 import * as f from "../format.ts";
 import { hashOf, hashOfAscii } from "../hash.ts";
-import { isKey, KEY_TYPES, pathOfKey } from "../keys.ts";
+import { isKey, KEY_TYPES, type Key, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
@@ -16,14 +16,25 @@ import { ValueWriter } from "./value-writer.ts";
 
 /** An entry starts with its size, for which one byte is reserved. */
 const START = 1;
-/** Maximum shapes for `#adoptTables`. It also copies unused shapes, so a larger table is rebuilt to drop those. */
+/** Maximum shapes for `adoptTables`. It also copies unused shapes, so a larger table is rebuilt to drop those. */
 const MAX_ADOPTED_SHAPES = 64;
+/** Each tail has all the shapes of its builder, whether it uses them or not. */
+const MAX_REUSED_SHAPES = 16;
+
+/** The bytes of an item, with its size. */
+export interface Span {
+  readonly view: DataView;
+  readonly start: number;
+  readonly end: number;
+}
 
 /** Builds a collection. Each entry is encoded when it is added, so the source's values need not stay in the heap. */
 export class Builder {
   readonly #writer: ValueWriter;
   readonly #entries = new AreaBuilder();
   readonly #isLayer: boolean;
+  /** A copy of the writer's shapes, which tails share. */
+  #shapes: f.Area | undefined;
 
   /**
    * @param maxVersion values that would need a later version are embedded as messages
@@ -33,6 +44,15 @@ export class Builder {
   constructor(maxVersion: number = f.VERSION, isLayer = false) {
     this.#writer = new ValueWriter(maxVersion, isLayer);
     this.#isLayer = isLayer;
+  }
+
+  get count(): number {
+    return this.#entries.count;
+  }
+
+  /** Whether the entries refer to no other table than that of the shapes. */
+  get hasOnlyShapes(): boolean {
+    return this.#isLayer && !this.#writer.hasBuffersOrRefs;
   }
 
   /** The size of the entries so far, with their large buffers. */
@@ -84,7 +104,7 @@ export class Builder {
   copierFrom(source: f.Layout): (item: number) => void {
     const writer = this.#writer;
     const entries = this.#entries;
-    if (this.#isLayer && this.#adoptTables(source)) {
+    if (this.#isLayer && this.adoptTables(source)) {
       const items = new Items(source.entries);
       const cursor = new Cursor();
       const budget = new CopyBudget(source);
@@ -102,7 +122,7 @@ export class Builder {
   }
 
   /** Tries to add the source's shapes under the same numbers. If so, its entries can be copied byte for byte. */
-  #adoptTables(source: f.Layout): boolean {
+  adoptTables(source: f.Layout): boolean {
     const count = source.shapes?.[0].length ?? 0;
     if (source.strings || source.buffers || source.refs || count > MAX_ADOPTED_SHAPES) return false;
     const reader = new ValueReader(source, undefined);
@@ -111,6 +131,40 @@ export class Builder {
       if (this.#writer.shapeOf(names, kind) !== number) return false;
     }
     return true;
+  }
+
+  /** Like `adoptTables`, but adds nothing. */
+  hasShapesOf({ strings, buffers, refs, shapes }: f.Layout): boolean {
+    if (strings || buffers || refs) return false;
+    const own = this.shapes().shapes;
+    return shapes === undefined || shapes === own || (own !== undefined && startsWith(own, shapes));
+  }
+
+  /** Returns the table of shapes in memory that later entries don't affect. */
+  shapes(): Pick<f.Layout, "shapes"> {
+    const { items } = this.#writer.shapes;
+    if (items.count === 0) return {};
+    if (items.count !== this.#shapes?.[0].length) this.#shapes = copyOfArea(items.area());
+    return { shapes: this.#shapes };
+  }
+
+  /** Returns the last entry of a map or set, which is valid until the next change. */
+  last(): Span & { key: Key } {
+    const { chunks, offsets, count, lastView: view } = this.#entries;
+    const cursor = new Cursor();
+    const start = offsets[count - 1]!;
+    cursor.bytes = chunks.at(-1)!;
+    cursor.view = view;
+    cursor.p = start;
+    cursor.end = view.byteLength;
+    cursor.end = cursor.readEnd();
+    return { view, start, end: cursor.end, key: cursor.readKey() };
+  }
+
+  /** Removes the entries of a builder that `hasOnlyShapes`. Returns false if it has too many shapes to be used again. */
+  clear(): boolean {
+    this.#entries.clear();
+    return this.#writer.shapes.items.count <= MAX_REUSED_SHAPES;
   }
 
   #writeKey(key: unknown): number {
@@ -143,19 +197,19 @@ export class Builder {
 
   /** Indexes the entries in their current order, trying `seed` first. Returns null if a key is repeated. */
   *finishInOrder(seed: number, slotsPerEntry?: number): Generator<void, f.Layout | null> {
-    const indexer = yield* IndexBuilder.build(this.#keys(), seedsFrom(seed), slotsPerEntry);
+    const indexer = yield* IndexBuilder.build(keysOf(this.#entries.area()), seedsFrom(seed), slotsPerEntry);
     if (indexer.winners !== null) return null;
     return { ...this.finishList(), index: indexer.finish(this.#entries.area()), seed: indexer.seed };
   }
 
   *#keyedSteps(sorted: boolean, newSeed?: () => number): Generator<void, f.Layout> {
-    let indexer = yield* IndexBuilder.build(this.#keys(), newSeed);
+    let indexer = yield* IndexBuilder.build(keysOf(this.#entries.area()), newSeed);
     // Rearranging the entries needs about as much memory as the index, so free the index and rebuild it.
     if (indexer.winners !== null || sorted) {
       indexer.discard();
       if (indexer.winners !== null) this.#removeReplaced(indexer.winners);
-      if (sorted) this.#entries.select(yield* sortedOrder(this.#keys()));
-      indexer = yield* IndexBuilder.build(this.#keys(), newSeed);
+      if (sorted) this.#entries.select(yield* sortedOrder(keysOf(this.#entries.area())));
+      indexer = yield* IndexBuilder.build(keysOf(this.#entries.area()), newSeed);
     }
     const index = indexer.finish(this.#entries.area());
     return { ...this.finishList(), index, seed: indexer.seed, ...(sorted && { sorted }) };
@@ -175,23 +229,42 @@ export class Builder {
     this.#entries.erase(isErased);
     this.#entries.select(new Uint32Array(winners.buffer, 0, count));
   }
+}
 
-  #keys(): Keys {
-    const items = new Items(this.#entries.area());
-    const cursor = new Cursor();
-    return {
-      count: items.count,
-      keyAt(entry) {
-        cursor.open(items, entry);
-        return cursor.readKey();
-      },
-      hashAt(entry, seed) {
-        cursor.open(items, entry);
-        const tag = cursor.peek();
-        // Creating a string would cost more than all the rest of indexing.
-        if ((tag & ~f.TAG_PAYLOAD) !== f.SHORT_ASCII) return hashOf(cursor.readKey(), seed);
-        return hashOfAscii(cursor.bytes, cursor.pass(tag), cursor.p, seed);
-      },
-    };
-  }
+export function keysOf(entries: f.Area): Keys {
+  const items = new Items(entries);
+  const cursor = new Cursor();
+  return {
+    count: items.count,
+    keyAt(entry) {
+      cursor.open(items, entry);
+      return cursor.readKey();
+    },
+    hashAt(entry, seed) {
+      cursor.open(items, entry);
+      const tag = cursor.peek();
+      // Creating a string would cost more than all the rest of indexing.
+      if ((tag & ~f.TAG_PAYLOAD) !== f.SHORT_ASCII) return hashOf(cursor.readKey(), seed);
+      return hashOfAscii(cursor.bytes, cursor.pass(tag), cursor.p, seed);
+    },
+  };
+}
+
+/** Whether the first items of an area are those of another, at the same addresses. */
+function startsWith([offsets, chunkNumbers, chunks]: f.Area, start: f.Area): boolean {
+  const hasPrefix = (list: ArrayLike<number>, prefix: ArrayLike<number>) => {
+    for (let i = 0; i < prefix.length; i++) if (list[i] !== prefix[i]) return false;
+    return true;
+  };
+  const isOneChunk = start[2].length === 1;
+  return (
+    isOneChunk &&
+    hasPrefix(offsets, start[0]) &&
+    hasPrefix(chunkNumbers, start[1]) &&
+    hasPrefix(chunks[0]!, start[2][0]!)
+  );
+}
+
+function copyOfArea([offsets, chunkNumbers, chunks]: f.Area): f.Area {
+  return [offsets.slice(), chunkNumbers.slice(), chunks.map(chunk => chunk.slice())];
 }

@@ -32,7 +32,7 @@ const INSEPARABLE = Symbol("inseparable");
  */
 export class ValueWriter extends ByteWriter {
   readonly #strings: FrequentStrings | null;
-  readonly #shapes: Shapes;
+  readonly shapes: Shapes;
   readonly #allowsVersion2: boolean;
   /** The objects of the current value. In the second pass, the repeated ones have the first numbers. */
   readonly #seen = new Memo();
@@ -49,7 +49,7 @@ export class ValueWriter extends ByteWriter {
   constructor(maxVersion: number, isLayer: boolean) {
     super();
     this.#strings = isLayer ? null : new FrequentStrings();
-    this.#shapes = new Shapes(isLayer);
+    this.shapes = new Shapes(isLayer);
     this.#allowsVersion2 = maxVersion >= 2;
   }
 
@@ -93,6 +93,10 @@ export class ValueWriter extends ByteWriter {
     return this.close(start, p);
   }
 
+  get hasBuffersOrRefs(): boolean {
+    return this.#messages !== null && Object.keys(this.#messages.tables()).length > 0;
+  }
+
   /** The size of the large buffers so far. */
   get bufferBytes(): number {
     return this.#messages?.bufferBytes ?? 0;
@@ -118,7 +122,7 @@ export class ValueWriter extends ByteWriter {
   tables(): Pick<f.Layout, "strings" | "shapes" | "buffers" | "refs"> {
     return {
       ...(this.#strings !== null && this.#strings.items.count > 0 && { strings: this.#strings.items.area() }),
-      ...(this.#shapes.items.count > 0 && { shapes: this.#shapes.items.area() }),
+      ...(this.shapes.items.count > 0 && { shapes: this.shapes.items.area() }),
       ...this.#messages?.tables(),
     };
   }
@@ -156,7 +160,7 @@ export class ValueWriter extends ByteWriter {
   /** Returns the number of the shape for an object that is about to be written, or -1 if it has none. */
   shapeOf(names: readonly string[], kind: Kind | null): number {
     if (kind !== null) this.version = 2;
-    return this.#shapes.numberOf(names, kind, this.#isFirstPass);
+    return this.shapes.numberOf(names, kind, this.#isFirstPass);
   }
 
   /** Writes a repeated occurrence of an object. `number` is its number in `#seen`. */

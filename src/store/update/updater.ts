@@ -2,11 +2,13 @@ import { checkOptionsStrict } from "../../base/arguments.ts";
 import { nextTurn, now } from "../../base/clock.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
 import { isThenable } from "../../base/race.ts";
+import { RECREATE, type Recreatable } from "../../codec/wire/parts.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isConflict } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { type Weak, weakRef } from "../../runtime/collector.ts";
 import type { PutOptions } from "../options.ts";
 import type { PendingReads } from "../read/pending-reads.ts";
 import { ReadMode } from "../read/read-mode.ts";
@@ -54,6 +56,8 @@ export class Updater {
   readonly #parts: Parts;
   readonly #turns: Turns;
   readonly #store: string;
+  /** The collection that the last update stored. Weak, because it holds its parts. */
+  #last: Weak<{ name: string; ref: ObjectRef; recreate: () => unknown }> | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -73,7 +77,7 @@ export class Updater {
     using turn = this.turnFor(name);
     for (; ; turn.lost(UPDATE_RETRY_MS)) {
       turn.wait();
-      const old = this.#parts.resolver.resolveVersion(name, ReadMode.BLOCKING);
+      const old = this.#lastVersion(name) ?? this.#parts.resolver.resolveVersion(name, ReadMode.BLOCKING);
       const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
       const updated = turn.mayPut() ? this.put(value, old, putOptions, turn) : undefined;
       if (updated !== undefined) return updated;
@@ -90,6 +94,7 @@ export class Updater {
       throw error;
     }
     if (ref.token !== 0) ref.handle = this.#parts.segment.handle(ref.token);
+    else this.#remember(options.name, ref, value, old);
     return { value: this.#stored(ref, value, ReadMode.BLOCKING), ref };
   }
 
@@ -104,7 +109,7 @@ export class Updater {
       checkSignal(options, this.#store);
       const waiting = turn.waitAsync(options, deadline);
       if (waiting !== undefined) await waiting;
-      const old = this.#parts.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
+      const old = this.#lastVersion(name) ?? this.#parts.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
       const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
       if (current === undefined) continue;
       let value = change(current.value as never);
@@ -114,8 +119,28 @@ export class Updater {
         ...options,
         timeoutMs: timeLeft(),
       });
+      if (ref?.handle === null) this.#remember(name, ref, value, current);
       if (ref !== undefined) return { value: this.#stored(ref, value, ReadMode.IN_MEMORY), ref };
     }
+  }
+
+  #remember(name: string, ref: ObjectRef, value: unknown, old: Version): void {
+    const recreate = typeof value === "object" ? (value as Recreatable | null)?.[RECREATE]?.(old.value) : undefined;
+    if (recreate === undefined) return;
+    const version = { name, ref, recreate };
+    // Reuse the holder, because the engine retains the target of each new weak reference until the turn ends.
+    const holder = this.#last?.deref();
+    if (holder === undefined) this.#last = weakRef(version);
+    else Object.assign(holder, version);
+  }
+
+  // Spares a run of updates from reading what each has just written.
+  #lastVersion(name: string): Version | undefined {
+    const last = this.#last?.deref();
+    const { byRef, privatized } = this.#parts.segment;
+    // After a write through a view, the parts may differ from the store's.
+    const isCurrent = last?.name === name && privatized[0] === 0 && byRef.isBound(last.ref) === 1;
+    return isCurrent ? { ref: last.ref, value: last.recreate() } : undefined;
   }
 
   // Returns undefined if the name has changed.

@@ -67,6 +67,16 @@ export class PartWriter {
     }
   }
 
+  /**
+   * Returns the objects in which an object's parts were last seen, or undefined if it has other refs, or a part must be
+   * built or checked first. Those refs retain nothing, so the put may find one gone.
+   */
+  lastSeen({ references }: EncodedObject): ObjectRef[] | undefined {
+    if (this.#segment.core.plasmid_node(this.#segment.at, HOME) === 1) return undefined;
+    const refs = references.map(ref => (ref instanceof Part ? ref.stored && locationsOf(ref.stored)[0] : undefined));
+    return refs.includes(undefined) ? undefined : (refs as ObjectRef[]);
+  }
+
   *#steps(object: EncodedObject): Steps<void> {
     // The lists may be those of a snapshot, which can be put again.
     const table: object[] = [...object.references];

@@ -57,6 +57,7 @@ export class Writer {
   readonly #lock: LockGate;
   readonly #smallItem: SmallItem;
   readonly #memory = new MessageMemory();
+  #parts: PartWriter | undefined;
 
   constructor(
     segment: Segment,
@@ -84,8 +85,10 @@ export class Writer {
 
   // Loaded on first use, because few values have parts.
   #partWriter(): PartWriter {
+    if (this.#parts !== undefined) return this.#parts;
     const { PartWriter } = require("./part-writer.ts") as typeof import("./part-writer.ts");
-    return new PartWriter(this.#segment, this.#codec, this.#refs);
+    this.#parts = new PartWriter(this.#segment, this.#codec, this.#refs);
+    return this.#parts;
   }
 
   /** With `isBare`, a small object without options gets a `BareRef`. */
@@ -114,11 +117,34 @@ export class Writer {
     const bytes = codec.encodeSmall(value, undefined, options.identity);
     if (typeof bytes !== "number") {
       const object = { ...bytes, flags: flagsOf(options), name: nameOf(options) };
+      const updated = this.#tryUpdate(object, options.name, condition);
+      if (updated !== undefined) return updated;
       const items = this.#createObjects([object], options.name, condition);
       return this.#refs.bare(items.token(0), items.signed, items.refAt(0));
     }
     const item = this.#createSmall(bytes, options, condition);
     return this.#refs.bare(item.token, item.words, SmallItem.refAt);
+  }
+
+  /**
+   * Stores an update whose only refs are parts that the store has, as most updates of a collection are, without taking a
+   * handle on each. Like a plain value, it need not be read back, so its ref has no token. Returns undefined on any failure
+   * but a conflict.
+   */
+  #tryUpdate(object: EncodedObject, name: string, condition: PutCondition | undefined): BareRef | undefined {
+    const isSmall = object.buffers.length === 0 && object.inband.length < MIN_AWAITED_BYTES;
+    const references = condition?.isUpdate && object.parts && isSmall ? this.#partWriter().lastSeen(object) : undefined;
+    if (references === undefined) return undefined;
+    this.#gc.serveRequest();
+    const items = new Items([
+      { inband: object.inband, buffers: [], references, name: object.name, flags: object.flags },
+    ]);
+    setCondition(this.#segment, condition);
+    const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
+    if (code === Code.CONFLICT) throw this.#failed(code, name);
+    if (code < 0) return undefined;
+    this.#refs.forget(items.token(0));
+    return this.#refs.bare(0, items.signed, items.refAt(0));
   }
 
   /** Builds the object to store. A numeric `encoded` is the length of a small value in the exchange buffer. */
@@ -171,7 +197,7 @@ export class Writer {
 
   async #putMeasured(
     value: unknown,
-    options: PutOptions & WaitOptions,
+    options: ConditionalPutOptions & WaitOptions,
     { keepsBuffers, flags }: { keepsBuffers: boolean; flags: number },
   ): Promise<MeasuredObject> {
     const deadline = now() + timeoutOf(options);
@@ -179,6 +205,9 @@ export class Writer {
     const put = async (object: EncodedObject) => {
       object.flags |= flags;
       try {
+        const updated =
+          object.parts && this.#lock.briefly(() => this.#tryUpdate(object, options.name!, options[CONDITION]?.()));
+        if (updated !== undefined) return { ref: updated, bytes: 0 };
         if (object.parts !== undefined) await this.#writePartsAsync(object, options, deadline, keepsBuffers);
         return { ref: await this.#putAwaited(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
       } finally {

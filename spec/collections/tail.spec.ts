@@ -1,0 +1,90 @@
+// Runs of single changes, which are written into the version's own object. These tests also run with in-process stores.
+import { expect, spyOn, test } from "bun:test";
+import { type Key, SharedMap, SharedSet } from "../../src/collections/index.ts";
+import { compareKeys } from "../../src/collections/keys.ts";
+import { Resolver } from "../../src/store/read/resolver.ts";
+import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
+import { scaled } from "../support/long.ts";
+import { randomFrom, seeded } from "../support/random.ts";
+import { product, products } from "./support.ts";
+
+cleanUpAfterEach();
+
+const NAMED = { name: "value", replace: true, pin: "name" } as const;
+const COUNT = 1500;
+
+test.each([false, true])("single changes by two Stores agree with a Map and a Set (sorted: %p)", sorted =>
+  seeded(84, async seed => {
+    const random = randomFrom(seed);
+    const stores = [freshStore()];
+    stores.push(sameStore(stores[0]!));
+    const map = new Map<Key, unknown>(products(COUNT));
+    const set = new Set<Key>(map.keys());
+    stores[0]!.put(SharedMap.from(map, { sorted }), NAMED);
+    stores[0]!.put(SharedSet.from(set, { sorted }), { ...NAMED, name: "set" });
+    // Few keys, so that most changes meet an entry or a tombstone of the tail.
+    const keyOf = (n: number): Key => [`sku-${n * 31}`, `sku-${n}+`, n, `ü${n}`][n % 4]!;
+    const values = (n: number) => [
+      product(n),
+      n,
+      { [`field ${n % 40}`]: n },
+      new Set([n]),
+      "x".repeat(n * 9),
+      undefined,
+    ];
+    const inOrder = <T>(list: T[], key: (item: T) => Key) =>
+      sorted ? list.sort((a, b) => compareKeys(key(a), key(b))) : list;
+    for (let n = 0; n < scaled(400, 20_000); n++) {
+      const [store, key] = [stores[Number(random(4) === 0)]!, keyOf(random(n % 200 < 100 ? 12 : 60))];
+      const value = values(n % 500)[random(6)];
+      const deletes = random(3) === 0;
+      const next = await store[random(2) === 0 ? "update" : "updateAsync"]<SharedMap>("value", old =>
+        // A key that is given twice takes another path to the tail.
+        deletes ? old!.without([key]) : old!.with([[key, 0] as const, [key, value] as const].slice(Number(n % 5 > 0))),
+      );
+      const members = store.update<SharedSet>("set", old => (deletes ? old!.without([key]) : old!.with([key])));
+      deletes ? map.delete(key) : map.set(key, value);
+      deletes ? set.delete(key) : set.add(key);
+      expect([next.size, next.has(key), next.get(key), members.has(key)]).toEqual([
+        map.size,
+        !deletes,
+        map.get(key),
+        !deletes,
+      ]);
+      if (n % 23 !== 0) continue;
+      const read = stores[1]!.peek<SharedMap>("value")!;
+      expect([...read]).toEqual(inOrder([...map], ([key]) => key));
+      expect([...stores[1]!.peek<SharedSet>("set")!]).toEqual(inOrder([...set], key => key));
+      for (let i = 0; i < 60; i++) expect(read.get(keyOf(i))).toEqual(map.get(keyOf(i)));
+      if (sorted)
+        expect(read.count("sku-3")).toBe([...map.keys()].filter(key => compareKeys(key, "sku-3") >= 0).length);
+    }
+  })(),
+);
+
+test("most updates of one entry write one object, and don't read what the previous one wrote", () => {
+  const store = freshStore();
+  store.put(SharedMap.from<string, unknown>(products(5000)), NAMED)[Symbol.dispose]();
+  const change = (n: number) => store.update<SharedMap<string>>("value", old => old!.with([[`sku-${n}`, n]]));
+  const versions = [change(0)];
+  const { objects } = store.stats();
+  using read = spyOn(Resolver.prototype, "resolveVersion");
+  for (let n = 1; n < 32; n++) versions.push(change(n));
+  expect([store.stats().objects <= objects, read.mock.calls.length < 16]).toEqual([true, true]);
+  expect(versions.map(version => [version.get("sku-20") === 20, version.size])).toEqual(
+    versions.map((_, n) => [n >= 20, 5000]),
+  );
+});
+
+test("an update doesn't continue from a collection whose lease has ended, or from another name", () => {
+  const store = freshStore();
+  const first = SharedMap.from<string, unknown>(products(5000)).without(["sku-0"]);
+  for (const name of ["value", "other"]) store.put(first, { ...NAMED, name });
+  store.lease<SharedMap<string>>("value").use(leased => void store.update("value", () => leased.with([["a", 1]])));
+  const next = (name: string) => store.update<SharedMap<string>>(name, old => old!.with([[name, 2]]));
+  expect([next("value"), next("other"), next("value")].map(map => [map.get("a"), map.get("sku-7")])).toEqual([
+    [1, product(7)],
+    [undefined, product(7)],
+    [1, product(7)],
+  ]);
+});
