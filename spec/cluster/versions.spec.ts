@@ -21,7 +21,8 @@ const OPTIONS = ["--capacity", "16MiB", "--workers", "1", "--modules", join(root
 const anywhere = true;
 
 const change = (catalog: Catalog, n: number) => catalog.with([[`sku-${n}`, product(-n)]]);
-const newVersion = () => change(SharedMap.from(products(COUNT)), 1);
+/** It has two parts, because these are too many changes for a tail. */
+const newVersion = () => change(SharedMap.from(products(COUNT)).with([...products(COUNT)].slice(-40)), 1);
 const summaryOf = (catalog: Catalog, n: number) => [catalog.size, catalog.get(`sku-${n}`), catalog.get("sku-5000")];
 const expectVersion = (catalog: Catalog, n: number) =>
   expect(summaryOf(catalog, n)).toEqual([COUNT, product(-n), product(5000)]);
@@ -93,6 +94,25 @@ describe.skipIf(withoutDirectory)("a node", () => {
     expect(
       await bytesReceived(a, async () => expect(await bytesReceived(b, update)).toBeLessThan(FEW_BYTES)),
     ).toBeLessThan(FEW_BYTES);
+  });
+
+  test.each([0, 1])("exchanges and merges versions with a dead ref that node %d has freed", async freeing => {
+    type Photos = SharedMap<string, unknown>;
+    const name = `dead-${freeing}`;
+    const photo = a.store.put("photo");
+    await publish(a, name, (newVersion() as Photos).with([["photo", photo]]));
+    const held = (await b.store.get<Photos>(name, { anywhere })).get("photo") as ObjectRef;
+    expect(await b.store.get(held)).toBe("photo");
+    [a, b][freeing]!.store.free([photo, held][freeing]!);
+    await until(() => !a.store.contains(photo) && !b.store.contains(held));
+    for (let n = 0; n < 4; n++) {
+      const node = n % 2 === 0 ? b : a;
+      const old = await node.store.get<Photos>(name, { anywhere });
+      await expect(node.store.get(old.get("photo") as ObjectRef)).rejects.toThrow(/freed|lost/);
+      // Each of these causes a full merge.
+      await publish(node, name, old.with([...products(COUNT / 4), ["n", n]]));
+      await until(async () => (await [a, b][n % 2]!.store.get<Photos>(name, { anywhere })).get("n") === n);
+    }
   });
 
   test("sends only the changes with a task and its result, and runs a task where the parts are", async () => {
