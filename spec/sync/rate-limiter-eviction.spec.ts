@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import type { Store } from "../../src/index.ts";
+import type { ObjectRef, Store } from "../../src/index.ts";
 import { RateLimiter, type RateLimiterOptions } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, collected, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
@@ -71,7 +71,15 @@ test.each([false, true])("later uses renew the pin (the object table is full: %p
   const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
   const limiter = new RateLimiter(store, "api", { limit: 1e6, window: "1s", keys: 16 });
   limiter.take("ada");
-  if (isFull) expect(() => Array.from({ length: 100 }, () => store.put(0, { pin: true }))).toThrow("objects");
+  if (isFull) {
+    const others: ObjectRef[] = [];
+    expect(() => Array.from({ length: 100 }, () => others.push(store.put(0, { pin: true })))).toThrow("objects");
+    // On a slow machine, a pin may have expired meanwhile, and lost its slot to a put.
+    for (const _ of structuresIn(store).filter(({ pins }) => pins === 0)) {
+      using other = others.pop()!;
+      store.free(other);
+    }
+  }
   for (const end = performance.now() + 1400; performance.now() < end; await Bun.sleep(20)) {
     const start = performance.now();
     limiter.take("ada");
