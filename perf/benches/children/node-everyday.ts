@@ -21,7 +21,6 @@ export interface Timing {
   what: string;
   unit: string;
   peer: string;
-  goal: number;
   own: number[];
   other: number[];
 }
@@ -83,7 +82,7 @@ async function update(): Promise<Timing[]> {
   });
   deepStrictEqual(store.getSync<SharedMap>("users").size, MAP_SIZE);
   destroyStore(store);
-  return [{ what: "update one of 500,000 records", unit: "µs", peer: "lmdb", goal: 0.33, ...us }];
+  return [{ what: "update one of 500,000 records", unit: "µs", peer: "lmdb", ...us }];
 }
 
 async function read(): Promise<Timing[]> {
@@ -119,7 +118,7 @@ async function read(): Promise<Timing[]> {
         for (let i = 0; i < count; i++, next = (next + 1) % keys.length) do_not_optimize(table.get(keys[next]!));
       };
     const ns = await inRounds({ own: batchOf(cache), other: batchOf(lmdb.db) });
-    timings.push({ what, unit: "ns", peer: "lmdb", goal: 1, ...ns });
+    timings.push({ what, unit: "ns", peer: "lmdb", ...ns });
   }
 
   const page = pages[0]![1];
@@ -137,7 +136,7 @@ async function read(): Promise<Timing[]> {
     "msgpackr, records": encoding(value => plain.pack(value)),
   });
   for (const [peer, other] of Object.entries(peers))
-    timings.push({ what: "encode a page of 50 records", unit: "ns", peer, goal: 1, own, other });
+    timings.push({ what: "encode a page of 50 records", unit: "ns", peer, own, other });
   return timings;
 }
 
@@ -163,7 +162,7 @@ async function build(): Promise<Timing[]> {
   destroyStore(store);
   return (["unsorted", "sorted"] as const).map(order => {
     const what = `build a map of 500,000 records, ${order}`;
-    return { what, unit: "ms", peer: "lmdb", goal: 1.2, own: ms[order], other: ms.lmdb };
+    return { what, unit: "ms", peer: "lmdb", own: ms[order], other: ms.lmdb };
   });
 }
 
