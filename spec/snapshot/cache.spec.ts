@@ -1,6 +1,7 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { Entries } from "../../src/cache/entries.ts";
 import { Cache } from "../../src/cache/index.ts";
+import { SavedEntries } from "../../src/cache/saved-entries.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
@@ -103,4 +104,31 @@ test("a smaller cache leaves out what does not fit, and entries whose tags it co
   expect(await load(to, path.file)).toMatchObject({ objects: 1, skipped: 2 });
   expect([[...to.keys()], warn.mock.calls.length]).toEqual([["plain"], 1]);
   await expect(load(freshStore(), path.file)).rejects.toThrow("which is a cache");
+});
+
+test("a load decodes no small value, and a delete during the load is not undone", async () => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(), freshCache()];
+  const keys = Array.from({ length: 3000 }, (_, i) => `é${i}`);
+  const rowsOf = (key: string) => Array.from({ length: key.endsWith("00") ? 50 : 1 }, (_, id) => ({ id, key }));
+  for (const key of keys)
+    from.namespace("a").set(key, rowsOf(key), { ttl: "1h", tags: key.endsWith("1") ? ["t"] : [] });
+  from.namespace("b").clear();
+  await save(from, path.file);
+  using convert = spyOn(SavedEntries.prototype, "convert");
+  let deleted: string | undefined;
+  const onProgress = () => {
+    if (deleted !== undefined) return;
+    deleted = keys.find(key => !to.namespace("a").has(key))!;
+    to.namespace("a").delete(deleted);
+  };
+  const { objects } = await load(to, path.file, { once: true, onProgress });
+  // A deletion also affects the few keys with the same hash. Those take the slow path, as do records across two reads.
+  expect([objects > 2980, convert.mock.calls.length < 20, to.namespace("a").has(deleted!)]).toEqual([
+    true,
+    true,
+    false,
+  ]);
+  const loaded = [...to.namespace("a").keys()];
+  expect(loaded.map(key => to.namespace("a").get(key))).toEqual(loaded.map(rowsOf));
 });

@@ -1,12 +1,14 @@
 import { expect, test } from "bun:test";
 import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { decode, encode } from "../../src/codec/index.ts";
 import type { Store } from "../../src/index.ts";
 import { openMessages } from "../../src/store/store.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { ByteReader, ByteWriter } from "../../src/transfer/bytes.ts";
 import { SavedStore } from "../../src/transfer/load.ts";
 import { saveStore } from "../../src/transfer/save.ts";
+import { START } from "../../src/transfer/save-format.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 
@@ -126,4 +128,36 @@ test("a file of a later format version is refused with an error that names both 
     code: "ERR_PLASMID_SAVE_FILE",
     message: expect.stringContaining("format version 2, but this release reads version 1"),
   });
+});
+
+test("small records of every size have standard headers, and keep their pins", async () => {
+  using folder = temporaryFolder("save");
+  const file = join(folder.path, "store");
+  const [from, to] = [freshStore(), freshStore()];
+  const lengths = [1, 31, 32, 125, 126, 253, 254, 255, 256, 512, 65_532, 65_533, 65_534];
+  for (const [i, length] of lengths.entries()) {
+    for (const [letter, pin] of Object.entries({ a: false, b: true, c: "name" } as const))
+      from.put("x".repeat(length), { name: `${letter}${i}`.padEnd(Math.min(length, 512), "."), pin });
+    from.put("y".repeat(length), { pin: true });
+  }
+  from.put(
+    Array.from({ length: 50 }, (_, id) => ({ identifier: id, city: "Lisbon" })),
+    { name: "format 2" },
+  );
+  await save(from, file);
+  const bytes = readFileSync(file);
+  const headers: Record<string, number>[] = [];
+  for (let at = START.length; at < bytes.length; ) {
+    const header = bytes.subarray(at + 4, at + 4 + bytes.readUInt32LE(at));
+    headers.push(decode(header) as never);
+    expect(Buffer.from(encode(headers.at(-1), { standard: true }))).toEqual(header);
+    at += header.length + 8 + (headers.at(-1)!.inband ?? headers.at(-1)!.inband2 ?? 0);
+  }
+  expect(headers.filter(header => "inband2" in header)).toHaveLength(1);
+  await load(file, to);
+  const contents = (store: Store) =>
+    [...store.objects()]
+      .map(({ ref, name, pins, pinned }) => JSON.stringify([name, pins, pinned, store.peek(ref)]))
+      .sort();
+  expect(contents(to)).toEqual(contents(from));
 });

@@ -97,6 +97,11 @@ export class Invalidations {
     return FIRST_SLOT + this.tagSlots + (xxHash32(name) % (this.tagSlots / 4));
   }
 
+  /** Like `slotOfKey`, but saves the hash if nothing has been invalidated after `since`: any change then counts. */
+  guardOfKey(name: string, since: number): number {
+    return since === this.sequence ? NUMBER : this.slotOfKey(name);
+  }
+
   /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
   slotOfNamespace(prefix: string): number {
     return this.#slotOfHash(BigInt.asIntN(64, xxHash64(prefix)) || 1n);

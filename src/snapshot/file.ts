@@ -85,7 +85,7 @@ export class SnapshotFile implements Disposable {
       const saved = await this.read();
       const pinned = await saved.verify(header => {
         if ("structure" in header) checkRecord(header.structure);
-        else if (header.name !== undefined) onName?.(header.name);
+        else if (onName !== undefined && header.name !== undefined) onName(header.name);
       }, onPause);
       this.#verified = { digest: saved.digest, cacheState: saved.cacheState, pinned };
       return this.#verified;

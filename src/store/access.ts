@@ -69,7 +69,10 @@ export interface ValueAccess {
     ObjectCodec,
     "snapshot" | "preserve" | "recording" | "withEncoded" | "withLongMessages" | "disallowUserCode"
   >;
-  readonly writer: Pick<Writer, "put" | "putIf" | "putTransient" | "putWhenFits" | "tryPut" | "requestedBytes">;
+  readonly writer: Pick<
+    Writer,
+    "put" | "putIf" | "putTransient" | "putWhenFits" | "tryPut" | "tryPutSmall" | "requestedBytes"
+  >;
   readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessage" | "allocateMessageAsync">;
   readonly updater: Pick<Updater, "turnFor" | "put" | "updateAsync">;
   readonly resolver: Pick<Resolver, "peekSmall" | "copyOf" | "resolveVersion">;

@@ -25,7 +25,7 @@ export interface StructureName {
 }
 
 /** First byte of every structure name. It is invalid in UTF-8, so object names cannot collide with these. */
-const MARK = 0xff;
+export const STRUCTURE_MARK = 0xff;
 
 /** Separates the name from the settings, for structures whose settings are part of their identity. */
 const SETTINGS = "\0";
@@ -40,7 +40,7 @@ const encoder = new TextEncoder();
 
 /** Returns the bytes that start the names of all structures of a kind. */
 export function prefixOfKind(kind: StructureKind): Uint8Array {
-  return Uint8Array.of(MARK, kind.charCodeAt(0));
+  return Uint8Array.of(STRUCTURE_MARK, kind.charCodeAt(0));
 }
 
 /** Encodes the name under which a structure is stored. @throws BadNameError */
@@ -48,7 +48,8 @@ export function bytesOfStructure(kind: StructureKind, name: string, settings?: s
   const text = typeof name === "string" && name.isWellFormed() ? encoder.encode(name) : new Uint8Array();
   const end = encoder.encode(settings === undefined ? "" : `${SETTINGS}${settings}`);
   const maxBytes = NAME_BYTES - 2 - end.length;
-  if (text.length > 0 && text.length <= maxBytes) return Uint8Array.of(MARK, kind.charCodeAt(0), ...text, ...end);
+  if (text.length > 0 && text.length <= maxBytes)
+    return Uint8Array.of(STRUCTURE_MARK, kind.charCodeAt(0), ...text, ...end);
   const shown = typeof name === "string" ? JSON.stringify(name.slice(0, 80)) : typeof name;
   throw new BadNameError(`the name ${shown} is invalid`, {}, `use a string of 1 to ${maxBytes} bytes of UTF-8`);
 }
@@ -62,7 +63,7 @@ export interface Names {
 /** Decodes the name at offset `at` of `rows`. Avoids creating a view per name, which would lengthen GC pauses. */
 export function namesOf(rows: Buffer, at: number, length: number): Names {
   if (length === 0) return { name: undefined, structure: undefined };
-  if (rows[at] !== MARK) return { name: rows.toString("utf8", at, at + length), structure: undefined };
+  if (rows[at] !== STRUCTURE_MARK) return { name: rows.toString("utf8", at, at + length), structure: undefined };
   const kind = KINDS.get(rows[at + 1]!) as StructureName["kind"];
   const text = rows.toString("utf8", at + 2, at + length);
   return {

@@ -14,8 +14,9 @@ const BUFFER_BYTES = 256 * 1024;
 /** Reads an open file or pipe. */
 export class ByteReader {
   readonly #fd: number;
-  #buffered: Uint8Array = new Uint8Array(0);
-  #taken = 0;
+  /** The last bytes that were read ahead, and how many of them have been taken. */
+  buffered: Buffer = Buffer.alloc(0);
+  taken = 0;
   /** The bytes read so far. */
   position = 0;
   /** Gets the number of bytes that each system call has read. */
@@ -31,29 +32,32 @@ export class ByteReader {
 
   /** Needs a reader that was created with `offset` 0. */
   seek(position: number): void {
-    this.#taken = this.#buffered.length;
+    this.taken = this.buffered.length;
     this.position = this.#offset = position;
   }
 
   /** Returns the next `bytes` bytes if that needs no waiting. Later reads don't overwrite them. */
   tryTake(bytes: number): Uint8Array | undefined {
-    const start = this.#taken;
-    if (start + bytes > this.#buffered.length) return undefined;
-    this.#taken += bytes;
+    return this.trySkip(bytes) ? this.buffered.subarray(this.taken - bytes, this.taken) : undefined;
+  }
+
+  trySkip(bytes: number): boolean {
+    if (this.taken + bytes > this.buffered.length) return false;
+    this.taken += bytes;
     this.position += bytes;
-    return this.#buffered.subarray(start, this.#taken);
+    return true;
   }
 
   /** Fills `target`, stopping early only at end of file. Returns the number of bytes read. */
   async fill(target: Uint8Array): Promise<number> {
     let at = 0;
     while (at < target.length) {
-      if (this.#taken === this.#buffered.length && target.length - at < BUFFER_BYTES) {
-        const buffer = new Uint8Array(BUFFER_BYTES);
-        this.#buffered = buffer.subarray(0, await this.#read(buffer));
-        this.#taken = 0;
+      if (this.taken === this.buffered.length && target.length - at < BUFFER_BYTES) {
+        const buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+        this.buffered = buffer.subarray(0, await this.#read(buffer));
+        this.taken = 0;
       }
-      const isBuffered = this.#taken < this.#buffered.length;
+      const isBuffered = this.taken < this.buffered.length;
       const length = isBuffered ? this.#takeBuffered(target, at) : await this.#read(target.subarray(at));
       if (length === 0) break;
       at += length;
@@ -76,9 +80,9 @@ export class ByteReader {
   }
 
   #takeBuffered(target: Uint8Array, at: number): number {
-    const length = Math.min(this.#buffered.length - this.#taken, target.length - at);
-    target.set(this.#buffered.subarray(this.#taken, this.#taken + length), at);
-    this.#taken += length;
+    const length = Math.min(this.buffered.length - this.taken, target.length - at);
+    target.set(this.buffered.subarray(this.taken, this.taken + length), at);
+    this.taken += length;
     return length;
   }
 
@@ -94,21 +98,25 @@ export class ByteReader {
 /** Writes to an open file or pipe. Call `flush` at the end. */
 export class ByteWriter {
   readonly #fd: number;
-  readonly #buffer = new Uint8Array(BUFFER_BYTES);
-  #used = 0;
-  /** The bytes accepted so far, including those still buffered. */
-  position = 0;
+  /** The first `used` bytes of `buffer` are yet to be written. A caller may add to them. */
+  readonly buffer = Buffer.alloc(BUFFER_BYTES);
+  used = 0;
+  #written = 0;
 
   constructor(fd: number) {
     this.#fd = fd;
   }
 
+  /** The bytes accepted so far, including those still buffered. */
+  get position(): number {
+    return this.#written + this.used;
+  }
+
   /** Accepts the bytes if that needs no waiting. */
   tryWrite(bytes: Uint8Array): boolean {
-    if (this.#used + bytes.length > BUFFER_BYTES) return false;
-    this.#buffer.set(bytes, this.#used);
-    this.#used += bytes.length;
-    this.position += bytes.length;
+    if (this.used + bytes.length > BUFFER_BYTES) return false;
+    this.buffer.set(bytes, this.used);
+    this.used += bytes.length;
     return true;
   }
 
@@ -117,12 +125,11 @@ export class ByteWriter {
     await this.flush();
     if (this.tryWrite(bytes)) return;
     await this.#write(bytes);
-    this.position += bytes.length;
   }
 
   async flush(): Promise<void> {
-    await this.#write(this.#buffer.subarray(0, this.#used));
-    this.#used = 0;
+    await this.#write(this.buffer.subarray(0, this.used));
+    this.used = 0;
   }
 
   async #write(bytes: Uint8Array): Promise<void> {
@@ -130,6 +137,7 @@ export class ByteWriter {
       const length = Math.min(MAX_IO_BYTES, bytes.length - at);
       at += (await retryOnEagain(() => writeSome(this.#fd, bytes, at, length, null))).bytesWritten;
     }
+    this.#written += bytes.length;
   }
 }
 

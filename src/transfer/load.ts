@@ -1,5 +1,7 @@
 import { SNIFF_BYTES } from "../formats/file-formats.ts";
+import { gateOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
+import type { LockGate } from "../store/wait/lock-gate.ts";
 import type { ByteReader } from "./bytes.ts";
 import { ObjectLoader, type ObjectSettings } from "./load-objects.ts";
 import { Pace } from "./pace.ts";
@@ -15,6 +17,7 @@ import {
   type StructureHeader,
   unknownStartError,
 } from "./save-format.ts";
+import { SmallRecord } from "./small-record.ts";
 
 export interface LoadSettings extends ObjectSettings {
   /** Without it, counters and channels are left out. */
@@ -28,6 +31,9 @@ export interface LoadSettings extends ObjectSettings {
   /** Called between slices. It may throw to stop the load. */
   onPause?: (objects: number) => void;
 }
+
+/** Returns whether it has dealt with a record. */
+type Visit = (header: ObjectHeader | StructureHeader, number: number) => boolean;
 
 /** A saved file that is read once: by either `verify` or `load`. */
 export class SavedStore {
@@ -75,10 +81,10 @@ export class SavedStore {
   async verify(check: (header: ObjectHeader | StructureHeader) => void, onPause: () => void): Promise<PinnedRecords> {
     const pace = new Pace(onPause);
     const pinned = new PinnedRecords();
-    await this.#each(pace, async header => {
-      if ("inband" in header) await this.#records.skipToEnd(messageBytes(header), pace);
+    await this.#each(pace, header => {
       check(header);
       pinned.add(header, this.#objects);
+      return true;
     });
     return pinned;
   }
@@ -94,46 +100,67 @@ export class SavedStore {
     let loaded = 0;
     const pace = new Pace(() => onPause?.(loaded));
     using objects = new ObjectLoader(store, this.#records, pace, replace, settings);
-    const restore = async (header: StructureHeader, number: number) => {
-      const refs = objects.referencesOf(header);
-      if (!(refs && (await restorer?.restore({ fields: header.structure, objects: refs }, number)))) this.skipped++;
+    const count = (isLoaded: boolean | undefined) => {
+      if (isLoaded) loaded++;
+      else if (isLoaded === false) this.skipped++;
+    };
+    const finish = (header: ObjectHeader | StructureHeader, step: number) => {
       objects.endContainer(header);
+      // Objects that wait for their container don't outlive this process, so a successor must load them again.
+      if (step > completed && !objects.awaitsContainer) onCompleted?.(step);
+      return true;
     };
     if (pinned !== undefined && pinned.count > 0 && pinned.count < pinned.total) this.#passes = 2;
     for (let pass = 0; pass < this.#passes; pass++) {
       this.#earlierBytes = pass * this.#records.position;
       if (pass > 0) this.#records.seek(this.#start);
-      this.#objects = 0;
-      await this.#each(pace, async (header, number) => {
-        const step = number + pass * (pinned?.total ?? 0);
-        const isCompleted = step <= completed;
-        const isKept = isPinned(header) || (pinned?.has(this.#objects) ?? "isContained" in header);
-        objects.isOptional = !isKept || settings.converter !== undefined;
-        if (this.#passes > 1 && isKept !== (pass === 0)) {
-          if ("inband" in header) await this.#records.skipToEnd(messageBytes(header), pace);
-          objects.endContainer(header);
-        } else if ("structure" in header) {
-          if (!isCompleted) await restore(header, number);
-        } else if (isCompleted) await objects.recall(header, this.#objects);
-        else {
-          const isLoaded = await objects.load(header, this.#objects);
-          if (isLoaded) loaded++;
-          else if (isLoaded === false) this.skipped++;
-        }
-        // Objects that wait for their container don't outlive this process, so a successor must load them again.
-        if (!isCompleted && !objects.awaitsContainer) onCompleted?.(step);
+      const first = pass * (pinned?.total ?? 0);
+      const isKept = (header: ObjectHeader | StructureHeader) =>
+        isPinned(header) || (pinned?.has(this.#objects) ?? "isContained" in header);
+      const isDue = (header: ObjectHeader | StructureHeader) => this.#passes === 1 || isKept(header) === (pass === 0);
+      const visit: Visit = (header, number) => {
+        if (!isDue(header) || (first + number <= completed && !("isContained" in header)))
+          return finish(header, first + number);
+        const isLoaded = header instanceof SmallRecord ? objects.loadSmall(header) : undefined;
+        count(isLoaded);
+        return isLoaded !== undefined && finish(header, first + number);
+      };
+      await this.#each(pace, visit, gateOf(store), async (header, number) => {
+        objects.isOptional = !isKept(header) || settings.converter !== undefined;
+        if ("structure" in header) {
+          const refs = objects.referencesOf(header);
+          if (!(refs && (await restorer?.restore({ fields: header.structure, objects: refs }, number)))) this.skipped++;
+        } else if (first + number <= completed) await objects.recall(header, this.#objects);
+        else count(await objects.load(header, this.#objects));
+        finish(header, first + number);
       });
     }
     return loaded;
   }
 
-  /** Calls `visit` for each record up to the last. For an object, `visit` must read the rest of the record. */
+  /**
+   * Calls `visit` for each record up to the last, and `read` for those that it declines. For an object, `read` must read
+   * the rest of the record. Runs of small records are visited without an `await`, and must not block on `gate`.
+   */
   async #each(
     pace: Pace,
-    visit: (header: ObjectHeader | StructureHeader, number: number) => Promise<void>,
+    visit: Visit,
+    gate?: Pick<LockGate, "briefly">,
+    read?: (header: ObjectHeader | StructureHeader, number: number) => Promise<void>,
   ): Promise<void> {
     const records = this.#records;
-    for (let number = 1; ; number++) {
+    let number = 1;
+    const visitSmall = (header: ObjectHeader) => visit(header, number);
+    const visitRun = () => {
+      while (records.trySmall(visitSmall)) {
+        number++;
+        this.#objects++;
+        if (pace.isDue()) return true;
+      }
+      return false;
+    };
+    for (this.#objects = 0; ; number++) {
+      while (gate?.briefly(visitRun) ?? visitRun()) await pace.pause();
       const header = await records.header();
       if (!("inband" in header)) await records.end();
       if ("store" in header) throw new SaveFileError(`the record at byte ${records.at} is not an object`);
@@ -144,7 +171,8 @@ export class SavedStore {
         return;
       }
       if (header.contains?.some(child => child >= this.#objects)) throw records.missingChildError();
-      await visit(header, number);
+      if (!visit(header, number)) await read!(header, number);
+      else if ("inband" in header) await records.skipToEnd(messageBytes(header), pace);
       if ("inband" in header) this.#objects++;
       if (pace.isDue()) await pace.pause();
     }

@@ -20,8 +20,9 @@ export class Pace {
     this.#onPause = onPause;
   }
 
-  isDue(): boolean {
-    return ++this.#steps >= MAX_STEPS || this.#slice.isOver();
+  isDue(steps = 1): boolean {
+    this.#steps += Math.max(1, steps);
+    return this.#steps >= MAX_STEPS || this.#slice.isOver(Math.max(1, steps));
   }
 
   async pause(): Promise<void> {

@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import type { ByteReader } from "./bytes.ts";
 import { type Pace, PIECE_BYTES } from "./pace.ts";
 import { decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
+import { SmallRecord } from "./small-record.ts";
 
 /** Enough for an object with 50 million refs. Without a limit, a damaged length would read the whole file into memory. */
 const MAX_HEADER_BYTES = 2 ** 28;
@@ -9,6 +10,7 @@ const MAX_HEADER_BYTES = 2 ** 28;
 /** Reads the records of a saved file: `header`, then the message if it has one, then `end`. @throws SaveFileError */
 export class RecordReader {
   readonly #from: ByteReader;
+  readonly #small = new SmallRecord();
   /** The checksum of the current record so far. */
   #sum = 0;
   /** The position of the current record. */
@@ -35,6 +37,15 @@ export class RecordReader {
     const length = readWord(this.#buffered(4) ?? (await this.#take(4)));
     if (length > MAX_HEADER_BYTES) throw new SaveFileError(`the record at byte ${this.at} is damaged`);
     return decodeHeader(this.#buffered(length) ?? (await this.#take(length)), this.at);
+  }
+
+  /** Offers the next record to `take`, if it is small and needs no waiting. Passes over it unless `take` returns false. */
+  trySmall(take: (record: SmallRecord) => boolean): boolean {
+    const { buffered, taken } = this.#from;
+    const end = this.#small.read(buffered, taken);
+    if (end === 0 || !take(this.#small)) return false;
+    this.digest = (Math.imul(this.digest, 31) + readWord(buffered, end)) >>> 0;
+    return this.#from.trySkip(end + 4 - taken);
   }
 
   async part(length: number, pace: Pace): Promise<Uint8Array> {

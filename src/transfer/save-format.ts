@@ -31,7 +31,7 @@ export interface StoreHeader {
 
 /** An object record. Objects are numbered from 0 in file order. */
 export interface ObjectHeader {
-  name?: string;
+  name?: string | undefined;
   /** The number of permanent pins: those that last until `unpin` is called. */
   pins?: number;
   /** Whether the object is pinned by its name. */

@@ -1,14 +1,15 @@
 import { crc32 } from "node:zlib";
 import { StandardWriter } from "../codec/standard.ts";
-import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
+import { ENVELOPE_FORMAT, FORMAT_VERSION } from "../codec/wire/constants.ts";
 import { formatOf } from "../codec/wire/header.ts";
-import { Mine, ObjectState, ScanFlag } from "../native/code.ts";
-import { ObjectRow } from "../native/layout.ts";
+import { ItemFlag, Mine, ObjectState, ScanFlag } from "../native/code.ts";
+import { DATA_BYTES, Exchange, ObjectRow } from "../native/layout.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
-import { inspectorOf, refsOf, valuesOf } from "../store/access.ts";
+import { inspectorOf, refsOf, structuresOf } from "../store/access.ts";
 import type { ObjectInfo, ObjectRows } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
+import { STRUCTURE_MARK } from "../store/structure-name.ts";
 import type { ByteWriter } from "./bytes.ts";
 import { type Containers, type CopiedObject, isLoss, isUnreadable, ObjectCopier } from "./copy-objects.ts";
 import { Pace, PIECE_BYTES } from "./pace.ts";
@@ -24,8 +25,9 @@ import {
   type Structures,
   wordOf,
 } from "./save-format.ts";
+import { writeSmallRecord } from "./small-record.ts";
 
-/** Names are saved in batches of this size, each in the order of its slots. */
+/** Names that are not small records are saved in batches of this size, each in the order of its slots. */
 const BATCH = 1024;
 
 const MAX_REPORTED_NAMES = 1000;
@@ -110,6 +112,7 @@ class Saver {
   readonly #to: ByteWriter;
   readonly #format: number;
   readonly #encoder = new StandardWriter();
+  readonly #data: Buffer;
   readonly #pace: Pace;
   readonly #copier: ObjectCopier<number>;
   /** By object id: the roots that others contain, which may be written early, with their container. */
@@ -121,6 +124,8 @@ class Saver {
     this.#store = store;
     this.#to = to;
     this.#format = format;
+    const { data } = structuresOf(store).segment;
+    this.#data = Buffer.from(data.buffer, data.byteOffset, data.length);
     this.#pace = new Pace(() => onPause?.(this.count - this.deadRefs));
     this.#copier = new ObjectCopier(
       store,
@@ -162,11 +167,12 @@ class Saver {
     const batch: Root[] = [];
     for (const rows of inspectorOf(this.#store).pages({ flags: ScanFlag.BY_NAME })) {
       for (let row = 0; row < rows.count; row++) {
-        const root = this.#rootAt(rows, row);
+        if (this.#needsFlush) await this.#to.flush();
+        const root = this.#trySmall(rows, row) ? undefined : this.#rootAt(rows, row);
         if (root !== undefined) batch.push(root);
       }
       if (batch.length >= BATCH) await this.#saveBatch(batch.splice(0));
-      if (this.#pace.isDue()) await this.#pace.pause();
+      if (this.#pace.isDue(rows.count)) await this.#pace.pause();
     }
     await this.#saveBatch(batch);
   }
@@ -174,7 +180,8 @@ class Saver {
   async saveUnnamed(): Promise<void> {
     for (const rows of inspectorOf(this.#store).pages()) {
       for (let row = 0; row < rows.count; row++) {
-        const root = isUnnamedRoot(rows, row) ? this.#rootAt(rows, row) : undefined;
+        if (this.#needsFlush) await this.#to.flush();
+        const root = isUnnamedRoot(rows, row) && !this.#trySmall(rows, row) ? this.#rootAt(rows, row) : undefined;
         if (root !== undefined) await this.#saveRoot(root);
       }
       if (this.#pace.isDue()) await this.#pace.pause();
@@ -229,18 +236,47 @@ class Saver {
     }
   }
 
+  /** Whether the largest small record might not fit in the buffer. */
+  get #needsFlush(): boolean {
+    return this.#to.used + DATA_BYTES + ObjectRow.size > this.#to.buffer.length;
+  }
+
+  /** Writes a named or pinned object as a small record, if it is one. The scan has just brought it into the CPU's cache. */
+  #trySmall(rows: ObjectRows, row: number): boolean {
+    const name = {
+      bytes: rows.bytes,
+      start: row * ObjectRow.size + ObjectRow.name,
+      length: rows.word(row, ObjectRow.nameBytes),
+    };
+    if (rows.word(row, ObjectRow.pins) > 1 || (name.length > 0 && name.bytes[name.start] === STRUCTURE_MARK))
+      return false;
+    const ref = refsOf(this.#store).borrowAt(rows.words, (row * ObjectRow.size) / 4);
+    if (this.#isContained(ref) || (this.#containedByName.size > 0 && this.#containedByName.has(rows.names(row).name!)))
+      return false;
+    const { byRef, counts } = structuresOf(this.#store).segment;
+    const length = byRef.peek(ref);
+    if (length < 0 || length === DATA_BYTES || counts[Exchange.buffers / 4] !== 0) return false;
+    if (formatOf(this.#data, 0, length) > Math.min(this.#format, FORMAT_VERSION)) return false;
+    const flags = rows.word(row, ObjectRow.mine);
+    const pin = flags & Mine.PINNED_BY_NAME ? ItemFlag.PIN_NAME : flags & Mine.PINNED ? ItemFlag.PIN : 0;
+    this.#to.used = writeSmallRecord(this.#to.buffer, this.#to.used, name, pin, {
+      bytes: this.#data,
+      start: 0,
+      length,
+    });
+    this.count++;
+    return true;
+  }
+
+  #isContained(ref: ObjectRef): boolean {
+    return this.#bindings.size > 0 && this.#bindings.has(idText(ref));
+  }
+
   /** Returns false if the object has been removed since it was listed, or cannot be read. */
   async #saveRoot({ ref, binding }: Root): Promise<boolean> {
-    const id = this.#bindings.size > 0 ? idText(ref) : undefined;
-    const isContained = id !== undefined && this.#bindings.has(id);
-    const small = isContained
+    const copyRoot = this.#isContained(ref)
       ? undefined
-      : (valuesOf(this.#store).resolver.peekSmall(ref)?.value as EncodedValue | undefined);
-    if (small !== undefined && formatOf(small.inband) <= this.#format) {
-      await this.#writeObject(binding, small);
-      return true;
-    }
-    const copyRoot = isContained ? undefined : (object: CopiedObject<number>) => this.#write(object, binding);
+      : (object: CopiedObject<number>) => this.#write(object, binding);
     return (await this.#copy(ref, binding.name ?? String(ref), copyRoot)) !== undefined;
   }
 

@@ -56,16 +56,16 @@ export class ObjectRows {
   /** The number of rows that `pagesOf` has filled. */
   count = 0;
   readonly words: Uint32Array;
-  readonly #bytes: Buffer;
+  readonly bytes: Buffer;
 
   constructor(capacity: number) {
     const memory = new ArrayBuffer(capacity * ObjectRow.size);
     this.words = new Uint32Array(memory);
-    this.#bytes = Buffer.from(memory);
+    this.bytes = Buffer.from(memory);
   }
 
   names(row: number): Names {
-    return namesOf(this.#bytes, row * ObjectRow.size + ObjectRow.name, this.word(row, ObjectRow.nameBytes));
+    return namesOf(this.bytes, row * ObjectRow.size + ObjectRow.name, this.word(row, ObjectRow.nameBytes));
   }
 
   info(row: number, sites?: CallSites): ObjectInfo {

@@ -330,6 +330,16 @@ export class Writer {
     return code < 0 ? undefined : this.#adoptFirst(items, code);
   }
 
+  /** Stores the message in the exchange buffer if that works at once. The result retains nothing. */
+  tryPutSmall(bytes: number, name: string | undefined, flags: number, condition?: PutCondition): ObjectRef | undefined {
+    const item = this.#smallItem;
+    item.set(bytes, name === undefined ? 0 : this.#refs.writeName(name), flags);
+    setCondition(this.#segment, condition);
+    if (this.#core.plasmid_put_many(this.#at, item.at, 1) < 0) return undefined;
+    if (item.token !== 0) this.#refs.forget(item.token);
+    return this.#refs.borrowAt(item.words, SmallItem.refAt);
+  }
+
   #putIfFits(object: EncodedObject): ObjectRef | undefined {
     this.#reclaimer.reuse.collect(payloadBytes(object));
     const items = new Items([object]);

@@ -1,0 +1,80 @@
+import * as c from "../codec/wire/constants.ts";
+import { formatOf, versionOffset } from "../codec/wire/header.ts";
+import { skipValue } from "../codec/wire/skip.ts";
+import { type Entry, unpackEntry } from "./entry.ts";
+
+/** The number of elements that follow the value in every entry, and the most that they can grow by. */
+const NUMBERS = 4;
+const MAX_GROWTH = 8 * NUMBERS;
+
+/** Changes the times and sequence number of an encoded entry, without decoding its value. */
+export class EntryBytes {
+  readonly #data: Buffer;
+  #p = 0;
+  /** The offsets of the message's version byte, of the numbers, of what follows them, and of its end. */
+  #version = 0;
+  #numbersAt = 0;
+  #numbersEnd = 0;
+  #end = 0;
+
+  /** `data` is where the entries are written. */
+  constructor(data: Uint8Array) {
+    this.#data = Buffer.from(data.buffer, data.byteOffset, data.length);
+  }
+
+  /** Copies a message, and returns its entry with null for the value. Returns undefined if it must be decoded. */
+  read(bytes: Buffer, start: number, length: number): Entry | undefined {
+    const data = this.#data;
+    this.#end = bytes.copy(data, 0, start, start + length);
+    this.#version = versionOffset(data, 0, length);
+    const format = formatOf(data, 0, length);
+    const root = this.#version < 0 ? 0 : this.#version + format;
+    // The size must still fit in the header's field.
+    const limit = this.#version === 3 ? 2 ** 8 : data.length;
+    if (format > c.FORMAT_VERSION || length + MAX_GROWTH > limit) return undefined;
+    this.#p = this.#numbersAt = skipValue(data, root + 1, format);
+    if (this.#p >= length) return undefined;
+    const packed: unknown[] = [null, this.#number(), this.#number(), this.#number(), this.#number()];
+    this.#numbersEnd = this.#p;
+    if (this.#p < length) {
+      // Only up to 15 tags, and no key.
+      const count = data[this.#p++]! - c.FIXARRAY;
+      if (count < 0 || count > 15) return undefined;
+      const slots: number[] = [];
+      while (slots.length < count) slots.push(this.#number());
+      packed.push(slots, undefined);
+      if (data[this.#p] !== c.FIXEXT1 || data[this.#p + 1] !== c.EXT_CONSTANT) return undefined;
+      this.#p += 3;
+    }
+    return this.#p === length && data[root] === c.FIXARRAY + packed.length ? unpackEntry(packed) : undefined;
+  }
+
+  /** Gives the last message that was read the numbers of a packed entry, and returns its new length. */
+  write(packed: readonly unknown[]): number {
+    const data = this.#data;
+    let p = this.#numbersAt;
+    const rest = this.#end - this.#numbersEnd;
+    if (rest > 0) data.copyWithin(this.#numbersEnd + MAX_GROWTH, this.#numbersEnd, this.#end);
+    for (let i = 1; i <= NUMBERS; i++) {
+      const value = packed[i] as number;
+      const size = !Number.isInteger(value) || value < -1 || value >= 2 ** 32 ? 8 : value < 128 ? 0 : 4;
+      data[p++] = size === 0 ? value : size === 4 ? c.UINT32 : c.FLOAT64;
+      if (size > 0) p = size === 4 ? data.writeUInt32BE(value, p) : data.writeDoubleBE(value, p);
+    }
+    if (rest > 0) data.copyWithin(p, this.#numbersEnd + MAX_GROWTH, this.#end + MAX_GROWTH);
+    if (this.#version > 0) data.writeUIntBE(p + rest - this.#version, 1, this.#version - 2);
+    return p + rest;
+  }
+
+  /** After a form that entries hardly use, the position is out of range. */
+  #number(): number {
+    const data = this.#data;
+    const at = this.#p + 1;
+    const lead = data[at - 1]!;
+    const size = lead === c.FLOAT64 ? 8 : lead >= c.UINT8 && lead <= c.UINT64 ? 1 << (lead - c.UINT8) : 0;
+    this.#p = size > 0 || lead < c.FIXMAP || lead === 0xff ? at + size : data.length;
+    if (size === 0 || this.#p > this.#end) return (lead << 24) >> 24;
+    if (lead === c.FLOAT64) return data.readDoubleBE(at);
+    return size === 8 ? Number(data.readBigUInt64BE(at)) : data.readUIntBE(at, size);
+  }
+}

@@ -1,0 +1,52 @@
+import * as c from "./constants.ts";
+
+/** By first byte, from `NIL` on: the size of a length field, and that of the rest without what the length counts. */
+const LENGTH_BYTES = [0, 0, 0, 0, 1, 2, 4, 1, 2, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
+const FIXED_BYTES = [0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17, 0, 0, 0, 0, 0, 0, 0];
+
+/** In format 2, the number of keys of each shape, and of the shape in each slot. */
+interface Shapes {
+  /** Null after an extension that may have defined some. */
+  sizes: number[] | null;
+  readonly slots: number[];
+  longReferences: number;
+}
+
+/** Returns the end of a message's first value, which is at `p`, or Infinity if only a decoder can tell. */
+export function skipValue(bytes: Uint8Array, p: number, format: number): number {
+  return skip(bytes, p, 1, 0, format === 1 ? undefined : { sizes: [], slots: [], longReferences: 0 });
+}
+
+function skip(bytes: Uint8Array, p: number, count: number, depth: number, shapes: Shapes | undefined): number {
+  for (; count > 0; count--) {
+    if (p >= bytes.length || depth > c.MAX_RECURSION) return Infinity;
+    const lead = bytes[p++]!;
+    if (lead >= c.FIXSTR && lead < c.NIL) p += lead & 31;
+    else if (lead === c.SHAPE || lead >= c.FIRST_SLOT) {
+      if (shapes === undefined || lead >= c.FIRST_SLOT + c.SHAPE_SLOTS) continue;
+      // The number in a long reference is a fixint for the first 128 shapes.
+      if (shapes.sizes === null || (lead === c.SHAPE && bytes[p]! >= c.FIXMAP)) return Infinity;
+      const slot = lead === c.SHAPE ? shapes.longReferences++ % c.SHAPE_SLOTS : lead - c.FIRST_SLOT;
+      if (lead === c.SHAPE) shapes.slots[slot] = shapes.sizes[bytes[p++]!]!;
+      p = skip(bytes, p, shapes.slots[slot] ?? 0, depth + 1, shapes);
+    } else if (lead >= c.FIXMAP) {
+      let length = lead < c.NIL ? lead & 15 : 0;
+      if (lead >= c.NIL) {
+        for (let left = LENGTH_BYTES[lead - c.NIL]!; left > 0; left--) length = length * 256 + bytes[p++]!;
+        if (shapes && c.isExt(lead) && !isOpaque(bytes[p]!)) shapes.sizes = null;
+        p += FIXED_BYTES[lead - c.NIL]!;
+      }
+      const isMap = lead < c.FIXARRAY || lead >= c.MAP16;
+      if (lead >= c.NIL && lead < c.ARRAY16) p += length;
+      else p = skip(bytes, p, isMap ? 2 * length : length, depth + 1, shapes);
+      if (isMap && length > 0 && length <= c.MAX_SHAPE_KEYS && shapes?.sizes?.push(length) === c.SHAPE_NUMBERS)
+        shapes.sizes = null;
+    }
+  }
+  return p;
+}
+
+/** Whether an extension of this type contains no values. */
+function isOpaque(type: number): boolean {
+  return type <= c.EXT_REFERENCE || [c.EXT_REPEATED_STRING, c.EXT_INLINE_VIEW, c.EXT_TIMESTAMP].includes(type);
+}
