@@ -38,6 +38,7 @@ const ORDER = [
   "heap",
   "recovery",
   "snapshot",
+  "restart",
   "preload",
 ];
 

@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 const START_MS = 5_000;
@@ -16,11 +16,12 @@ export class RedisServer implements AsyncDisposable {
   }
 
   /** Starts the server. Returns undefined if redis-server is missing. @throws if it does not start */
-  static async start(directory: string): Promise<RedisServer | undefined> {
+  static async start(directory: string, dumpDirectory = directory): Promise<RedisServer | undefined> {
     const program = Bun.which("redis-server");
     if (program === null) return undefined;
     const socket = join(directory, "redis.sock");
-    const memoryOnly = ["--save", "", "--appendonly", "no", "--daemonize", "no", "--dir", directory];
+    rmSync(socket, { force: true });
+    const memoryOnly = ["--save", "", "--appendonly", "no", "--daemonize", "no", "--dir", dumpDirectory];
     const child = Bun.spawn([program, "--port", "0", "--unixsocket", socket, ...memoryOnly], {
       stdio: ["ignore", "ignore", "ignore"],
     });
