@@ -22,7 +22,8 @@ type Catalog = SharedMap<string, Product>;
 const COUNT = 5000;
 const named = (name: string) => ({ name, replace: true, pin: "name" }) as const;
 const change = (catalog: Catalog, n: number) => catalog.with([[`sku-${n}`, product(-n)]]).without([`sku-${COUNT - n}`]);
-const newVersion = () => change(SharedMap.from(products(COUNT)), 1);
+/** Its layer is a part, because it has too many changes for a tail. */
+const newVersion = () => change(SharedMap.from(products(COUNT)).with([...products(140)].slice(100)), 1);
 
 function expectVersion(catalog: unknown, n: number): void {
   const { size } = catalog as Catalog;
@@ -96,7 +97,7 @@ test("get reads a version, and ls relates it to its parts", () => {
   expect(lines.map(line => /^ *[\d.]+ (\w+) .*?(\(part of catalog\)|catalog)$/.exec(line)?.slice(1))).toEqual([
     ["KiB", "catalog"],
     ["KiB", "(part of catalog)"],
-    ["bytes", "(part of catalog)"],
+    ["KiB", "(part of catalog)"],
   ]);
 });
 

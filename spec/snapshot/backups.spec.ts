@@ -50,6 +50,23 @@ test.each([0, 1, 2])("a backup from %d boots ago that replaces the file is repor
   expect([keptIn(path.folder), warned.slice(1)]).toEqual([[backup], [expect.stringContaining("was kept as")]]);
 });
 
+test.each([true, false])(
+  "a store's own file is kept at its first load with once if it is a copy (%p)",
+  async isCopy => {
+    using path = snapshotPath();
+    using warned = warnings();
+    const store = freshStore();
+    await save(store, path.file);
+    const backup = readFileSync(path.file);
+    order(store);
+    await save(store, path.file);
+    if (isCopy) writeFileSync(path.file, backup);
+    await load(store, path.file, ONCE);
+    await save(store, path.file);
+    expect([keptIn(path.folder), warned.length]).toEqual(isCopy ? [[backup], 2] : [[], 0]);
+  },
+);
+
 test.each([0, 1, 2])("replace restores a backup from %d boots ago, and doubles nothing", async boots => {
   using path = snapshotPath();
   using warned = warnings();

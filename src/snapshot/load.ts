@@ -121,8 +121,13 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
   let result = { ...NOTHING };
   const { origin, generation = 0 } = file?.header() ?? {};
   // A file that this very store has saved holds nothing but old data.
-  if (settings.once && origin === inspectorOf(store).id) mark.noteSaved(generation, 0);
-  else if (file !== undefined) {
+  if (settings.once && origin === inspectorOf(store).id) {
+    // Earlier saves had no mark. If the file is a copy, one of them may have been later.
+    mark.noteSaved(generation + Number(file!.savedAt() === 0), 0);
+    mark.state = LoadState.DONE;
+    return ignore(store, path);
+  }
+  if (file !== undefined) {
     const { digest } = await file
       .verify(() => checkRunning(store, settings))
       .catch(error => {
