@@ -156,7 +156,7 @@ const TESTS: ExceptedTests = {
     [DISK, "a store that spills"],
   ],
   "spec/snapshot/channels.spec.ts": [[OTHERS, "a save during traffic", "a series of killed loaders"]],
-  "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects"]],
+  "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects", "found a pinned object lost"]],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [
     [DISK, "on disk are restored", "while a message is restored", "cannot see the spill directory"],

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Channel } from "../../src/channel/index.ts";
 import type { Store } from "../../src/index.ts";
@@ -66,6 +66,22 @@ test.each([true, false])(
     expect([keptIn(path.folder), warned.length]).toEqual(isCopy ? [[backup], 2] : [[], 0]);
   },
 );
+
+test.each([0, 1])("a backup that the store saved to another path, %d saves ago, is kept too", async later => {
+  using path = snapshotPath();
+  using warned = warnings();
+  const store = freshStore();
+  await load(store, path.file, ONCE);
+  await save(store, path.file);
+  for (let i = 0; i < 3; i++) await save(store, join(path.folder, "backup"));
+  const backup = readFileSync(join(path.folder, "backup"));
+  order(store);
+  if (later) await save(store, path.file);
+  renameSync(join(path.folder, "backup"), path.file);
+  await load(store, path.file, ONCE);
+  await save(store, path.file);
+  expect([keptIn(path.folder), warned.length]).toEqual([[backup], 2]);
+});
 
 test.each([0, 1, 2])("replace restores a backup from %d boots ago, and doubles nothing", async boots => {
   using path = snapshotPath();

@@ -132,3 +132,17 @@ test("a load decodes no small value, and a delete during the load is not undone"
   const loaded = [...to.namespace("a").keys()];
   expect(loaded.map(key => to.namespace("a").get(key))).toEqual(loaded.map(rowsOf));
 });
+
+test("a load with once into a cache that fills up brings back no value that has been replaced", async () => {
+  using path = snapshotPath();
+  const open = (name: string) => Cache.open<string>(name, { capacity: "2MiB", lifetime: "last-close", directory });
+  using saved = open(`${freshName()}-saved`);
+  using cache = open(`${freshName()}-loaded`);
+  const keys = Array.from({ length: 1500 }, (_, i) => `key ${i}`);
+  for (const key of keys) saved.set(key, "old".padEnd(1000));
+  await save(saved, path.file);
+  const newer = keys.filter((_, i) => i % 3 === 0);
+  for (const key of newer) cache.set(key, "new".padEnd(2000));
+  expect((await load(cache, path.file, { once: true })).objects).toBeGreaterThan(100);
+  expect(newer.filter(key => !cache.get(key)?.startsWith("new"))).toEqual([]);
+});

@@ -1,14 +1,15 @@
 import { expect, test } from "bun:test";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Channel } from "../../src/channel/index.ts";
 import type { SharedMap } from "../../src/collections/index.ts";
-import type { ObjectRef, Store } from "../../src/index.ts";
+import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { saveFile } from "../../src/snapshot/save.ts";
 import { maintenanceOf } from "../../src/store/access.ts";
 import { Counter } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
-import { fill, namesIn, putLayered, snapshotPath, warnings } from "./support.ts";
+import { fill, keptIn, namesIn, putLayered, rebooted, snapshotPath, warnings } from "./support.ts";
 
 cleanUpAfterEach();
 
@@ -88,4 +89,45 @@ test("a load of pinned and evictable objects is resumed exactly in either pass",
     for (const name of namesIn(to)) if (name !== "n0" && to.free(name)) seen.push(name);
   }
   expect([...seen, "n0"].sort()).toEqual(namesIn(from));
+});
+
+test("a load that is resumed stores each shared object once, in a store that has no room for two", async () => {
+  using path = snapshotPath();
+  const first = freshStore();
+  const photos = Array.from({ length: 100 }, (_, i) => first.put(new Uint8Array(100_000).fill(i)));
+  first.put(photos, { name: "album", pin: "name" });
+  for (const [i, photo] of photos.entries()) first.put({ photo }, { name: `user ${i}`, pin: "name" });
+  await save(fill(first), path.file);
+  const store = rebooted(first);
+  for (const bytes of [3e6, 10e6]) {
+    const onProgress = (progress: { bytes: number }) => {
+      if (progress.bytes >= bytes) throw new Error("stop");
+    };
+    await load(store, path.file, { once: true, onProgress }).catch(error => expect(error.message).toBe("stop"));
+  }
+  await load(store, path.file, { once: true });
+  const album = store.peek<ObjectRef<Uint8Array>[]>("album")!;
+  const isSame = (photo: ObjectRef, i: number) => photo.equals(store.peek<{ photo: ObjectRef }>(`user ${i}`)!.photo);
+  expect([album.every(isSame), store.peek(album[99]!)![0]]).toEqual([true, 99]);
+  expect(
+    store
+      .objects()
+      .filter(({ structure }) => structure?.name.endsWith(" refs"))
+      .toArray(),
+  ).toEqual([]);
+});
+
+test("the last file from before a read found a pinned object lost is kept, once", async () => {
+  using path = snapshotPath();
+  using warned = warnings();
+  const directories = join(path.folder, "spill");
+  const store = freshStore({ capacity: "4MiB", spill: { directories } });
+  for (const name of ["a", "b"]) store.put(new Uint8Array(3e6), { name, pin: "name" })[Symbol.dispose]();
+  await save(store, path.file);
+  const whole = readFileSync(path.file);
+  rmSync(directories, { recursive: true });
+  store.free("b");
+  expect(() => store.peek("a")).toThrow(ObjectLostError);
+  for (let i = 0; i < 2; i++) await save(store, path.file);
+  expect([keptIn(path.folder).map(kept => kept.equals(whole)), warned.length]).toEqual([[true], 1]);
 });

@@ -91,18 +91,18 @@ export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
  */
 export function keyMatcher(collection: SharedMap | SharedSet): (key: Key) => Key {
   const sample = [...collection.keys().take(SAMPLED_KEYS)];
-  const types = new Set(sample.map(typeNameOf));
+  const types = new Map(sample.map(key => [typeNameOf(key), key]));
   return key => {
     if (sample.length === 0 || collection.has(key)) return key;
-    const others = conversionsOf(key, sample[0]!);
+    const others = conversionsOf(key, sample[0]!, ...types.values());
     const known = others.find(other => other !== key && collection.has(other));
     return known ?? (types.has(typeNameOf(key)) ? key : others[0]!);
   };
 }
 
-/** Returns `key` with the type of `first`, then with each other type. */
-function conversionsOf(key: Key, first: Key): Key[] {
-  return [first, "", 0, 0n, []].map(model => converted(key, model));
+/** Returns `key` with the type of each of `models`, then with each other type. */
+function conversionsOf(key: Key, ...models: Key[]): Key[] {
+  return [...models, "", 0, 0n, []].map(model => converted(key, model));
 }
 
 /** Converts a key, or each of its elements, to the type that `model` has there, if its text can stand for such a key. */

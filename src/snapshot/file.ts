@@ -1,5 +1,6 @@
-import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
-import { xxHash64 } from "../runtime/hash.ts";
+import { closeSync, constants, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { xxHash32, xxHash64 } from "../runtime/hash.ts";
 import { ByteReader } from "../transfer/bytes.ts";
 import { SavedStore } from "../transfer/load.ts";
 import type { PinnedRecords } from "../transfer/pinned-records.ts";
@@ -107,4 +108,9 @@ export function withFile(error: unknown, path: string, action: "read" | "written
   // The rest of the message names the partial file.
   const reason = message.startsWith(`${code}: `) ? message.split(",", 1)[0] : code;
   return new SaveFileError(`${path} cannot be ${action}: ${reason}`, error);
+}
+
+/** Tells a path from those of backups. Unlike the path itself, it is the same in all containers that mount the directory. */
+export function placeOf(path: string): number {
+  return xxHash32(`${statSync(dirname(path), { bigint: true }).ino} ${basename(path)}`);
 }

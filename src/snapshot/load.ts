@@ -11,7 +11,7 @@ import type { ObjectSettings } from "../transfer/load-objects.ts";
 import { canonicalPath } from "../transfer/replace-file.ts";
 import { SaveFileError, type StoreHeader, type StructureCounts } from "../transfer/save-format.ts";
 import { SnapshotFile, withFile } from "./file.ts";
-import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
+import { LoadState, Mark, SharedRefs, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { StructureLoader } from "./structures.ts";
@@ -173,6 +173,8 @@ export async function loadRecords(
   using mark = digest === undefined ? undefined : Mark.ofContents(store, digest);
   const isRepeated = mark?.state === LoadState.DONE;
   if (isRepeated && once) return { ...NOTHING };
+  const resumes = mark !== undefined && !isRepeated && !replace;
+  using journal = resumes && pinned?.shared.size ? new SharedRefs(store, digest!, pinned.shared) : undefined;
   using restorer = new StructureLoader(store, saved.header, signal, replace);
   const report = (objects: number) => onProgress?.({ objects, bytes: saved.progress, totalBytes });
   const objects = await saved.load(store, replace, {
@@ -182,7 +184,8 @@ export async function loadRecords(
     converter,
     restorer,
     pinned,
-    completed: isRepeated || replace ? 0 : mark?.completed,
+    journal,
+    completed: resumes ? mark.completed : 0,
     onCompleted(records) {
       // Closing the store releases the lock of `takeTurn`, so another loader may be using the mark.
       if (owner.closed) checkRunning(owner, settings);
@@ -193,6 +196,7 @@ export async function loadRecords(
       checkRunning(owner, settings);
     },
   });
+  journal?.free();
   if (mark !== undefined) mark.state = LoadState.DONE;
   report(objects);
   return { loaded: true, objects, skipped: saved.skipped, ...restorer.counts };

@@ -1,12 +1,15 @@
 // What a store remembers about the files that were loaded into it. docs/internals/format.md has the layouts.
 
 import { basename } from "node:path";
+import { REF_WORDS, writeRef } from "../native/ref-id.ts";
+import { type ObjectRef, refAt } from "../object/ref.ts";
 import { xxHash64 } from "../runtime/hash.ts";
-import { inspectorOf, structuresOf } from "../store/access.ts";
+import { inspectorOf, refsOf, structuresOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
-import { SnapshotFile } from "./file.ts";
+import type { Journal } from "../transfer/load-objects.ts";
+import { placeOf, SnapshotFile } from "./file.ts";
 
 export const LoadState = {
   NONE: 0,
@@ -108,9 +111,10 @@ export class Mark implements Disposable {
     const [loaded, latest, latestAt] = [this.fingerprint, this.generation, 1000 * Atomics.load(this.#words, SAVED_AT)];
     using file = SnapshotFile.open(path);
     if (file === undefined) return undefined;
-    const { origin, generation } = file.header() ?? {};
+    const { origin, generation, place } = file.header() ?? {};
     // Release 0.4 may share the store, and writes no generation.
-    const isLatest = generation === undefined ? file.savedAt() > latestAt : generation >= latest;
+    const isLatest =
+      generation === undefined ? file.savedAt() > latestAt : generation >= latest && place === placeOf(path);
     if (origin === inspectorOf(this.#store).id && isLatest) return undefined;
     const fingerprint = file.fingerprint();
     return fingerprint === loaded ? undefined : fingerprint;
@@ -148,4 +152,45 @@ export async function takeTurn(store: Store, signal: AbortSignal | undefined, na
   const request = { low: 0, high: 0, permits: 1, limit: 1 };
   const claim = queue.tryTake(request) ?? (await queue.take(request, { signal }));
   return { [Symbol.dispose]: () => queue.release(claim) };
+}
+
+/** The ids of a file's shared objects, which outlive a loader that dies. They retain nothing. */
+export class SharedRefs implements Journal, Disposable {
+  readonly #store: Store;
+  readonly #indexes: ReadonlyMap<number, number>;
+  readonly #structure: SharedStructure | undefined;
+  readonly #words: Int32Array;
+
+  /** `indexes` is `PinnedRecords.shared`. If the store has no room for the journal, it stays empty. */
+  constructor(store: Store, digest: string, indexes: ReadonlyMap<number, number>) {
+    const layout = { bytes: 4 * REF_WORDS * (indexes.size + 1), isPersistent: true, isPassive: true, isOptional: true };
+    this.#store = store;
+    this.#indexes = indexes;
+    this.#structure = structuresOf(store).open(StructureKind.snapshot, `${digest} refs`, layout);
+    this.#words = new Int32Array(this.#structure?.buffer ?? new ArrayBuffer(0));
+  }
+
+  get(number: number): ObjectRef | undefined {
+    const at = this.#offsetOf(number);
+    return this.#words[at] ? refsOf(this.#store).tryHold(refAt(this.#words, at)) : undefined;
+  }
+
+  set(number: number, ref: ObjectRef): void {
+    const at = this.#offsetOf(number);
+    if (at < this.#words.length) writeRef(this.#words, at, ref);
+  }
+
+  /** Call it once the load is complete. */
+  free(): void {
+    if (this.#structure !== undefined) structuresOf(this.#store).free(this.#structure);
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#words.length > 0) structuresOf(this.#store).close(this.#structure);
+  }
+
+  // Word 0 is the structure's format version.
+  #offsetOf(number: number): number {
+    return REF_WORDS * (1 + (this.#indexes.get(number) ?? this.#indexes.size));
+  }
 }

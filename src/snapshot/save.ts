@@ -11,7 +11,7 @@ import type { ByteWriter } from "../transfer/bytes.ts";
 import { canonicalPath, replaceFile } from "../transfer/replace-file.ts";
 import { type SaveResult, saveStore } from "../transfer/save.ts";
 import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
-import { SnapshotFile, withFile } from "./file.ts";
+import { placeOf, SnapshotFile, withFile } from "./file.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
@@ -25,7 +25,7 @@ const LISTED_NAMES = 10;
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
  *
  * A previous file that may have data which the store lacks, such as a backup that was never loaded, is kept under another
- * name, with a warning. So is the last one before a save with `missing`.
+ * name, with a warning. So is the last one from before the store lost data.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;
@@ -77,14 +77,18 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
       // Other processes may know the file by another path, which has its own mark.
       const previous = headerAt(path);
       generation = 1 + Math.max(mark?.generation ?? 0, previous?.origin === id ? (previous.generation ?? 0) : 0);
-      return await writeSnapshot(owner, writer, settings, { generation, ...(mark && { once: true }) });
+      return await writeSnapshot(owner, writer, settings, {
+        generation,
+        place: placeOf(path),
+        ...(mark && { once: true }),
+      });
     };
     const beforeRename = ({ missing }: SaveResult) => {
       // A load that begins during the save adds objects that the save has missed.
       if (stateOf(owner, path) !== state) return false;
       const other = mark?.mismatchAt(path);
       if (other !== undefined) keep(path, other, `the store "${owner.name}" has not loaded it`);
-      else if (missing) keep(path, xxHash64(`${id} ${missing.toSorted()}`), `the new one lacks ${listed(missing)}`);
+      else keepIfBetter(owner, path, missing);
       return true;
     };
     const mode = isPrivate ? 0o600 : undefined;
@@ -101,7 +105,7 @@ export async function writeSnapshot(
   owner: Store,
   to: ByteWriter,
   settings: SaveSettings,
-  header?: Pick<StoreHeader, "once" | "generation">,
+  header: Partial<StoreHeader> = { generation: 0 },
 ): Promise<SaveResult> {
   const { format, onProgress } = settings;
   using store = messagesOf(owner);
@@ -129,6 +133,18 @@ export function missingText({ name }: Store, missing: readonly string[]): string
 function listed(names: readonly string[]): string {
   const shown = names.slice(0, LISTED_NAMES).map(name => JSON.stringify(name));
   return shown.join(", ") + (names.length > shown.length ? " and more" : "");
+}
+
+/** Keeps the previous file if it may have data that the store has lost. A read may have discovered that before the save. */
+function keepIfBetter(store: Store, path: string, missing: readonly string[] | undefined): void {
+  const { id } = inspectorOf(store);
+  const { quarantinedTotal } = store.stats();
+  const previous = quarantinedTotal > 0 ? headerAt(path) : undefined;
+  const known = previous?.origin === id ? (previous.lost ?? 0) : 0;
+  const reason = missing ? `the new one lacks ${listed(missing)}` : "damaged objects have been lost since";
+  if (previous?.store === store.name && quarantinedTotal > known)
+    keep(path, xxHash64(`${id} ${quarantinedTotal}`), reason);
+  else if (missing) keep(path, xxHash64(`${id} ${missing.toSorted()}`), reason);
 }
 
 /** Gives the file at `path` a second name, which it keeps when it is replaced. Does so only once for each `id`. */

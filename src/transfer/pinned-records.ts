@@ -13,6 +13,8 @@ export class PinnedRecords {
   /** The number of all records, and of those that are pinned or contained in a pinned one. */
   total = 0;
   count = 0;
+  /** Numbers the objects that several records may contain from 0, by their numbers in the file. */
+  readonly shared = new Map<number, number>();
   /** One bit for each object, by number. */
   #bits = new Uint8Array(1024);
   /** What the objects contain whose containers may be yet to come. */
@@ -23,6 +25,7 @@ export class PinnedRecords {
   add(header: ObjectHeader | StructureHeader, objects: number): void {
     this.total++;
     const { contains, isContained, sole } = header as ObjectHeader;
+    if (isContained && !sole) this.shared.set(objects, this.shared.size);
     if (isContained && contains) (sole ? this.#soleContents : this.#contents).set(objects, contains);
     if (isPinned(header)) {
       this.count++;

@@ -25,6 +25,10 @@ export interface StoreHeader {
   once?: true;
   /** Grows with each save of one store to one path, which shows a file that was put back from a backup. */
   generation?: number;
+  /** Identifies the directory and the name that the file was saved to. */
+  place?: number;
+  /** The store's `quarantinedTotal`, if it is not 0. */
+  lost?: number;
   /** The store's spill settings, if objects were on disk. `bytes` is the size of all objects, in memory or on disk. */
   spill?: { directories: readonly string[]; limit: number; fileBytes: number; bytes: number };
 }

@@ -52,7 +52,7 @@ export interface SaveResult extends StructureCounts {
 export interface SaveSettings {
   /** Messages of a later format are converted. */
   format?: number | undefined;
-  header?: Pick<StoreHeader, "once" | "generation">;
+  header?: Partial<StoreHeader>;
   structures?: Structures | undefined;
   /** Called after the last object. Returns `EndHeader.cache`. */
   cacheState?: () => unknown;
@@ -97,8 +97,8 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
 
 function headerOf(store: Store): StoreHeader {
   const inspector = inspectorOf(store);
-  const { capacity, maxObjects, used, spilled, spilledBytes } = store.stats();
-  const header = { store: store.name, capacity, maxObjects, origin: inspector.id };
+  const { capacity, maxObjects, used, spilled, spilledBytes, quarantinedTotal: lost } = store.stats();
+  const header = { store: store.name, capacity, maxObjects, origin: inspector.id, ...(lost > 0 && { lost }) };
   return spilled === 0 ? header : { ...header, spill: { ...inspector.spillSettings(), bytes: used + spilledBytes } };
 }
 
