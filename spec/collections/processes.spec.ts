@@ -11,6 +11,7 @@ import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 import { scaled } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
 import { runProgram, runText, temporaryFolder, well } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import { layoutOf, product, products } from "./support.ts";
 
 cleanUpAfterEach();
@@ -162,3 +163,15 @@ test(
   },
   scaled(60_000, 600_000),
 );
+
+test("a current value that is freed unread is still there if its parts are spilled and the store is full", async () => {
+  const store = freshStore({ capacity: "8MiB", spill: spillFolder(), fullTimeoutMs: 0 });
+  const current = store.current<SharedMap<string>>("catalog");
+  const publish = () =>
+    store.put(SharedMap.from(products(20_000)).without(["sku-1"]), { name: "catalog", pin: "name" });
+  publish()[Symbol.dispose]();
+  await until(() => current.ref);
+  using _ = store.allocate(Uint8Array, 7.5 * 2 ** 20);
+  store.free("catalog");
+  expect(current.value!.get("sku-7")).toEqual(product(7));
+});

@@ -3,7 +3,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { ENTRIES } from "../../src/collections/read/entries.ts";
 import { Builder } from "../../src/collections/write/builder.ts";
-import type { ObjectRef, Store } from "../../src/index.ts";
+import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
 import { type Product, product, products, tableCount } from "./support.ts";
@@ -163,4 +163,14 @@ test("a tail holds the objects of its refs, and its versions share the tables be
     expect(store.peek(catalog.get(`ref-${n}`)!)).toBe(n);
     expect(store.holders(catalog.get(`ref-${n}`)!).map(({ kind }) => kind)).toContain("containment");
   }
+});
+
+test("a base that cannot fit evicts nothing for its slices", () => {
+  const catalog = SharedMap.from(products(COUNT)).without(["sku-1"]);
+  const store = freshStore({ capacity: 2 * catalog.byteLength, fullTimeoutMs: 0 });
+  const bytes = Math.ceil(store.stats().capacity / 16);
+  store.put(new Uint8Array(10 * bytes), { pin: true });
+  for (let i = 0; i < 20; i++) store.put(new Uint8Array(bytes >> 2), { name: `evictable ${i}` })[Symbol.dispose]();
+  expect(() => store.put(catalog)).toThrow(StoreFullError);
+  expect(store.stats().evictable).toBe(20);
 });

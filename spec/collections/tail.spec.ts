@@ -80,7 +80,10 @@ test("an update doesn't continue from a collection whose lease has ended, or fro
   const store = freshStore();
   const first = SharedMap.from<string, unknown>(products(5000)).without(["sku-0"]);
   for (const name of ["value", "other"]) store.put(first, { ...NAMED, name });
-  store.lease<SharedMap<string>>("value").use(leased => void store.update("value", () => leased.with([["a", 1]])));
+  const lease = store.lease<SharedMap<string>>("value");
+  const stored = store.update("value", () => lease.value.with([["a", 1]]));
+  lease.release();
+  expect(stored.get("sku-7")).toEqual(product(7));
   const next = (name: string) => store.update<SharedMap<string>>(name, old => old!.with([[name, 2]]));
   expect([next("value"), next("other"), next("value")].map(map => [map.get("a"), map.get("sku-7")])).toEqual([
     [1, product(7)],

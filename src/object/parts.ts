@@ -9,6 +9,7 @@ const MAX_LOCATIONS = 4;
 
 /** The objects in which the value of a part has been seen, latest first. These refs retain nothing. */
 const locations = new WeakMap<object, readonly ObjectRef[]>();
+const revocable = new WeakSet<object>();
 
 /** A leased object that can't be decoded until its parts have been read. */
 export class Unassembled {
@@ -26,8 +27,14 @@ export function locationsOf(value: object): readonly ObjectRef[] {
   return locations.get(value) ?? [];
 }
 
+/** Returns the latest location of a value, unless the value itself ends with a lease or a retired version. */
+export function lastingLocationOf(value: object): ObjectRef | undefined {
+  return revocable.has(value) ? undefined : locationsOf(value)[0];
+}
+
 /** Records that an object has this value. `location` must have no handle. */
-export function addLocation(value: object, location: ObjectRef): void {
+export function addLocation(value: object, location: ObjectRef, isRevocable = false): void {
+  if (isRevocable) revocable.add(value);
   locations.set(value, [location, ...locationsOf(value).slice(0, MAX_LOCATIONS - 1)]);
 }
 

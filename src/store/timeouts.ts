@@ -14,8 +14,11 @@ export const TURN_MS = {
   patience: 50,
   /** A turn lasts this much longer than twice the update's longest attempt. */
   slack: 50,
-  /** The minimum length of a turn for a merge, whose steps include a wait for others to release old versions. */
-  merge: 5000,
+  /**
+   * The minimum length of a turn after each step of a merge. A blocking step includes a wait for others to release old
+   * versions. An asynchronous merge stalls if its thread blocks, perhaps for the turn of a process that waits for this one.
+   */
+  merge: { blocking: 5000, async: 500 },
   /** The longest pause between two polls. A waiter then notices a turn that has expired or whose process is dead. */
   poll: 10,
 } as const;

@@ -40,6 +40,8 @@ export interface PartTarget {
   /** Like `hold`, but stores a missing value. Returns false if that doesn't fit; with "full", it throws instead. */
   put(value: object, wait: Wait): Steps<boolean>;
   release(value: object): void;
+  /** Returns the bytes that are free or evictable, in any number of ranges. */
+  room(): number;
 }
 
 /** Stands for a part in the property `parts` of an object: `values` take its place, and the object gets `properties`. */

@@ -171,6 +171,8 @@ function isSliceable({ layout }: Table): boolean {
 
 /** Halves the size of the slices whenever one doesn't fit. Returns undefined, and stores nothing, if that doesn't help. */
 function* storeSlices(target: PartTarget, base: Table): Steps<Table[] | undefined> {
+  // Each slice may evict objects, so don't begin unless all of them can fit. Each entry gains a position.
+  if (target.room() < base.byteLength + 4 * base.items.count) return undefined;
   const slices: Table[] = [];
   for (let from = 0, share = 1 / 2; share >= MIN_SLICE_SHARE && slices.length < MAX_SLICES; ) {
     const slice = yield* sliceOf(base, from, share);

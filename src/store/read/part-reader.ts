@@ -76,8 +76,11 @@ export class PartReader {
     this.#resolve = resolve;
   }
 
-  /** Decodes a leased object whose value is `Unassembled`, or reports the first part that is not in memory. */
-  assemble(leased: ValueWithBuffers, mode: ReadMode): ValueWithBuffers | Absent | Spilled {
+  /**
+   * Decodes a leased object whose value is `Unassembled`, or reports the first part that is not in memory. With
+   * `copiesIfFull`, a spilled part that the store has no room for is read into private memory, whatever its size.
+   */
+  assemble(leased: ValueWithBuffers, mode: ReadMode, copiesIfFull = false): ValueWithBuffers | Absent | Spilled {
     // Parts of parts could make one read visit the same objects any number of times.
     if (this.#isReading) failDamaged("a part has parts");
     const { inband, parts } = leased.value as Unassembled;
@@ -88,7 +91,7 @@ export class PartReader {
     this.#isReading = true;
     try {
       for (const [i, ref] of refs.entries()) {
-        const found = this.#readOrCopy(ref, mode, leased, refs);
+        const found = this.#readOrCopy(ref, mode, leased, refs, copiesIfFull);
         if ("spilled" in found || "absent" in found) {
           releaseLeases(this.#segment, leased.buffers, []);
           return "spilled" in found ? { ...found, held } : { absent: true, parts: refs.slice(i), held };
@@ -122,6 +125,7 @@ export class PartReader {
     mode: ReadMode,
     { buffers }: ValueWithBuffers,
     parts: readonly ObjectRef[],
+    copiesIfFull: boolean,
   ): Found | Absent | Spilled {
     const read = () => this.#read(ref, mode, Math.min(MIN_LEASED_BYTES, MAX_COPIED_BYTES / parts.length));
     try {
@@ -132,9 +136,10 @@ export class PartReader {
         ...buffers.map(({ byteLength }) => byteLength),
         ...parts.map(part => objectInfoOf(this.#segment, part)?.bytes ?? 0),
       ];
-      if (sizes.reduce((sum, size) => sum + size) <= statsOf(this.#segment).capacity * MAX_RESTORED_SHARE) throw error;
+      const mayFit = sizes.reduce((sum, size) => sum + size) <= statsOf(this.#segment).capacity * MAX_RESTORED_SHARE;
+      if (mayFit && !copiesIfFull) throw error;
       const copy = this.#spilled.restoreOrCopy(Code.NO_VIEW, ref, ref);
-      return copy === null ? read() : this.#located(copy, ref);
+      return copy === null ? read() : this.#located(copy, ref, mode);
     }
   }
 
@@ -166,12 +171,12 @@ export class PartReader {
     // The server can't wait, because it is the one that fetches.
     const waits = (mode === ReadMode.BLOCKING || mode >= ReadMode.LEASE) && !this.#codec.isServer;
     const found = waits ? this.#fetch(ref, mode) : this.#resolve(ref, mode);
-    return "spilled" in found || "absent" in found ? found : this.#located(found, ref);
+    return "spilled" in found || "absent" in found ? found : this.#located(found, ref, mode);
   }
 
-  #located(found: Found, ref: ObjectRef): Found {
+  #located(found: Found, ref: ObjectRef, mode: ReadMode): Found {
     if (typeof found.value !== "object" || found.value === null) failDamaged("a part is not an object");
-    addLocation(found.value, weakCopyOf(ref));
+    addLocation(found.value, weakCopyOf(ref), mode === ReadMode.LEASE || this.#buffers !== undefined);
     const { buffers } = found as Partial<ValueWithBuffers>;
     if (buffers?.some(isLeased)) this.#buffers?.set(found.value, buffers);
     return found;

@@ -74,9 +74,8 @@ export class Turn implements Disposable {
 
   /** Takes the turn, or renews it, so that no other update repeats or spoils long work. Returns false if one is ahead. */
   claim(isAsync: boolean): boolean {
-    this.#longestMs = Math.max(this.#longestMs, TURN_MS.merge / 2);
     this.#enqueue();
-    return this.mayPut(isAsync);
+    return isAsync ? this.#isNext(ASYNC, TURN_MS.merge.async) : this.#isNext(0, TURN_MS.merge.blocking);
   }
 
   /** Records a failed attempt. @throws TimedOutError if turns don't help, and `limitMs` have been wasted. */
@@ -104,9 +103,9 @@ export class Turn implements Disposable {
     this.#ticket ||= segment.check(segment.core.plasmid_turn_ticket(segment.at));
   }
 
-  #isNext(blockMs: number): boolean {
+  #isNext(blockMs: number, minHoldMs = 0): boolean {
     const { segment, refs } = this.#turns;
-    const holdMs = this.#ticket === 0 ? 0 : Math.ceil(2 * this.#longestMs + TURN_MS.slack);
+    const holdMs = this.#ticket === 0 ? 0 : Math.max(minHoldMs, Math.ceil(2 * this.#longestMs + TURN_MS.slack));
     const nameBytes = refs.writeName(this.#name);
     return segment.check(segment.core.plasmid_turn_wait(segment.at, nameBytes, this.#ticket, holdMs, blockMs)) === 1;
   }

@@ -159,7 +159,7 @@ export class Updater {
 
   #conditionOf({ ref }: Version, turn: Turn, isAsync: boolean): PutCondition {
     const onLongWork = () => {
-      if (!turn.claim(isAsync) || (ref !== undefined && this.#parts.segment.byRef.isBound(ref) === 0)) throw OVERTAKEN;
+      if ((ref !== undefined && this.#parts.segment.byRef.isBound(ref) === 0) || !turn.claim(isAsync)) throw OVERTAKEN;
     };
     return { ...updateOf(ref), onLongWork };
   }

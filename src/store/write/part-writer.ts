@@ -8,9 +8,11 @@ import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { EncodedObject } from "../../object/item.ts";
 import { BUFFER_THRESHOLD, type ObjectCodec } from "../../object/object-codec.ts";
-import { addLocation, locationsOf } from "../../object/parts.ts";
+import { addLocation, lastingLocationOf, locationsOf } from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { holderRows } from "../admin/holders.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
+import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
 
 const HOME = new Uint32Array(Home.size / 4);
@@ -73,7 +75,7 @@ export class PartWriter {
    */
   lastSeen({ references }: EncodedObject): ObjectRef[] | undefined {
     if (this.#segment.core.plasmid_node(this.#segment.at, HOME) === 1) return undefined;
-    const refs = references.map(ref => (ref instanceof Part ? ref.stored && locationsOf(ref.stored)[0] : undefined));
+    const refs = references.map(ref => (ref instanceof Part ? ref.stored && lastingLocationOf(ref.stored) : undefined));
     return refs.includes(undefined) ? undefined : (refs as ObjectRef[]);
   }
 
@@ -111,6 +113,7 @@ export class PartWriter {
     const encode = (value: object) => this.#encode(value);
     return {
       hold,
+      room: () => roomIn(this.#segment),
       *put(value, wait) {
         if (hold(value)) return true;
         const ref = (yield { part: encode(value), wait } satisfies Request) as ObjectRef | undefined;
@@ -152,6 +155,12 @@ export class PartWriter {
     object.inband = enclose(object.inband.subarray(envelopeOf(object.inband)?.start), [], true);
     return object;
   }
+}
+
+function roomIn(segment: Segment): number {
+  const { capacity, used, quota, charged } = statsOf(segment);
+  // In the first row, `draft` has the evictable objects.
+  return Math.min(capacity - used, quota > 0 ? quota - charged : Infinity) + holderRows(segment)[0]!.draft.bytes;
 }
 
 /** Encodes the object again, with other parts. The caller's value may have changed since, so this starts from the message. */

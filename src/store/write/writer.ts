@@ -251,6 +251,7 @@ export class Writer {
     wait: Wait,
     options: WaitOptions,
     deadline: number,
+    onLongWork: () => void,
   ): Promise<ObjectRef | undefined> {
     if (wait === "none") return this.#putPart(part, wait);
     if (wait === "full") return await this.#putAwaited(part, options, deadline, true);
@@ -261,6 +262,7 @@ export class Writer {
         if (!lacksRoom(error)) throw error;
         const isLast = now() >= limit;
         if (!this.#reclaimer.reuse.expectsRelease(isLast) || isLast) return undefined;
+        onLongWork();
       }
     }
   }
@@ -294,14 +296,12 @@ export class Writer {
     const { signal } = options;
     const condition = options[CONDITION]?.();
     using _ = this.#holdPrevious(condition);
-    await this.#partWriter().writeAsync(
-      object,
-      (part, wait) => this.#putPartAsync(part, wait, { signal }, deadline),
-      () => {
-        checkSignal(options, this.#segment.name);
-        condition?.onLongWork?.();
-      },
-    );
+    const onLongWork = () => {
+      checkSignal(options, this.#segment.name);
+      condition?.onLongWork?.();
+    };
+    const put = (part: EncodedObject, wait: Wait) => this.#putPartAsync(part, wait, { signal }, deadline, onLongWork);
+    await this.#partWriter().writeAsync(object, put, onLongWork);
   }
 
   /**
