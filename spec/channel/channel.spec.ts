@@ -382,6 +382,7 @@ test("destroy() ends a channel, deletes its messages and frees its name", async 
   const former = Channel.open<number>(store, "jobs", { capacity: 5 });
   await former.sendMany([1, 2]);
   expect([Channel.destroy(store, "jobs"), Channel.destroy(store, "jobs")]).toEqual([true, false]);
+  expect(store.stats().evictable).toBe(0);
   await expect(former.send(1)).rejects.toThrow("was destroyed");
   expect(() => former.length).toThrow(ChannelEndedError);
   using channel = Channel.open<number>(store, "jobs", { capacity: 6 });

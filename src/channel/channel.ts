@@ -131,6 +131,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return structures.destroy(StructureKind.channel, name, last => {
       const calls = new ChannelCalls(structures, last, name);
       calls.end();
+      // Otherwise the messages, and the objects that they contain, would stay until they are evicted.
+      calls.purge();
       new FailureTable(calls).destroy();
     });
   }
