@@ -159,7 +159,7 @@ const TESTS: ExceptedTests = {
   "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects", "found a pinned object lost"]],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [
-    [DISK, "on disk are restored", "while a message is restored", "cannot see the spill directory"],
+    [DISK, "on disk are restored", "on disk is restored", "while a message is restored", "cannot see the spill directory"],
   ],
 };
 

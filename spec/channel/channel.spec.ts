@@ -609,6 +609,20 @@ test("messages on disk are restored", async () => {
   expect(next).toBe(20);
 });
 
+test("a channel on disk is restored although garbage views fill the store", async () => {
+  const store = freshStore({ capacity: "4MiB", spill: spillFolder() });
+  const sender = Channel.open<number>(store, "jobs");
+  await sender.send(1);
+  sender.close();
+  const refs = Array.from({ length: 120 }, () => store.put(new Uint8Array(50_000)));
+  const views: unknown[] = [];
+  expect(() => refs.map(ref => views.push(store.peek(ref)))).toThrow(StoreFullError);
+  expect(store.objects().find(({ structure }) => structure?.name === "jobs")?.state).toBe("spilled");
+  views.length = 0;
+  using channel = Channel.open<number>(store, "jobs");
+  expect(await rest(channel)).toEqual([1]);
+});
+
 test("a receiver that cannot see the spill directory leaves the message in the channel", async () => {
   const folder = join(spillFolder(), "spill");
   const store = freshStore({ capacity: "2MiB", spill: folder });

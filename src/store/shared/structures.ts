@@ -86,7 +86,10 @@ export class SharedStructures {
     };
     let code = attempt();
     while (code === Code.SPILLED) {
-      this.segment.check(byRef.restore(refAt(row, Structure.ref / 4), STRUCTURE_RESTORE_TIMEOUT_MS), name);
+      const spilled = refAt(row, Structure.ref / 4);
+      const restore = () => byRef.restore(spilled, STRUCTURE_RESTORE_TIMEOUT_MS);
+      code = restore();
+      this.segment.check(code === Code.STORE_FULL ? this.#reclaimer.reclaim(restore, 0) : code, name);
       code = attempt();
     }
     if (code === Code.NOT_FOUND || (layout.isOptional && SpaceReclaimer.isOutOfSpace(code))) return undefined;
