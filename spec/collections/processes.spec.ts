@@ -170,7 +170,7 @@ test("a current value that is freed unread is still there if its parts are spill
   const publish = () =>
     store.put(SharedMap.from(products(20_000)).without(["sku-1"]), { name: "catalog", pin: "name" });
   publish()[Symbol.dispose]();
-  await until(() => current.ref);
+  await until(() => current.ref !== undefined);
   using _ = store.allocate(Uint8Array, 7.5 * 2 ** 20);
   store.free("catalog");
   expect(current.value!.get("sku-7")).toEqual(product(7));

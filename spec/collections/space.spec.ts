@@ -174,3 +174,24 @@ test("a base that cannot fit evicts nothing for its slices", () => {
   expect(() => store.put(catalog)).toThrow(StoreFullError);
   expect(store.stats().evictable).toBe(20);
 });
+
+test.each(["update", "updateAsync"] as const)(
+  "%s goes without a merge that leaves no room for the rest",
+  async method => {
+    const store = freshStore({ capacity: "8MiB", privateViews: 0 });
+    const rows = (from: number, length: number) =>
+      Array.from({ length }, (_, i) => [from + i, `${from}`.padEnd(6000)] as const);
+    type Value = { pad: Uint8Array; map: SharedMap<number, string> };
+    const change = (from: number, length: number) =>
+      store[method]<Value>("catalog", old => ({ ...old!, map: old!.map.with(rows(from, length)) }));
+    store.put({ pad: new Uint8Array(600_000), map: SharedMap.from(rows(0, 300)) }, NAMED)[Symbol.dispose]();
+    await change(1, 44);
+    await collected(() => store.stats().used < 2_900_000);
+    const gap = store.put(new Uint8Array(2_000_000));
+    for (let bytes = 2 ** 22; bytes > 4000; bytes /= 2)
+      while (store.stats().largest > bytes + 8192) store.put(new Uint8Array(bytes), { pin: true });
+    store.free(gap);
+    const { map } = await change(100, 12);
+    expect([map.size, map.get(1)!.trim(), map.get(111)!.trim(), tableCount(map) > 1]).toEqual([300, "1", "100", true]);
+  },
+);

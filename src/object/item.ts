@@ -19,6 +19,8 @@ export interface EncodedValue {
 
 /** An object to create, from which a `plasmid_item` is built. */
 export interface EncodedObject extends EncodedValue {
+  /** Set once an optional part has been tried: the object as it was, for a put without any, for which this is null. */
+  fallback?: EncodedObject | null;
   /** Name in UTF-8. */
   name?: Uint8Array;
   /** Bits of `ItemFlag`. */

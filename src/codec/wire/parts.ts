@@ -40,6 +40,11 @@ export interface PartTarget {
   /** Like `hold`, but stores a missing value. Returns false if that doesn't fit; with "full", it throws instead. */
   put(value: object, wait: Wait): Steps<boolean>;
   release(value: object): void;
+  /**
+   * Call before storing something that the value can do without. If the rest of the value then lacks room, the put is
+   * repeated, and this returns false.
+   */
+  allowsOptional(): boolean;
   /** Returns the bytes that are free or evictable, in any number of ranges. */
   room(): number;
 }

@@ -105,12 +105,12 @@ class MergedPart extends Part {
       return this.#finish(yield* storeRequired(target, yield* this.#merge(this.#start)), false);
     let start = this.#start;
     let merged: Table[] | undefined;
-    for (; start < tables.length - 1; start = mergeStart(this.#stack, start + 1)) {
+    for (; start < tables.length - 1 && target.allowsOptional(); start = mergeStart(this.#stack, start + 1)) {
       merged = yield* storeIfFits(target, yield* this.#merge(start), start === this.#start ? "brief" : "none");
       if (merged !== undefined) break;
       this.#entries.stack = this.#stack;
     }
-    if (start === this.#start) return this.#finish(merged!, false);
+    if (merged !== undefined && start === this.#start) return this.#finish(merged, false);
     const kept: Table[] = [];
     for (const table of tables.slice(this.#start, merged === undefined ? undefined : start))
       kept.push(...(yield* storeRequired(target, table)));

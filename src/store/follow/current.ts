@@ -8,7 +8,6 @@ import type { Segment } from "../../native/segment.ts";
 import type { LeasedMessage, ObjectCodec } from "../../object/object-codec.ts";
 import { NO_REF, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import type { SharedValue } from "../../object/shared-arrays.ts";
-import type { Resolver } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
@@ -45,7 +44,10 @@ export interface Components {
   readonly codec: ObjectCodec;
   readonly refs: Refs;
   readonly waits: WaitQueue;
-  readonly resolver: Resolver;
+  readonly resolver: {
+    leaseMessage(ref: ObjectRef): LeasedMessage | undefined;
+    decode(message: LeasedMessage): { value?: unknown };
+  };
 }
 
 const NO_VALUE: SharedValue = { value: undefined, arrays: undefined };

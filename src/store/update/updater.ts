@@ -77,11 +77,16 @@ export class Updater {
     using turn = this.turnFor(name);
     for (; ; turn.lost(UPDATE_RETRY_MS)) {
       turn.wait();
-      const old = this.#lastVersion(name) ?? this.#parts.resolver.resolveVersion(name, ReadMode.BLOCKING);
-      const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
-      const updated = turn.mayPut() ? this.put(value, old, putOptions, turn) : undefined;
+      const updated = this.#attempt(change, putOptions, turn);
       if (updated !== undefined) return updated;
     }
+  }
+
+  // A method of its own, so that an update that waits for its turn does not hold the version that it lost with.
+  #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
+    const old = this.#lastVersion(options.name) ?? this.#parts.resolver.resolveVersion(options.name, ReadMode.BLOCKING);
+    const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
+    return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
   }
 
   /** Stores the version that follows `old`. Returns undefined if the name has changed. */
@@ -105,22 +110,28 @@ export class Updater {
     const deadline = now() + timeoutOf(given);
     const timeLeft = () => (deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now()));
     using turn = this.turnFor(name);
-    for (; ; await this.#lost(turn, deadline)) {
-      checkSignal(options, this.#store);
-      const waiting = turn.waitAsync(options, deadline);
-      if (waiting !== undefined) await waiting;
+    // A function of its own, for the same reason as `#attempt`.
+    const attempt = async (): Promise<Updated | undefined> => {
       const old = this.#lastVersion(name) ?? this.#parts.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
       const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
-      if (current === undefined) continue;
+      if (current === undefined) return undefined;
       let value = change(current.value as never);
       if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
-      if (!turn.mayPut(true)) continue;
+      if (!turn.mayPut(true)) return undefined;
       const ref = await this.#putAsync(value, this.#conditionOf(old, turn, true), {
         ...options,
         timeoutMs: timeLeft(),
       });
       if (ref?.handle === null) this.#remember(name, ref, value, current);
       if (ref !== undefined) return { value: this.#stored(ref, value, ReadMode.IN_MEMORY), ref };
+      return undefined;
+    };
+    for (; ; await this.#lost(turn, deadline)) {
+      checkSignal(options, this.#store);
+      const waiting = turn.waitAsync(options, deadline);
+      if (waiting !== undefined) await waiting;
+      const updated = await attempt();
+      if (updated !== undefined) return updated;
     }
   }
 

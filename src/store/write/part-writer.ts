@@ -82,10 +82,14 @@ export class PartWriter {
   *#steps(object: EncodedObject): Steps<void> {
     // The lists may be those of a snapshot, which can be put again.
     const table: object[] = [...object.references];
+    const original = { ...object, fallback: null };
     const parts = [...object.parts!];
     object.parts = parts;
     const refs = new Map<object, ObjectRef>();
-    const target = this.#targetFor(refs, parts);
+    const target = this.#targetFor(refs, parts, () => {
+      if (object.fallback !== null) object.fallback = original;
+      return object.fallback !== null;
+    });
     let hasSubstitute = false;
     for (const [i, part] of table.entries()) {
       if (!(part instanceof Part)) continue;
@@ -103,7 +107,7 @@ export class PartWriter {
     else object.references = table as ObjectRef[];
   }
 
-  #targetFor(refs: Map<object, ObjectRef>, parts: ObjectRef[]): PartTarget {
+  #targetFor(refs: Map<object, ObjectRef>, parts: ObjectRef[], allowsOptional: () => boolean): PartTarget {
     const keep = (value: object, ref: ObjectRef | undefined) => {
       if (ref !== undefined) refs.set(value, ref);
       if (ref !== undefined) parts.push(ref);
@@ -113,6 +117,7 @@ export class PartWriter {
     const encode = (value: object) => this.#encode(value);
     return {
       hold,
+      allowsOptional,
       room: () => roomIn(this.#segment),
       *put(value, wait) {
         if (hold(value)) return true;

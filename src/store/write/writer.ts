@@ -202,17 +202,21 @@ export class Writer {
   ): Promise<MeasuredObject> {
     const deadline = now() + timeoutOf(options);
     checkSignal(options, this.#segment.name);
-    const put = async (object: EncodedObject) => {
+    const put = async (object: EncodedObject): Promise<MeasuredObject> => {
       object.flags |= flags;
       try {
         const updated =
           object.parts && this.#lock.briefly(() => this.#tryUpdate(object, options.name!, options[CONDITION]?.()));
         if (updated !== undefined) return { ref: updated, bytes: 0 };
         if (object.parts !== undefined) await this.#writePartsAsync(object, options, deadline, keepsBuffers);
-        return { ref: await this.#putAwaited(object, options, deadline, keepsBuffers), bytes: payloadBytes(object) };
+        const limit = object.fallback ? Math.min(deadline, now() + FULL_TIMEOUT_MS.usual) : deadline;
+        return { ref: await this.#putAwaited(object, options, limit, keepsBuffers), bytes: payloadBytes(object) };
+      } catch (error) {
+        if (!lacksRoom(error) || !object.fallback) throw error;
       } finally {
         releaseParts(object);
       }
+      return await put(object.fallback);
     };
     const encoding = this.#encodeAsync(value, options, deadline, keepsBuffers);
     // Without Blobs, the encoding is in scratch memory that the next call reuses, so put it before any await.
@@ -451,9 +455,16 @@ export class Writer {
       if (SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimFor(objects, attempt);
       if (code < 0) throw this.#failed(code, name ?? failedName(objects, items));
       return items;
+    } catch (error) {
+      if (!lacksRoom(error) || !objects.some(({ fallback }) => fallback)) throw error;
     } finally {
       for (const object of objects) releaseParts(object);
     }
+    return this.#createObjects(
+      objects.map(object => object.fallback ?? object),
+      name,
+      condition,
+    );
   }
 
   // Stores a value that is large or has buffers or refs. A separate method, so that `put` stays small.
