@@ -15,6 +15,7 @@ const MOVES = "views cannot move to private memory";
 /** Spec files that do not apply to in-process stores, with the reason. */
 const FILES: ExceptedFiles = {
   "spec/store/checksum.spec.ts": FILE,
+  "spec/store/combined/soak.spec.ts": "model.spec.ts runs the same commands",
   "spec/store/copy-threads.spec.ts": "an in-process store has no threads",
   "spec/store/cut.spec.ts": FILE,
   "spec/store/death.spec.ts": OTHERS,
@@ -159,7 +160,13 @@ const TESTS: ExceptedTests = {
   "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects", "found a pinned object lost"]],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [
-    [DISK, "on disk are restored", "on disk is restored", "while a message is restored", "cannot see the spill directory"],
+    [
+      DISK,
+      "on disk are restored",
+      "on disk is restored",
+      "while a message is restored",
+      "cannot see the spill directory",
+    ],
   ],
 };
 

@@ -1,7 +1,7 @@
 /**
  * `bun run verify:soak [seconds]` runs each soak test for the given time (default: 5 minutes): random operations and
- * kills on a store, a cache, channels, locks, tasks and a cluster, plus file corruption. It also measures the memory
- * use of a million tasks, kills a server 200 times, and opens 10,000 connections to a server.
+ * kills on a store, a cache, channels, locks, tasks and a cluster, plus file corruption and the model across features.
+ * It also measures the memory use of a million tasks, kills a server 200 times, and opens 10,000 connections to a server.
  */
 import { runCoreFiles, runCoreGroups } from "./core.ts";
 import { long } from "./environment.ts";
@@ -15,7 +15,16 @@ if (!/^[1-9]\d*$/.test(seconds)) {
   process.exit(2);
 }
 
-const DURATIONS = ["SOAK", "FUZZ", "CACHE_SOAK", "CHANNEL_SOAK", "CLUSTER_SOAK", "SYNC_SOAK", "TASKS_SOAK"];
+const DURATIONS = [
+  "SOAK",
+  "FUZZ",
+  "CACHE_SOAK",
+  "CHANNEL_SOAK",
+  "CLUSTER_SOAK",
+  "MODEL_SOAK",
+  "SYNC_SOAK",
+  "TASKS_SOAK",
+];
 const env = {
   ...long,
   ...Object.fromEntries(DURATIONS.map(name => [`PLASMID_${name}_SECONDS`, seconds])),

@@ -1,0 +1,120 @@
+/**
+ * One model test across features. Each run picks a configuration and a subset of the commands, and checks that
+ *
+ * - what is pinned or queued is never lost, also across a save and a load (`Feature.check`);
+ * - an operation fails for lack of space only if the sizing rules say that it may (`World.attempt`);
+ * - once everything is freed, nothing is left (`freeEverything`).
+ */
+import { deepStrictEqual, equal, ok } from "node:assert/strict";
+import type { ObjectInfo } from "../../../src/index.ts";
+import fc from "../../support/fast-check.ts";
+import { anyRoom, fill, objects, put } from "./objects.ts";
+import { orders } from "./orders.ts";
+import { reboot, saveAll, snapshots, start } from "./snapshots.ts";
+import { cache, channels, counters, limiters } from "./structures.ts";
+import { follow, MERGES, updateInTurn, updates } from "./updates.ts";
+import { type Generated, KIB, MIB, paddedShape, shapeWithCollections } from "./values.ts";
+import { type Action, type Feature, World } from "./world.ts";
+
+const FEATURES: readonly Feature[] = [objects, updates, channels, counters, limiters, cache, orders, snapshots];
+const COMMANDS = FEATURES.flatMap(feature => Object.entries(feature.commands));
+
+/** Each attempt to shrink a failure is a whole run. */
+const MAX_SHRINK_MS = 20_000;
+
+/** The model itself is in the world. fast-check only decides which commands apply. */
+type Command = fc.AsyncCommand<{ readonly omitted: readonly string[] }, World>;
+
+function commandOf([name, actions]: [string, fc.Arbitrary<Action>]): fc.Arbitrary<Command> {
+  return actions.map(action => ({
+    check: ({ omitted }) => !omitted.includes(name),
+    async run(_, world) {
+      await action.run(world);
+      // Followers wake up, and what the command has dropped becomes garbage.
+      await new Promise(setImmediate);
+    },
+    toString: () => `\n  ${name} ${fc.stringify(action.arguments)}`,
+  }));
+}
+
+const anySetup = fc.record({
+  seed: fc.nat(),
+  capacity: fc.constantFrom(4 * MIB, 6 * MIB, 8 * MIB, 10 * MIB),
+  spills: fc.constantFrom(false, false, process.env.PLASMID_BACKEND !== "memory"),
+  cacheCapacity: fc.constantFrom(2 * MIB, 16 * MIB),
+  first: shapeWithCollections,
+  isFollowed: fc.boolean(),
+  isLayered: fc.constantFrom(true, true, false),
+  room: fc.option(anyRoom, { nil: undefined, freq: 3 }),
+  // Random commands seldom merge while the store is just as full as `room` says.
+  opening: fc.oneof(...Object.entries(MERGES).map(commandOf)),
+  omitted: fc.subarray(
+    COMMANDS.map(([name]) => name),
+    { maxLength: COMMANDS.length >> 1 },
+  ),
+  last: fc.record({ hasTraffic: fc.boolean(), shrinks: fc.boolean() }),
+});
+
+async function runOnce(world: World, setup: Generated<typeof anySetup>, commands: Iterable<Command>): Promise<void> {
+  await start(world);
+  for (const padding of [100, 40 * KIB]) await put(world, paddedShape(padding), { keepsRef: true });
+  await put(world, setup.first, { name: "a", pin: "name" });
+  if (setup.isFollowed) follow(world, "a");
+  if (setup.isLayered)
+    await updateInTurn(world, { target: "a", shape: "overwrite", count: 1, size: 1, seed: 0 }, false);
+  if (setup.room) await fill(world, MIB, setup.room);
+  await setup.opening.run(setup, world);
+
+  await fc.asyncModelRun(() => ({ model: setup, real: world }), commands);
+
+  await saveAll(world, setup.last.hasTraffic);
+  await world.checkAll();
+  await freeEverything(world);
+  await reboot(world, setup.last.shrinks);
+}
+
+async function freeEverything(world: World): Promise<void> {
+  const { store } = world;
+  for (const feature of FEATURES) await feature.clear?.(world);
+  for (const opened of world.process.opened.values()) (opened as Partial<Disposable>)[Symbol.dispose]?.();
+  // Counters, limiters and the marks of loads last as long as the store.
+  const left = () => [...store.objects().filter(({ structure, bytes }) => structure === undefined && bytes > 0)];
+  if (await world.collectUntil(() => left().length === 0)) {
+    const listed = store.objects().reduce((sum, { extent }) => sum + extent, 0);
+    equal(store.stats().used, listed, "some space belongs to no object");
+  } else {
+    const rest = left();
+    const isHeld = ({ mine }: ObjectInfo) => mine.leased || mine.handled;
+    const isGarbage = rest.some(isHeld) && rest.every(info => isHeld(info) || info.contained > 0);
+    if (!isGarbage || !world.excuseGarbage()) deepStrictEqual(rest, []);
+  }
+  store.check();
+}
+
+export interface Limits {
+  readonly numRuns: number;
+  readonly maxCommands: number;
+  /** No run starts after this time. Default: no limit. */
+  readonly seconds?: number;
+}
+
+export async function runModel({ numRuns, maxCommands, seconds = Infinity }: Limits): Promise<void> {
+  let deadline = performance.now() + seconds * 1000;
+  let hasFailed = false;
+  const runs = { all: 0, withGarbage: 0 };
+  const anyCommands = fc.commands(COMMANDS.map(commandOf), { maxCommands, size: "max" });
+  const property = fc.asyncProperty(anySetup, anyCommands, async (setup, commands) => {
+    if (performance.now() > deadline) return;
+    using world = new World(setup, FEATURES);
+    await runOnce(world, setup, commands).catch(error => {
+      if (!hasFailed) deadline = performance.now() + MAX_SHRINK_MS;
+      hasFailed = true;
+      throw error;
+    });
+    runs.all++;
+    if (world.hadGarbage) runs.withGarbage++;
+  });
+  await fc.assert(property, { numRuns, unbiased: true });
+  // By chance, that happens in about one run of 30.
+  ok(runs.withGarbage < 5 + runs.all / 6, `garbage survived in ${runs.withGarbage} of ${runs.all} runs`);
+}
