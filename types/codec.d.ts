@@ -525,7 +525,11 @@ export declare function deregisterSerializer(type: Class): void;
  *
  * @throws EncodeError if part of the value can't be encoded; TypeError for conflicting options; InvalidArgumentError
  * for an invalid option; any error thrown by a getter.
- * @example `await Bun.write("rows.bin", encode({ rows, made: new Date() }));`
+ * @example
+ * ```ts
+ * import { writeFile } from "node:fs/promises";
+ * await writeFile("rows.bin", encode({ rows, made: new Date() }));
+ * ```
  */
 export declare function encode(value: unknown, options?: EncodeOptions): Uint8Array<ArrayBuffer>;
 

@@ -37,7 +37,8 @@ export interface LoadResult extends StructureCounts {
  *
  * @example
  * ```ts
- * await Bun.write("notes.txt", "not a snapshot");
+ * import { writeFile } from "node:fs/promises";
+ * await writeFile("notes.txt", "not a snapshot");
  * await load(store, "notes.txt"); // throws a SaveFileError
  * ```
  */
@@ -113,7 +114,7 @@ export declare function load<T>(
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
  *
  * A previous file that may have data which the store lacks, such as a backup that was never loaded, is kept under another
- * name, with a warning. So is the last one before a save with `missing`.
+ * name, with a warning. So is the last one from before the store lost data.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;

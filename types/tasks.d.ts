@@ -259,8 +259,9 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example
    * ```ts
+   * import { writeFile } from "node:fs/promises";
    * await using pool = await Pool.connect("features");
-   * await Bun.write("trace.json", JSON.stringify(await pool.trace()));
+   * await writeFile("trace.json", JSON.stringify(await pool.trace()));
    * ```
    */
   trace(): Promise<TraceEvent[]>;
@@ -398,7 +399,11 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
   /**
    * Returns when and where the last 10,000 tasks ran, in Chrome's trace event format.
    *
-   * @example `await Bun.write("trace.json", JSON.stringify(pool.trace()));`
+   * @example
+   * ```ts
+   * import { writeFile } from "node:fs/promises";
+   * await writeFile("trace.json", JSON.stringify(pool.trace()));
+   * ```
    */
   trace(): TraceEvent[];
   /**
@@ -650,7 +655,7 @@ export declare class TaskCancelledError extends PlasmidError implements TaskPlac
  * @example
  * ```ts
  * const poll = task(import.meta, "poll", async () => {
- *   while (!taskContext()?.signal.aborted) await Bun.sleep(10);
+ *   while (!taskContext()?.signal.aborted) await new Promise(resolve => setTimeout(resolve, 10));
  * });
  * ```
  */
@@ -793,6 +798,12 @@ export declare function actor<C extends ActorType>(
   type: C,
 ): Actor<C>;
 
+/**
+ * Whether this process is a pool's worker or an actor. Those import the modules that define tasks, so run the rest of
+ * such a module under `if (!isWorker)`. Unlike `import.meta.main`, that also works under PM2 and in a bundle.
+ */
+export declare const isWorker: boolean;
+
 /** Lets task modules finish asynchronous work, such as exporting spans, before their process exits. */
 /**
  * Calls `hook` before this worker or actor process exits, unless the process is killed or the result is disposed. All
@@ -803,8 +814,8 @@ export declare function actor<C extends ActorType>(
  * @throws InvalidArgumentError if `hook` is not a function.
  * @example
  * ```ts
- * const log = Bun.stderr.writer();
- * using _flush = onWorkerStop(() => log.flush());
+ * const lines: string[] = [];
+ * using _flush = onWorkerStop(() => console.log(lines.join("\n")));
  * ```
  */
 export declare function onWorkerStop(hook: () => unknown): Disposable;
@@ -827,7 +838,7 @@ export declare function propagateContext<T>(name: string, propagator: ContextPro
 
 /**
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
- * also opens a pool, guard that with `if (import.meta.main)`.
+ * also opens a pool, guard that with `if (!isWorker)`.
  *
  * @param meta the module's `import.meta`, or `module` in CommonJS
  * @param name the task's name; must be unique in the module unless the task has the `code` option

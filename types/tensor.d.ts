@@ -138,8 +138,10 @@ export type TensorData =
  * strings, dates, complex numbers, or big-endian numbers.
  * @example
  * ```ts
- * await Bun.write("weights.npy", toNpy(tensor));
- * const weights = fromNpy(await Bun.file("weights.npy").bytes());
+ * import { writeFile } from "node:fs/promises";
+ * import { readFile } from "node:fs/promises";
+ * await writeFile("weights.npy", toNpy(tensor));
+ * const weights = fromNpy(await readFile("weights.npy"));
  * ```
  */
 export declare function fromNpy(file: Uint8Array | ArrayBuffer): Tensor;
@@ -147,7 +149,11 @@ export declare function fromNpy(file: Uint8Array | ArrayBuffer): Tensor;
 /**
  * Serializes a Tensor as a numpy `.npy` file. Fortran order is preserved.
  *
- * @example `await Bun.write("weights.npy", toNpy(tensor));`
+ * @example
+ * ```ts
+ * import { writeFile } from "node:fs/promises";
+ * await writeFile("weights.npy", toNpy(tensor));
+ * ```
  */
 export declare function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer>;
 

@@ -61,7 +61,7 @@ await node.store.putAsync(rows, { name: "rows", replace: true, anywhere: true })
 /** Workers import the module, so tasks are defined at its top level. */
 export const TASK_DEFINITIONS = `const double = task(import.meta, "double", (x: number) => x * 2);
 const sum = task(import.meta, "sum", (a: number, b: number) => a + b);
-const slow = task(import.meta, "slow", (ms: number) => Bun.sleep(ms));
+const slow = task(import.meta, "slow", (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms)));
 const count = task(import.meta, "count", function* (to: number) {
   for (let i = 0; i < to; i++) yield i;
 });

@@ -85,7 +85,11 @@ let cachedOptionsEncoder: Encoder | null = null;
  *
  * @throws EncodeError if part of the value can't be encoded; TypeError for conflicting options; InvalidArgumentError
  * for an invalid option; any error thrown by a getter.
- * @example `await Bun.write("rows.bin", encode({ rows, made: new Date() }));`
+ * @example
+ * ```ts
+ * import { writeFile } from "node:fs/promises";
+ * await writeFile("rows.bin", encode({ rows, made: new Date() }));
+ * ```
  */
 export function encode(value: unknown, options?: EncodeOptions): Uint8Array<ArrayBuffer> {
   if (options !== undefined && options !== null) return encodeWith(value, options);

@@ -28,6 +28,7 @@ export {
 export { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 export { LinkedPool } from "./link/linked-pool.ts";
 export { Pool, type PoolOptions, type WorkerRange } from "./pool.ts";
+export { isWorker } from "./process/worker-mark.ts";
 export {
   ActorDiedError,
   ActorNameTakenError,

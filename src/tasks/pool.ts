@@ -257,7 +257,11 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /**
    * Returns when and where the last 10,000 tasks ran, in Chrome's trace event format.
    *
-   * @example `await Bun.write("trace.json", JSON.stringify(pool.trace()));`
+   * @example
+   * ```ts
+   * import { writeFile } from "node:fs/promises";
+   * await writeFile("trace.json", JSON.stringify(pool.trace()));
+   * ```
    */
   trace(): TraceEvent[] {
     return this.#host.scheduler.history.trace;

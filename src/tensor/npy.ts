@@ -31,8 +31,10 @@ const dtypes = new Map(DTYPES.map(dtype => [codeOf(dtype), dtype]));
  * strings, dates, complex numbers, or big-endian numbers.
  * @example
  * ```ts
- * await Bun.write("weights.npy", toNpy(tensor));
- * const weights = fromNpy(await Bun.file("weights.npy").bytes());
+ * import { writeFile } from "node:fs/promises";
+ * import { readFile } from "node:fs/promises";
+ * await writeFile("weights.npy", toNpy(tensor));
+ * const weights = fromNpy(await readFile("weights.npy"));
  * ```
  */
 export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
@@ -49,7 +51,11 @@ export function fromNpy(file: Uint8Array | ArrayBuffer): Tensor {
 /**
  * Serializes a Tensor as a numpy `.npy` file. Fortran order is preserved.
  *
- * @example `await Bun.write("weights.npy", toNpy(tensor));`
+ * @example
+ * ```ts
+ * import { writeFile } from "node:fs/promises";
+ * await writeFile("weights.npy", toNpy(tensor));
+ * ```
  */
 export function toNpy(tensor: Tensor): Uint8Array<ArrayBuffer> {
   if (!(tensor instanceof Tensor)) {

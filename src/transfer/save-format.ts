@@ -126,7 +126,8 @@ export function deadRefIn(message: Uint8Array): ObjectRef | undefined {
  *
  * @example
  * ```ts
- * await Bun.write("notes.txt", "not a snapshot");
+ * import { writeFile } from "node:fs/promises";
+ * await writeFile("notes.txt", "not a snapshot");
  * await load(store, "notes.txt"); // throws a SaveFileError
  * ```
  */

@@ -8,7 +8,7 @@ import { withoutFingerprints } from "../protocol/definitions.ts";
  * @example
  * ```ts
  * const poll = task(import.meta, "poll", async () => {
- *   while (!taskContext()?.signal.aborted) await Bun.sleep(10);
+ *   while (!taskContext()?.signal.aborted) await new Promise(resolve => setTimeout(resolve, 10));
  * });
  * ```
  */

@@ -24,8 +24,8 @@ const registry = keptAcrossReloads("stopHooks", (): Registry => ({ hooks: new Se
  * @throws InvalidArgumentError if `hook` is not a function.
  * @example
  * ```ts
- * const log = Bun.stderr.writer();
- * using _flush = onWorkerStop(() => log.flush());
+ * const lines: string[] = [];
+ * using _flush = onWorkerStop(() => console.log(lines.join("\n")));
  * ```
  */
 export function onWorkerStop(hook: () => unknown): Disposable {

@@ -299,7 +299,7 @@ function reportReload(meta: ModuleMeta): void {
 
 /**
  * Defines a task. Workers import the module and look the task up by name, so define it at the top level. If the module
- * also opens a pool, guard that with `if (import.meta.main)`.
+ * also opens a pool, guard that with `if (!isWorker)`.
  *
  * @param meta the module's `import.meta`, or `module` in CommonJS
  * @param name the task's name; must be unique in the module unless the task has the `code` option

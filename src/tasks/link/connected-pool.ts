@@ -157,8 +157,9 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * @throws (rejects) NodeUnavailableError if the server has stopped and does not come back in time.
    * @example
    * ```ts
+   * import { writeFile } from "node:fs/promises";
    * await using pool = await Pool.connect("features");
-   * await Bun.write("trace.json", JSON.stringify(await pool.trace()));
+   * await writeFile("trace.json", JSON.stringify(await pool.trace()));
    * ```
    */
   async trace(): Promise<TraceEvent[]> {

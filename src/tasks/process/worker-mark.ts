@@ -20,7 +20,10 @@ const mark = process.env[WORKER_VARIABLE];
 const [hostPid, ...hostCommands] = mark?.split(":") ?? [];
 const ownCommand = wyhash([process.execPath, mainFile(), ...process.argv].join("\0")).toString(36);
 
-/** Whether this process runs tasks or an actor for its parent. */
+/**
+ * Whether this process is a pool's worker or an actor. Those import the modules that define tasks, so run the rest of
+ * such a module under `if (!isWorker)`. Unlike `import.meta.main`, that also works under PM2 and in a bundle.
+ */
 export const isWorker: boolean =
   mark !== undefined &&
   (hostCommands.length === 0 || hostPid === String(process.ppid) || process.argv0.endsWith(WORKER_SUFFIX));
@@ -33,7 +36,7 @@ export function checkNotWorker(store: string): void {
   if (isWorker) {
     const what = "a worker imported a module that opens a pool";
     const advice =
-      "open it only `if (import.meta.main)`, or in CommonJS `if (require.main === module)`. With a bundler, open it on first use, because the tasks may be in the same output file";
+      'open it only `if (!isWorker)`, with `isWorker` from "plasmid-store/tasks". With a bundler, open it on first use, because the tasks may be in the same output file';
     throw new InvalidArgumentError(what, { store }, advice);
   }
   if (hostCommands.includes(ownCommand)) {
