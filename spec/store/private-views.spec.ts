@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { InvalidArgumentError, type Store, StoreFullError } from "../../src/index.ts";
+import { privateViewsOf } from "../../src/store/options.ts";
 import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
@@ -77,6 +78,13 @@ test("views move to private memory up to the limit, even while native code reads
   expect(await Promise.all(readings)).toEqual([0, 0, 0, 0, 0]);
   for (const [i, view] of views.entries()) expect(view.every(byte => byte === i)).toBe(true);
   store.check();
+});
+
+test("a memory limit of 0 means no limit, and leaves room for private views", () => {
+  const { constrainedMemory } = process;
+  using _restore = { [Symbol.dispose]: () => void Object.assign(process, { constrainedMemory }) };
+  process.constrainedMemory = () => 0;
+  expect(privateViewsOf({})).toBe(freshStore().shared ? 2 ** 30 : 0);
 });
 
 test("privateViews: 0 allows no private views, and an invalid size is refused", () => {

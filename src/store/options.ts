@@ -326,7 +326,8 @@ export function privateViewsOf(options: OpenOptions): number {
 
 function defaultPrivateViews(): number {
   if (isInProcess()) return 0; // in-process views cannot be moved
-  return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor(process.constrainedMemory() / 8));
+  // Without a limit, Node.js reports 0 or 2^64.
+  return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor((process.constrainedMemory() || Number.POSITIVE_INFINITY) / 8));
 }
 
 /** Only warns about an invalid `format`, because earlier releases ignored a property with this name. */

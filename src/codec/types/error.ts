@@ -22,9 +22,8 @@ const KINDS: ReadonlyMap<string, ErrorConstructor> = new Map(
     ...["", "Eval", "Range", "Reference", "Syntax", "Type", "URI", "Aggregate", "Suppressed"].map(prefix =>
       engineClass<ErrorConstructor | undefined>(`${prefix}Error`),
     ),
-    WebAssembly.CompileError,
-    WebAssembly.LinkError,
-    WebAssembly.RuntimeError,
+    // Missing under `node --jitless`.
+    ...(["CompileError", "LinkError", "RuntimeError"] as const).map(name => globalThis.WebAssembly?.[name]),
   ].flatMap(kind => (kind === undefined ? [] : [[kind.name, kind as unknown as ErrorConstructor] as const])),
 );
 const kindOfPrototype = new Map<object, string>([...KINDS].map(([name, kind]) => [kind.prototype as object, name]));

@@ -80,7 +80,8 @@ export function prefixConsole(onLines: LineListener): void {
       // A tail call, so that `console.trace` shows no frame of this function.
       return prefixed[name]!(...args);
     };
-    Object.assign(console, { [name]: method });
+    // Under `node --frozen-intrinsics` this has no effect, and lines are printed without a prefix.
+    Reflect.set(console, name, method);
   }
 }
 
