@@ -2,7 +2,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { variantForNode } from "../scripts/node/bundle.ts";
+import { ONLY_ON_BUN, variantForNode } from "../scripts/node/bundle.ts";
 import { root } from "../scripts/paths.ts";
 import { type Layers, readLayers, systemIncludes, violations } from "./layers/rules.ts";
 import { cSources, typeScriptSources, usesBun } from "./layers/source.ts";
@@ -48,17 +48,27 @@ describe("this repository", () => {
   }
 
   test("code that also runs on Node.js uses Bun only through src/runtime", () => {
-    const onlyOnBun = new Bun.Glob("{capture,cli,cluster,code-cache,server}/**");
+    const onlyOnBun = new Bun.Glob("{capture,cluster,code-cache,server}/**");
+    // The command line uses these files of the server and the cluster.
+    const ofCli =
+      /^(cluster\/lineage\/file|server\/(converter-messages|entry-point|memory-[\w-]+|settings\/list|timeouts|version))\.ts$/;
     const isPortable = (path: string) =>
       path.startsWith("runtime/")
         ? path.endsWith(".node.ts") || variantForNode(join(root, "src", path)) === join(root, "src", path)
-        : path === "cluster/index.ts" || !onlyOnBun.match(path);
+        : path === "cluster/index.ts" || ofCli.test(path) || !(onlyOnBun.match(path) || ONLY_ON_BUN.test(`/${path}`));
     const portable = typeScriptSources(join(root, "src")).filter(({ path }) => isPortable(path));
     const usingBun = portable.filter(({ path }) => usesBun(readFileSync(join(root, "src", path), "utf8")));
     // Only the collector of Bun imports this one.
     expect(usingBun.map(({ path }) => path)).toEqual(["runtime/jit-roots.ts"]);
     const usedOnBun = portable.flatMap(({ path, uses }) =>
-      uses.filter(use => !isPortable(use.path) && !use.path.startsWith("runtime/")).map(use => `${path}: ${use.path}`),
+      uses
+        .filter(
+          use =>
+            !isPortable(use.path) &&
+            !use.path.startsWith("runtime/") &&
+            !(path.startsWith("cli/") && (use.type || ONLY_ON_BUN.test(`/${use.path}`))),
+        )
+        .map(use => `${path}: ${use.path}`),
     );
     expect(usedOnBun).toEqual([]);
   });

@@ -46,24 +46,28 @@ test("tools that do not know Bun, such as Vite, find the same modules", async ()
   expect({ stdout, ...ended }).toEqual({ ...well, stdout: "" });
 });
 
-test("the command reports that it needs Bun when Bun is missing", async () => {
+test("the command reports what it needs if the PATH has no runtime", async () => {
   using folder = temporaryFolder("path");
   for (const program of ["env", "sh"]) symlinkSync(Bun.which(program)!, join(folder.path, program));
-  const byShell = await run([command, "--version"], { env: { PATH: folder.path } });
-  expect(byShell).toMatchObject({
+  const version = () => run([command, "--version"], { env: { PATH: folder.path } });
+  expect(await version()).toMatchObject({
     code: 1,
-    output: expect.stringMatching(/^plasmid needs Bun .* "npm install --global bun"\.\n$/),
+    output: expect.stringMatching(/^plasmid needs Bun .* Node\.js 24.*\n$/),
   });
-  symlinkSync(await installNode(), join(folder.path, "node"));
-  expect(await run([command, "serve"], { env: { PATH: folder.path } })).toMatchObject({
+  symlinkSync(await installNode("18.20.8"), join(folder.path, "node"));
+  expect(await version()).toMatchObject({
     code: 1,
-    output: expect.stringMatching(/^plasmid needs Bun .*npm install --global bun\n.*standalone binary.*\.ts"\n$/s),
+    output: expect.stringMatching(/^.*, or Bun, but this is Node\.js 18.*\n$/),
   });
   // The program may have another name in npm's package of Bun.
   symlinkSync(process.execPath, join(folder.path, "bun"));
-  const byBun = await run([command, "--version"], { env: { PATH: folder.path } });
-  expect(byBun.code).toBe(0);
-  expect(byBun.output).toMatch(/^\d+\.\d+\.\d+\nstore layout \d+, message format \d+\n$/);
+  // Yarn ignores the first line of the file, and always starts Node.js.
+  const byYarn = await run([join(folder.path, "node"), command, "--version"], { env: { PATH: folder.path } });
+  for (const { code, output } of [await version(), byYarn])
+    expect([code, output]).toEqual([
+      0,
+      expect.stringMatching(/^\d+\.\d+\.\d+\nstore layout \d+, message format \d+\n$/),
+    ]);
 }, 120_000);
 
 test("a Bun version below the minimum in package.json is refused", () => {

@@ -16,7 +16,20 @@ import { LOWERING_HELPERS, lower } from "./lower.ts";
 export const NODE_BUNDLE = "prebuilds/node/plasmid.cjs";
 
 /** Entry points that the package loads by path. */
-const INTERNAL_ENTRIES = ["src/tasks/worker/run-worker.ts"];
+const INTERNAL_ENTRIES = [
+  "src/cli/main.ts",
+  "src/native/symbols.ts",
+  "src/server/memory-worker-main.ts",
+  "src/tasks/worker/run-worker.ts",
+];
+
+/** The command line imports these on demand, and only on Bun. */
+export const ONLY_ON_BUN = /\/(shared\/run-server|routes\/converter)\.ts$/;
+
+const withoutServer: BunPlugin = {
+  name: "no server",
+  setup: ({ onResolve }) => void onResolve({ filter: ONLY_ON_BUN }, ({ path }) => ({ path, external: true })),
+};
 
 /** The sources of the subpaths that Node.js can import. */
 export async function nodeSources(directory: string): Promise<string[]> {
@@ -55,8 +68,13 @@ const hideBuiltins = (code: string): string => code.replace(/\brequire(?=\("(fs|
 
 /** Returns the text of each file by name. The last is `NODE_BUNDLE`, which exports a loader for each source path. */
 export async function nodeFiles(directory: string): Promise<Map<string, string>> {
-  const entries = await entriesOf(directory, await nodeSources(directory));
-  const { files, chunkOf } = await splitChunks(directory, entries, { plugins: [variants] }, variantForNode);
+  const entries = await entriesOf(directory, await nodeSources(directory), { plugins: [withoutServer] });
+  const { files, chunkOf } = await splitChunks(
+    directory,
+    entries,
+    { plugins: [variants, withoutServer] },
+    variantForNode,
+  );
   const loaders = chunkOf.entries().map(([source, chunk]) => `  "${source}": () => unaliased(require("${chunk}")),`);
   const index = [
     "const unaliased = chunk => Object.fromEntries(Object.entries(chunk).map(([name, value]) => [name.slice(1), value]));",

@@ -35,9 +35,13 @@ async function build(entrypoints: string[], config: Partial<BuildConfig> = {}) {
 }
 
 /** Finds the exported names of these source files. */
-export async function entriesOf(directory: string, sources: readonly string[]): Promise<Entries> {
+export async function entriesOf(
+  directory: string,
+  sources: readonly string[],
+  config?: Partial<BuildConfig>,
+): Promise<Entries> {
   const paths = sources.map(source => join(directory, source));
-  const { built } = await build(paths);
+  const { built } = await build(paths, config);
   return new Map(sources.map((source, i) => [source, built[i]!.exports]));
 }
 

@@ -1,7 +1,8 @@
 /** The stages of `verify:full`. They are independent, and run concurrently as CPU slots allow. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { FIRST_NODE, NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
+import { buildNodeBundle } from "../node/bundle.ts";
+import { FIRST_NODE, installNode, NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { type Preset, root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
@@ -66,6 +67,10 @@ function nodeRepetitions(report: Report): Promise<unknown> {
   return Promise.all([
     report.step(`node: other specs on ${OLDEST_NODE}`, () => runSpecsOnNode(OLDEST_NODE, others)),
     report.step(`node: specs on ${NEWEST_NODE}`, () => runSpecsOnNode(NEWEST_NODE, nodeSpecs())),
+    report.step(`node: command line on ${OLDEST_NODE}`, async () => {
+      await buildNodeBundle(root);
+      return runSpecs(specsBelow("spec/cli"), { env: { PLASMID_TEST_CLI_NODE: await installNode() } });
+    }),
   ]);
 }
 

@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
 import { encode } from "../../src/codec/index.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { COMMAND } from "./plasmid.ts";
 
 function plasmid(...args: string[]): { code: number | null; out: string; err: string } {
-  const { exitCode, stdout, stderr } = Bun.spawnSync([process.execPath, join(root, "src/cli/main.ts"), ...args]);
+  const { exitCode, stdout, stderr } = Bun.spawnSync([...COMMAND, ...args]);
   return { code: exitCode, out: stdout.toString(), err: stderr.toString() };
 }
 

@@ -3,12 +3,11 @@ import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
-import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { outputOf } from "../support/child-output.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { run, start } from "./plasmid.ts";
+import { COMMAND, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
 
@@ -124,7 +123,7 @@ test.if(Bun.which("setsid") !== null && Bun.which("bash") !== null)(
   "Ctrl-C also ends the script that runs the command",
   async () => {
     const store = freshStore();
-    const program = `${process.execPath} ${join(root, "src/cli/main.ts")}`;
+    const program = COMMAND.join(" ");
     const script = `for i in 1 2 3; do ${program} wait never --store ${store.name} --directory ${directory}; echo again; done`;
     const child = Bun.spawn(["setsid", "--wait", "bash", "-c", script], { stdout: "pipe", stderr: "pipe" });
     while (store.stats().clients < 2) await Bun.sleep(5);

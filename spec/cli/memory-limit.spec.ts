@@ -6,7 +6,7 @@ import { readCollection } from "../../src/formats/read-collection.ts";
 import { START, wordOf } from "../../src/transfer/save-format.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run } from "./plasmid.ts";
+import { node, output, run } from "./plasmid.ts";
 
 cleanUpAfterEach();
 
@@ -28,7 +28,8 @@ test("put refuses input at the memory limit, which --max-expansion raises", asyn
   expect(await run([...put, "--encoded"], Bun.gzipSync(emptyMaps(4_000_000) as Uint8Array<ArrayBuffer>))).toEqual(
     refused,
   );
-  expect(await run([...put, "--as", "list"], record)).toEqual(refused);
+  // Only JavaScriptCore allocates all elements below an index.
+  if (!node) expect(await run([...put, "--as", "list"], record)).toEqual(refused);
   expect(store.find("a")).toBeUndefined();
   await output([...put, "--encoded", "--max-expansion", "1000"], emptyMaps(2_000_000));
 });

@@ -2,7 +2,6 @@ import { expect, test } from "bun:test";
 import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
-import { root } from "../../scripts/paths.ts";
 import { decodeText } from "../../src/base/text-file.ts";
 import { decode, encode, register, unregister } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
@@ -10,7 +9,7 @@ import { Tensor, toNpy } from "../../src/tensor/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, precompileProgram, run, start } from "./plasmid.ts";
+import { COMMAND, output, precompileProgram, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
 if (!isLong) precompileProgram();
@@ -92,7 +91,7 @@ test("get appends its output to a file that its shell has already written to", a
   const file = join(folder.path, "out");
   for (const output of ["-", "/dev/stdout", "/dev/fd/1", "/dev/fd/3"]) {
     const script = 'exec 3>"$0" >&3; echo before; "$@"; echo after';
-    const command = [process.execPath, join(root, "src/cli/main.ts"), "get", "x", "-o", output, "--store", store.name];
+    const command = [...COMMAND, "get", "x", "-o", output, "--store", store.name];
     const env = { ...process.env, PLASMID_DIRECTORY: directory };
     expect(Bun.spawnSync(["sh", "-c", script, file, ...command], { env }).exitCode).toBe(0);
     expect(readFileSync(file, "utf8")).toBe("before\nvalue\nafter\n");

@@ -1,6 +1,5 @@
-import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
 import { directory } from "../store/fresh.ts";
+import { COMMAND } from "./plasmid.ts";
 
 const CTRL_C = "\u0003";
 
@@ -24,7 +23,7 @@ export async function onTerminal(
   const ended = Promise.withResolvers<void>();
   // These variables turn styles off.
   const usual = { TERM: "xterm", CI: undefined, NO_COLOR: undefined, NODE_DISABLE_COLORS: undefined };
-  const child = Bun.spawn([...launcher, process.execPath, join(root, "src/cli/main.ts"), ...args], {
+  const child = Bun.spawn([...launcher, ...COMMAND, ...args], {
     env: { ...process.env, ...usual, PLASMID_DIRECTORY: directory, ...variables },
     terminal: {
       cols: 100,

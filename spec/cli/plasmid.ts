@@ -19,7 +19,11 @@ const memoryThread = join(root, "src/server/memory-worker-main.ts");
 /** The tests must not depend on these variables. */
 const env = { ...process.env, PLASMID_DIRECTORY: directory, PLASMID_STORE: undefined, NO_COLOR: undefined };
 
-const FROM_SOURCE = { command: [process.execPath, main], env };
+/** With this variable, the tests still run on Bun, but start the program with that Node.js. */
+export const node = process.env.PLASMID_TEST_CLI_NODE;
+export const COMMAND: string[] = node ? [node, join(root, "src/cli/plasmid.js")] : [process.execPath, main];
+
+const FROM_SOURCE = { command: COMMAND, env };
 let program: { command: string[]; env: Record<string, string | undefined> } = FROM_SOURCE;
 
 /**
@@ -27,6 +31,7 @@ let program: { command: string[]; env: Record<string, string | undefined> } = FR
  * each start then takes a quarter of the time.
  */
 export function precompileProgram(): void {
+  if (node) return;
   let folder: ReturnType<typeof temporaryFolder> | undefined;
   beforeAll(async () => {
     folder = temporaryFolder("cli");

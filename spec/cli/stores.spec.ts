@@ -1,16 +1,15 @@
 import { expect, test } from "bun:test";
-import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Store } from "../../src/index.ts";
 import { damageCount, damagePayload } from "../store/damage.ts";
 import { cleanUpAfterEach, collected, directory, freshStore } from "../store/fresh.ts";
 import { outputOf } from "../support/child-output.ts";
+import { COMMAND } from "./plasmid.ts";
 
 cleanUpAfterEach();
 
 async function plasmid(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
-  const child = Bun.spawn([process.execPath, join(root, "src/cli/main.ts"), ...args, "--directory", directory], {
+  const child = Bun.spawn([...COMMAND, ...args, "--directory", directory], {
     stdout: "pipe",
     stderr: "pipe",
   });
@@ -55,7 +54,7 @@ test("top sorts its rows, and --live updates them", async () => {
   }
   expect((await plasmid("top", "--sort", "colour")).code).toBe(2);
   const args = ["top", store.name, "--live", "--every", "10ms", "--directory", directory];
-  const live = Bun.spawn([process.execPath, join(root, "src/cli/main.ts"), ...args], { stdout: "pipe" });
+  const live = Bun.spawn([...COMMAND, ...args], { stdout: "pipe" });
   let text = "";
   for await (const part of live.stdout.pipeThrough(new TextDecoderStream())) {
     text += part;

@@ -1,11 +1,10 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { output, run, start } from "./plasmid.ts";
+import { COMMAND, node, output, run, start } from "./plasmid.ts";
 
 cleanUpAfterEach();
 
@@ -56,18 +55,10 @@ test("a failed or interrupted load leaves nothing behind", async () => {
   expect(Store.list({ directory })).not.toContain(name);
 });
 
-test("a command started with nohup ignores SIGHUP", async () => {
+// Node.js resets the signals that it inherits as ignored.
+test.skipIf(node !== undefined)("a command started with nohup ignores SIGHUP", async () => {
   const store = freshStore();
-  const args = [
-    process.execPath,
-    join(root, "src/cli/main.ts"),
-    "wait",
-    "later",
-    "--store",
-    store.name,
-    "--directory",
-    directory,
-  ];
+  const args = [...COMMAND, "wait", "later", "--store", store.name, "--directory", directory];
   const child = Bun.spawn(["sh", "-c", 'trap "" HUP; exec "$@"', "sh", ...args], { stderr: "pipe" });
   while (store.stats().clients < 2) await Bun.sleep(10);
   await Bun.sleep(100);

@@ -65,7 +65,7 @@ const transpiler = new Bun.Transpiler({
 
 /** Whether TypeScript code refers to the global `Bun` or imports one of Bun's modules. */
 export function usesBun(text: string): boolean {
-  const imports = transpiler.scanImports(text).map(({ path }) => path);
+  const imports = transpiler.scanImports(text.replace(/^#!.*/, "")).map(({ path }) => path);
   return imports.some(path => /^bun(:|$)/.test(path)) || transpiler.transformSync(text).includes("$Bun");
 }
 

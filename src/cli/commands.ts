@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-/** All commands, in help order. Loaded lazily, because some pull in the native core and others the server. */
+/** All commands, in help order. Loaded lazily, because each pulls in its own part of the library. */
 export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   ls: async () => (await import("./commands/ls.ts")).ls,
   get: async () => (await import("./commands/get.ts")).get,
@@ -25,7 +25,7 @@ export const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   inspect: async () => (await import("./commands/inspect.ts")).inspect,
   bench: async () => (await import("./commands/bench.ts")).bench,
   serve: async () => {
-    // SIGHUP (reload settings) would kill the process during this import. Ignore it: the settings are not read yet.
+    // SIGHUP (reload settings) would kill the process while the server loads. Ignore it: the settings are not read yet.
     process.on("SIGHUP", () => {});
     return (await import("./commands/serve.ts")).serve;
   },

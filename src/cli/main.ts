@@ -1,6 +1,7 @@
 #!/usr/bin/env bun
 import { CommanderError } from "commander";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
+import { inspect } from "../runtime/values.ts";
 import { CONVERTER_FLAG } from "../server/converter-messages.ts";
 import { COMMANDS } from "./commands.ts";
 import { program } from "./program.ts";
@@ -57,6 +58,6 @@ function handleError(error: unknown): number {
     error instanceof Failure ||
     error instanceof PlasmidError ||
     (error as NodeJS.ErrnoException).syscall !== undefined;
-  report(isExpected ? (error as Error) : Bun.inspect(error));
+  report(isExpected ? (error as Error) : inspect(error));
   return isUsage ? 2 : 1;
 }

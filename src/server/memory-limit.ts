@@ -1,5 +1,6 @@
 import { Worker } from "node:worker_threads";
 import { formatBytes } from "../base/size-text.ts";
+import { threadScript } from "../runtime/thread.ts";
 import { privateMemory } from "../tasks/worker/private-memory.ts";
 import { entryPoint } from "./entry-point.ts";
 import type { MemoryWatch } from "./memory-worker-main.ts";
@@ -53,7 +54,7 @@ export class MemoryLimit {
 
   /** Starts the thread, which `count` does only once the input is large. */
   watch(): void {
-    this.#thread ??= new Worker(entryPoint("memory-worker-main"), { workerData: this.#watch });
+    this.#thread ??= new Worker(threadScript(entryPoint("memory-worker-main")), { workerData: this.#watch });
     this.#thread.unref();
   }
 }

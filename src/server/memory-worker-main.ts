@@ -1,8 +1,8 @@
 /** The thread of a `MemoryLimit`. It can act while the main thread is inside a native call such as `JSON.parse`. */
-import { dlopen } from "bun:ffi";
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
 import { startInterval } from "../base/clock.ts";
+import { exitFromThread } from "../runtime/thread.ts";
 import { privateMemory } from "../tasks/worker/private-memory.ts";
 import { MEMORY_POLL_MS } from "./timeouts.ts";
 
@@ -15,14 +15,12 @@ export interface MemoryWatch {
 }
 
 const { ceiling, exitCode, message } = workerData as MemoryWatch;
-// `process.exit` would end only this thread. The name "libc.so.6" also works on musl.
-const { _exit } = dlopen("libc.so.6", { _exit: { args: ["i32"] } }).symbols;
 
 startInterval(() => {
   if (privateMemory() <= ceiling[0]!) return;
   try {
     writeSync(2, message);
   } finally {
-    _exit(exitCode);
+    exitFromThread(exitCode);
   }
 }, MEMORY_POLL_MS);

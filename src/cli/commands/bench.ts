@@ -1,5 +1,7 @@
+import { once } from "node:events";
 import { Option } from "commander";
 import { now } from "../../base/clock.ts";
+import { mainFile } from "../../runtime/process.ts";
 import { Store } from "../../store/store.ts";
 import { type CommonOptions, command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";
@@ -72,11 +74,13 @@ function timePerCall(call: () => unknown, calls = BATCH_SIZE): number {
 
 /** Measures how long a put takes to wake another process, in ns: half the time of a round trip. */
 async function wakeLatency(store: Store, directory: string | undefined): Promise<number> {
-  const self = Bun.main.startsWith("/$bunfs/") ? [process.execPath] : [process.execPath, Bun.main];
+  const script = mainFile().startsWith("/$bunfs/") ? [] : [mainFile()];
   const args = ["bench", "--answer", store.name, ...(directory === undefined ? [] : ["--directory", directory])];
   // Unset BUN_INSPECT, or the child would try to listen on this process's debugger port.
   const env = { ...process.env, BUN_INSPECT: undefined };
-  await using other = Bun.spawn([...self, ...args], { env, stdin: "ignore", stdout: "ignore", stderr: "inherit" });
+  const { spawn } = process.getBuiltinModule("node:child_process");
+  using other = spawn(process.execPath, [...script, ...args], { env, stdio: ["ignore", "ignore", "inherit"] });
+  const exited = once(other, "exit");
   const ask = async (i: number) => {
     store.put(i, { name: `ask/${i}` });
     await store.get(`answer/${i}`, { timeoutMs: 10_000 });
@@ -87,7 +91,7 @@ async function wakeLatency(store: Store, directory: string | undefined): Promise
   while (now() - start < MEASURE_MS) await ask(++asked);
   const ns = Math.round(((now() - start) / asked / 2) * 1e6);
   store.put("end", { name: `ask/${asked + 1}` });
-  await other.exited;
+  await exited;
   return ns;
 }
 

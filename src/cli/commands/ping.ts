@@ -1,9 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { unescape as unescapeUrl } from "node:querystring";
 import { now, timeoutSignal } from "../../base/clock.ts";
 import { hidePassword } from "../../base/hide-password.ts";
 import { printable } from "../../base/printable.ts";
 import { decodeText } from "../../base/text-file.ts";
+import { fetchFromSocket } from "../../runtime/fetch.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import {
   type CommonOptions,
@@ -55,7 +57,7 @@ async function probe(options: Options): Promise<{ address: string; status: numbe
     throw new UsageError(`--url needs an address such as http://127.0.0.1:8080, not "${hidePassword(url)}"`);
   const unix = url === undefined ? (socket ?? join(directoryOf({ directory }), "serve.sock")) : undefined;
   const address = url === undefined ? `unix:${unix}` : hidePassword(url);
-  const headers = tokenFile === undefined ? undefined : { authorization: `Bearer ${readToken(tokenFile)}` };
+  let headers = tokenFile === undefined ? undefined : { authorization: `Bearer ${readToken(tokenFile)}` };
   try {
     const signal = timeoutSignal(timeout);
     // With a token, use an authenticated route so that the token is verified too.
@@ -63,14 +65,21 @@ async function probe(options: Options): Promise<{ address: string; status: numbe
     const target = new URL(url ?? "http://localhost");
     // Keep the path prefix of a reverse proxy, but not a route that was pasted along with the address.
     target.pathname = target.pathname.replace(/\/(?:healthz|readyz|metrics|v1(?:\/.*)?)?$/, "") + path;
-    const { status } = await fetch(target, { unix, headers, signal, redirect: "manual" });
+    // Node.js refuses a URL with credentials, and its error would show them.
+    const credentials = Buffer.from(unescapeUrl(`${target.username}:${target.password}`)).toString("base64");
+    if (target.username || target.password) headers ??= { authorization: `Basic ${credentials}` };
+    target.username = target.password = "";
+    const init = { method: "GET", headers, signal, redirect: "manual", isBackground: false } as const;
+    const { status } = await (unix === undefined ? fetch(target, init) : fetchFromSocket(path, { ...init, unix }));
     return { address, status };
   } catch (error) {
     throw new Failure(`${address} does not answer: ${reasonOf(error as NodeJS.ErrnoException)}`);
   }
 }
 
-function reasonOf({ name, code, message }: NodeJS.ErrnoException): string {
+function reasonOf({ name, code, message, cause }: NodeJS.ErrnoException): string {
+  // Node.js wraps the reason.
+  if (cause instanceof Error) return reasonOf(cause);
   if (name === "TimeoutError") return "timed out; use a longer --timeout";
   // Replace fetch's message for a failed connection, which wrongly suggests a typo in the URL.
   const isClosed = ["ENOENT", "ECONNREFUSED", "ConnectionRefused", "FailedToOpenSocket"].includes(code ?? "");

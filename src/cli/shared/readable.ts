@@ -5,6 +5,7 @@ import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
 import { cellText, elementAt, isTemporal, opaqueParts, primitiveText } from "../../formats/value-text.ts";
+import { inspect as inspectNatively, stringWidth } from "../../runtime/values.ts";
 import { Tensor } from "../../tensor/index.ts";
 
 const MAX_ROWS = 20;
@@ -69,8 +70,8 @@ function inspectPart(this: object, depth: number, options: InspectOptions): unkn
     return depth < 0
       ? `[${this.class.name}]`
       : `${this.class.name} ${inspect(opaqueParts(this), { ...options, depth })}`;
-  // Node's `inspect` would show a Blob or Headers as empty.
-  if (this instanceof Blob || this instanceof Headers) return Bun.inspect(this);
+  // On Bun, Node's `inspect` would show a Blob or Headers as empty.
+  if (this instanceof Blob || this instanceof Headers) return inspectNatively(this);
   return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;
 }
 
@@ -139,7 +140,7 @@ function drawTable(names: readonly string[], count: number, cellsOf: (row: numbe
   // Cells with line breaks or escapes would break the borders.
   const rows = padCells([["", ...names], ...shown].map(cells => cells.map(printable)));
   const [head, ...body] = rows.map(cells => `│ ${cells.join(" │ ")} │`);
-  const rule = (joint: string) => rows[0]!.map(cell => "─".repeat(Bun.stringWidth(cell) + 2)).join(joint);
+  const rule = (joint: string) => rows[0]!.map(cell => "─".repeat(stringWidth(cell) + 2)).join(joint);
   const more = count > shown.length ? [`… and ${count - shown.length} more rows`] : [];
   return [`┌${rule("┬")}┐`, head, `├${rule("┼")}┤`, ...body, `└${rule("┴")}┘`, ...more].join("\n");
 }

@@ -1,0 +1,86 @@
+/** What is special about the command line on Node.js. The stage `node` also runs all of spec/cli with it. */
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { run } from "../../scripts/command.ts";
+import { installNode } from "../../scripts/node/install.ts";
+import { SharedDirectory } from "../../scripts/support/leftovers.ts";
+import { Transcript } from "../support/hot-program.ts";
+import { linkForNode } from "../support/package.ts";
+import { temporaryFolder } from "../support/program.ts";
+
+setDefaultTimeout(120_000);
+
+const node = await installNode();
+const project = temporaryFolder("node-cli");
+const shared = new SharedDirectory(`plasmid-node-cli-${process.pid}`);
+const script = join(project.path, "node_modules/plasmid-store/src/cli/plasmid.js");
+const options = { cwd: project.path, env: { ...shared.env, PATH: "/nowhere", PLASMID_STORE: "main" } };
+
+beforeAll(() => linkForNode(project.path));
+afterAll(() => {
+  project[Symbol.dispose]();
+  shared[Symbol.dispose]();
+});
+
+const plasmid = (line: string) => run([node, script, ...line.split(" ")], options);
+
+async function output(line: string): Promise<string> {
+  const { code, output } = await plasmid(line);
+  expect(code, output).toBe(0);
+  return output;
+}
+
+test("without Bun, the commands work on a local store", async () => {
+  // Large enough for the thread that limits memory.
+  const records = Array.from({ length: 1000 }, (_, id) => JSON.stringify({ id, name: `item ${id}` }));
+  writeFileSync(join(project.path, "items.jsonl"), records.join("\n"));
+  await output("put items items.jsonl --key id --create --pin");
+  await output("save main.save");
+  await output("destroy main");
+  await output("load main.save");
+  expect(await output("get items --key 17 --json")).toBe('{"id":17,"name":"item 17"}\n');
+  expect(await output("ls main")).toContain("items");
+  await output("rm items");
+  expect(JSON.parse(await output("top --json"))).toMatchObject({ name: "main" });
+  await output("destroy main");
+});
+
+test("input above the memory limit ends the process with exit code 1", async () => {
+  const emptyMaps = Buffer.alloc(5 + 20_000_000, 0x80);
+  emptyMaps[0] = 0xdd;
+  emptyMaps.writeUint32BE(emptyMaps.length - 5, 1);
+  writeFileSync(join(project.path, "maps"), emptyMaps);
+  const refused = { code: 1, output: expect.stringMatching(/^plasmid: maps needs more memory .*\n$/) };
+  expect(await plasmid("put maps maps --encoded --create --max-expansion 1")).toMatchObject(refused);
+  await output("destroy main");
+});
+
+test("without Bun, serve has its help, and says what to install", async () => {
+  expect(await output("--help")).toContain("plasmid serve");
+  expect(await output("serve --help")).toContain("--workers");
+  const refused = { code: 1, output: expect.stringMatching(/^plasmid serve needs Bun .*\n.*npm install bun\n/) };
+  expect(await plasmid("--directory ls serve main")).toMatchObject(refused);
+  expect((await plasmid("ping")).output).toContain("no server is listening there");
+});
+
+test.each([
+  ["on the PATH", "tools"],
+  ["in node_modules", "node_modules/.bin"],
+])("serve becomes the Bun that is %s", async (_, place) => {
+  const directory = join(project.path, place);
+  mkdirSync(directory);
+  using _bun = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) };
+  symlinkSync(process.execPath, join(directory, "bun"));
+  await using server = Bun.spawn([node, script, "--json", "serve", "served", "--capacity", "4MiB"], {
+    cwd: project.path,
+    env: { ...options.env, PATH: join(project.path, "tools") },
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  const log = new Transcript(server);
+  await log.until(() => log.text.includes('"ready"'));
+  expect(log.text).toContain(`"pid":${server.pid}`);
+  expect(await output("ping")).toContain("is ready");
+  server.kill("SIGINT");
+  expect(await server.exited).toBe(0);
+});

@@ -1,0 +1,54 @@
+// Starts the command line on Node.js, and hands over to Bun what cannot run there. Old versions must be able to run this.
+import { createRequire } from "node:module";
+import { loadEntry, OLDEST_NODE } from "./load.js";
+
+const require = createRequire(import.meta.url);
+const { delimiter, dirname, join, resolve } = require("node:path");
+const root = require("node:url").fileURLToPath(new URL("../../..", import.meta.url));
+const args = process.argv.slice(2);
+
+function findBun() {
+  const { existsSync, statSync } = require("node:fs");
+  const above = path => [join(path, "node_modules", ".bin"), ...(dirname(path) === path ? [] : above(dirname(path)))];
+  return [...(process.env.PATH ?? "").split(delimiter).filter(Boolean), ...above(root)]
+    .map(directory => resolve(directory, "bun"))
+    .find(file => existsSync(file) && statSync(file).isFile() && statSync(file).mode & 0o111);
+}
+
+function startBun(bun) {
+  const line = [join(root, "src", "cli", "plasmid.js"), ...args];
+  // This keeps the PID, which service managers signal. Only old versions of Node.js get past it.
+  process.execve?.(bun, [bun, ...line], { ...process.env });
+  const child = require("node:child_process").spawn(bun, line, { stdio: "inherit" });
+  // A terminal sends Ctrl-C to both processes, and a second signal would kill the server.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+    process.on(signal, () => (signal === "SIGINT" && process.stdin.isTTY) || child.kill(signal));
+  child.on("exit", (code, signal) => process.exit(code ?? 128 + require("node:os").constants.signals[signal]));
+}
+
+const command = args.find((word, i) => !word.startsWith("-") && !/^--(store|directory)$/.test(args[i - 1]));
+const isServe = command === "serve";
+// Bun cannot load the dependencies from the archives of Yarn's Plug'n'Play.
+const isPnp = process.versions.pnp !== undefined;
+const bun = !isPnp && (isServe || Number.parseInt(process.versions.node, 10) < OLDEST_NODE) && findBun();
+
+if (bun) {
+  startBun(bun);
+} else if (isServe && !args.includes("--help") && !args.includes("-h")) {
+  process.exitCode = 1;
+  console.error(
+    isPnp
+      ? 'plasmid serve runs on Bun, which does not support Yarn\'s Plug\'n\'Play. Set "nodeLinker: node-modules" in .yarnrc.yml.'
+      : `plasmid serve needs Bun 1.4.5 or newer, which is neither on the PATH nor in node_modules.
+Install it with: npm install bun
+Or build ./plasmid, a standalone binary that needs no runtime, with: npx -y bun@1.4.5 "${join(root, "scripts/release/executable.ts")}"`,
+  );
+} else {
+  try {
+    loadEntry("src/cli/main.ts");
+  } catch (error) {
+    if (error.code !== "ERR_PLASMID_PLATFORM") throw error;
+    process.exitCode = 1;
+    console.error(error.message);
+  }
+}
