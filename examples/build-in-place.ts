@@ -1,7 +1,7 @@
 // Build a large array directly in shared memory, instead of copying it in.
-// Run: bun examples/build-in-place.ts
+// Run: node examples/build-in-place.ts
 import { Store } from "plasmid-store";
-import { startPart } from "./support/start-part.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 const [width, height] = [2048, 1024];
 
@@ -16,7 +16,7 @@ export async function view(name: string): Promise<void> {
   }
 }
 
-if (import.meta.main) {
+if (!isPart) {
   using store = Store.open("build-in-place", { capacity: "64MiB", lifetime: "last-close" });
   const viewer = startPart(store, import.meta, view);
   // `allocateUnsafe` returns uninitialized memory, so every element must be written; `allocate` zero-fills it. If the

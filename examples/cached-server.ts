@@ -1,12 +1,14 @@
 // Four web server processes share a page cache and a rate limiter, so each page is computed only once.
-// Run: bun examples/cached-server.ts
+// Run: node examples/cached-server.ts
 // Output:
 //   50 requests served, 10 rejected
 //   the page was computed 1 time
+import { setTimeout } from "node:timers/promises";
 import { Store } from "plasmid-store";
 import { Cache } from "plasmid-store/cache";
 import { Counter, RateLimiter } from "plasmid-store/sync";
-import { startPart } from "./support/start-part.ts";
+import { listen } from "./support/listen.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 /** Runs one server in its own process. */
 export async function serve(name: string, id: string): Promise<void> {
@@ -16,27 +18,19 @@ export async function serve(name: string, id: string): Promise<void> {
   const limiter = new RateLimiter(store, "clients", { limit: 50, window: "1m" });
   const loadUsers = async () => {
     computed.add(1n);
-    await Bun.sleep(50); // simulates a database query
+    await setTimeout(50); // simulates a database query
     return JSON.stringify([{ name: "Ada" }, { name: "Grace" }]);
   };
-  await using server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0, // any free port; on Linux, `reusePort: true` lets all processes share one
-    async fetch(request, server) {
-      const { ok, retryAfterMs } = limiter.take(server.requestIP(request)!.address);
-      if (!ok)
-        return new Response("Too many requests", {
-          status: 429,
-          headers: { "retry-after": String(Math.ceil(retryAfterMs / 1000)) },
-        });
-      return new Response(await pages.getOrSet(new URL(request.url).pathname, loadUsers));
-    },
+  await using server = await listen(async (request, response) => {
+    const { ok, retryAfterMs } = limiter.take(request.socket.remoteAddress ?? "");
+    if (ok) response.end(await pages.getOrSet(request.url!, loadUsers));
+    else response.writeHead(429, { "retry-after": String(Math.ceil(retryAfterMs / 1000)) }).end("Too many requests");
   });
-  store.put(server.url.href, { name: `server/${id}`, pin: "name" });
+  store.put(server.url, { name: `server/${id}`, pin: "name" });
   await store.get("stop");
 }
 
-if (import.meta.main) {
+if (!isPart) {
   using store = Store.open("cached-server", { capacity: "64MiB", lifetime: "last-close" });
   const ids = ["1", "2", "3", "4"];
   const servers = ids.map(id => startPart(store, import.meta, serve, id));

@@ -1,13 +1,15 @@
 // Three servers answer lookups from one catalogue in shared memory, while a loader replaces it.
-// Run: bun examples/catalog.ts
+// Run: node examples/catalog.ts
 // Output:
 //   version 1: Product 17 costs 18, 18, 18
 //   version 2: Product 17 costs 19, 19, 19
 //   version 3: Product 17 costs 20, 20, 20
 //   every request during the updates was answered
+import { setTimeout } from "node:timers/promises";
 import { Store } from "plasmid-store";
 import { SharedMap } from "plasmid-store/collections";
-import { startPart } from "./support/start-part.ts";
+import { listen } from "./support/listen.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 interface Product {
   name: string;
@@ -18,29 +20,24 @@ interface Product {
 export async function serve(name: string, id: string): Promise<void> {
   using store = Store.open(name);
   const catalog = await store.current<SharedMap<string, Product>>("catalog").ready;
-  await using server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0, // any free port
-    routes: {
-      "/products/:sku": request => {
-        const product = catalog.value.get(request.params.sku);
-        return product ? Response.json(product) : new Response("no such product", { status: 404 });
-      },
-    },
+  await using server = await listen((request, response) => {
+    const product = catalog.value.get(request.url!.replace("/products/", ""));
+    if (product) response.end(JSON.stringify(product));
+    else response.writeHead(404).end("no such product");
   });
-  store.put(server.url.href, { name: `servers/${id}`, pin: "name" });
+  store.put(server.url, { name: `servers/${id}`, pin: "name" });
   await store.get("stop");
 }
 
 /** Stands in for a database cursor or a large file. */
 async function* loadProducts(version: number): AsyncGenerator<[string, Product]> {
   for (let i = 0; i < 50_000; i++) {
-    if (i % 5000 === 0) await Bun.sleep(1);
+    if (i % 5000 === 0) await setTimeout(1);
     yield [`sku-${i}`, { name: `Product ${i}`, price: { net: i + version, currency: "EUR" } }];
   }
 }
 
-if (import.meta.main) {
+if (!isPart) {
   using store = Store.open("catalog", { capacity: "64MiB", lifetime: "last-close" });
   const ids = ["1", "2", "3"];
   const servers = ids.map(id => startPart(store, import.meta, serve, id));

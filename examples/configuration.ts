@@ -1,12 +1,12 @@
 // Two servers follow a configuration that another process replaces atomically: they never see a partial update.
-// Run: bun examples/configuration.ts
+// Run: node examples/configuration.ts
 // Output:
 //   server 1: blue, 100 users
 //   server 2: blue, 100 users
 //   server 1: green, 250 users
 //   server 2: green, 250 users
 import { Store } from "plasmid-store";
-import { startPart } from "./support/start-part.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 interface Configuration {
   theme: string;
@@ -21,7 +21,7 @@ export async function serve(name: string, id: string): Promise<void> {
   }
 }
 
-if (import.meta.main) {
+if (!isPart) {
   using store = Store.open("configuration", { capacity: "16MiB", lifetime: "last-close" });
   const publish = (next: Configuration) => store.put(next, { name: "configuration", replace: true, pin: "name" });
   const printReports = async (theme: string) => {

@@ -1,10 +1,10 @@
 // An actor owns a database connection, which cannot be serialized. Tasks in other processes look the actor up by name.
-// Run: bun examples/database.ts
+// Run: node examples/database.ts
 // Output:
 //   4 orders, 1200 in total
 //   the largest order is from Cleo
-import { Database } from "bun:sqlite";
-import { actor, Pool, task } from "plasmid-store/tasks";
+import { DatabaseSync } from "node:sqlite";
+import { actor, isWorker, Pool, task } from "plasmid-store/tasks";
 
 interface Order {
   customer: string;
@@ -15,16 +15,16 @@ const Orders = actor(
   import.meta,
   "Orders",
   class {
-    readonly #database: Database;
+    readonly #database: DatabaseSync;
     constructor(file: string) {
-      this.#database = new Database(file);
-      this.#database.run("create table if not exists orders (customer text, amount integer)");
+      this.#database = new DatabaseSync(file);
+      this.#database.exec("create table if not exists orders (customer text, amount integer)");
     }
     add({ customer, amount }: Order): void {
-      this.#database.run("insert into orders values (?, ?)", [customer, amount]);
+      this.#database.prepare("insert into orders values (?, ?)").run(customer, amount);
     }
     largestFirst(): Order[] {
-      return this.#database.query<Order, []>("select * from orders order by amount desc").all();
+      return this.#database.prepare("select * from orders order by amount desc").all() as unknown as Order[];
     }
   },
 );
@@ -36,7 +36,7 @@ const addOrder = task(import.meta, "addOrder", async (line: string) => {
   await orders.add({ customer, amount: Number(amount) });
 });
 
-if (import.meta.main) {
+if (!isWorker) {
   await using pool = await Pool.open("database", { workers: 2, capacity: "16MiB", lifetime: "last-close" });
   // To survive crashes, use a file instead of ":memory:" and add `restarts: 3`.
   await using orders = await Orders.create({ name: "orders", args: [":memory:"] });

@@ -1,7 +1,7 @@
 // Functions and classes are serialized as source code, with their captured variables. Both sides must opt in.
-// Run: bun examples/functions.ts
+// Run: node examples/functions.ts
 import { capture, inspectSerializability, Store } from "plasmid-store";
-import { startPart } from "./support/start-part.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 /** Runs in another process, which does not define the function or its class. */
 export async function work(name: string): Promise<void> {
@@ -10,10 +10,13 @@ export async function work(name: string): Promise<void> {
   store.put(summarise(0.5), { name: "answer", pin: true });
 }
 
-if (import.meta.main) {
+if (!isPart) {
   class Histogram {
     counts = new Map<number, number>();
-    constructor(readonly width: number) {}
+    width: number;
+    constructor(width: number) {
+      this.width = width;
+    }
     add(value: number): this {
       const bucket = Math.floor(value / this.width) * this.width;
       this.counts.set(bucket, (this.counts.get(bucket) ?? 0) + 1);

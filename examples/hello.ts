@@ -1,7 +1,7 @@
 // Put a value in one process, get it in another.
-// Run: bun examples/hello.ts
+// Run: node examples/hello.ts
 import { Store } from "plasmid-store";
-import { startPart } from "./support/start-part.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 interface Message {
   from: number;
@@ -16,7 +16,7 @@ export async function read(name: string): Promise<void> {
   console.log(`process ${process.pid} read a value from process ${from}: 999² is ${squares[999]}`);
 }
 
-if (import.meta.main) {
+if (!isPart) {
   // The first process to open the store creates it. "last-close" destroys it when the last process closes it.
   using store = Store.open("hello", { capacity: "64MiB", lifetime: "last-close" });
   const squares = Float64Array.from({ length: 1_000_000 }, (_, i) => i * i);

@@ -1,5 +1,5 @@
 // A rate limiter as Hono middleware, with the standard headers. Every process that opens the store shares the limit.
-// Run: bun examples/hono-rate-limit.ts
+// Run: node examples/hono-rate-limit.ts
 // Output:
 //   GET /api/users: 200, limit 2, remaining 1, policy 2;w=60, resets within the window
 //   GET /api/users: 200, limit 2, remaining 0, policy 2;w=60, resets within the window
@@ -8,9 +8,12 @@
 //   after a reset:
 //   GET /quota: 2 left
 //   GET /api/users: 200, limit 2, remaining 1, policy 2;w=60, resets within the window
+import { getRequestListener } from "@hono/node-server";
+import { getConnInfo } from "@hono/node-server/conninfo";
 import { type Context, Hono, type MiddlewareHandler } from "hono";
 import { Store } from "plasmid-store";
 import { RateLimiter } from "plasmid-store/sync";
+import { listen } from "./support/listen.ts";
 
 const seconds = (ms: number) => String(Math.ceil(ms / 1000));
 
@@ -33,15 +36,15 @@ function rateLimit(limiter: RateLimiter, keyOf: (c: Context) => string): Middlew
 using store = Store.open("hono-rate-limit", { capacity: "16MiB", lifetime: "last-close" });
 const limiter = new RateLimiter(store, "api", { limit: 2, window: "1m" });
 
-// Bun passes its server as the environment. Behind a proxy, use the authenticated user or the forwarded address.
-const clientOf = (c: Context) => (c.env as Bun.Server<undefined>).requestIP(c.req.raw)!.address;
+// Behind a proxy, use the authenticated user or the forwarded address.
+const clientOf = (c: Context) => getConnInfo(c).remote.address ?? "";
 
 const app = new Hono();
 app.use("/api/*", rateLimit(limiter, clientOf));
 app.get("/api/users", c => c.json([{ name: "Ada" }, { name: "Grace" }]));
 app.get("/quota", c => c.text(`${limiter.peek(clientOf(c)).remaining} left`));
 
-await using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch: app.fetch });
+await using server = await listen(getRequestListener(app.fetch));
 
 async function showUsers(): Promise<void> {
   const { status, headers } = await fetch(new URL("/api/users", server.url));

@@ -1,5 +1,5 @@
 // Release shared memory explicitly, instead of waiting for the garbage collector.
-// Run: bun examples/lease.ts
+// Run: node examples/lease.ts
 import { Store } from "plasmid-store";
 
 using store = Store.open("lease", { capacity: "16MiB", lifetime: "last-close" });
@@ -12,7 +12,8 @@ store.lease(ref).use(({ samples }) => {
   escaped = samples;
   console.log(`active leases: ${store.stats().leases}`);
 });
-// The lease ended with the callback. Arrays kept past that point become empty, so they can't read reused memory.
+// The lease ended with the callback, and no array can read reused memory: on Bun, those that were kept become empty. On
+// Node.js, they retain the object until they are garbage collected.
 console.log(`after the callback: ${escaped?.length} samples; active leases: ${store.stats().leases}`);
 
 // To keep data, copy it: slice() allocates private memory.

@@ -1,8 +1,8 @@
 // Several tasks train one model concurrently. An actor holds the model's parameters.
-// Run: bun examples/parameter-server.ts
+// Run: node examples/parameter-server.ts
 // Output:
 //   4 tasks fitted the line y = 3.00 x + 1.00
-import { type ActorProxy, actor, Pool, task } from "plasmid-store/tasks";
+import { type ActorProxy, actor, isWorker, Pool, task } from "plasmid-store/tasks";
 
 /** The line y = slope * x + offset. */
 type Line = readonly [slope: number, offset: number];
@@ -41,7 +41,7 @@ const train = task(
   },
 );
 
-if (import.meta.main) {
+if (!isWorker) {
   await using pool = await Pool.open("training", { workers: 2, capacity: "64MiB", lifetime: "last-close" });
   await using parameters = await Parameters.create();
   const runs = Array.from({ length: 4 }, (_, part) => {

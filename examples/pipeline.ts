@@ -1,10 +1,10 @@
 // A pipeline of generators: each stage runs in its own process, and starts as soon as the previous one yields a value.
-// Run: bun examples/pipeline.ts
+// Run: node examples/pipeline.ts
 // Output:
 //   warm: station 1 had 25.5 degrees
 //   warm: station 4 had 27 degrees
 //   warm: station 2 had 31 degrees
-import { Pool, type RefStream, task } from "plasmid-store/tasks";
+import { isWorker, Pool, type RefStream, task } from "plasmid-store/tasks";
 
 interface Reading {
   station: number;
@@ -32,7 +32,7 @@ const findWarm = task(import.meta, "findWarm", async function* (readings: RefStr
   }
 });
 
-if (import.meta.main) {
+if (!isWorker) {
   await using pool = await Pool.open("pipeline", { workers: 3, capacity: "16MiB", lifetime: "last-close" });
   for await (const ref of findWarm.submit(parse.submit(readLines.submit(TABLE)))) {
     console.log(`warm: ${await pool.get(ref)}`);

@@ -1,5 +1,5 @@
 // Objects that contain refs keep their children alive; unreferenced objects are evicted when space runs low.
-// Run: bun examples/refs.ts
+// Run: node examples/refs.ts
 import { ObjectRef, Store } from "plasmid-store";
 
 interface Leaf {

@@ -1,16 +1,17 @@
 // Continue as soon as two of three producers have finished.
-// Run: bun examples/wait.ts
+// Run: node examples/wait.ts
+import { setTimeout } from "node:timers/promises";
 import { Store } from "plasmid-store";
-import { startPart } from "./support/start-part.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 /** Runs one producer in its own process. */
 export async function run(name: string, animal: string, ms: string): Promise<void> {
   using store = Store.open(name);
-  await Bun.sleep(Number(ms));
+  await setTimeout(Number(ms));
   store.put(`${animal} took ${ms} ms`, { name: animal });
 }
 
-if (import.meta.main) {
+if (!isPart) {
   using store = Store.open("wait", { capacity: "16MiB", lifetime: "last-close" });
   const speeds = { hare: 100, fox: 200, tortoise: 2000 };
   const producers = Object.entries(speeds).map(([animal, ms]) => startPart(store, import.meta, run, animal, `${ms}`));

@@ -1,10 +1,11 @@
 // A web server stays responsive by running CPU-heavy work in other processes.
-// Run: bun examples/web-server.ts
+// Run: node examples/web-server.ts
 // Output:
 //   /primes/200000: 17984
 //   /primes/300000: 25997
 //   /health: ok, before the others
-import { Pool, task } from "plasmid-store/tasks";
+import { isWorker, Pool, task } from "plasmid-store/tasks";
+import { listen } from "./support/listen.ts";
 
 const countPrimes = task(import.meta, "countPrimes", (below: number) => {
   let count = 0;
@@ -16,19 +17,18 @@ const countPrimes = task(import.meta, "countPrimes", (below: number) => {
   return count;
 });
 
-if (import.meta.main) {
+if (!isWorker) {
   await using pool = await Pool.open("web", { workers: 2, capacity: "16MiB", lifetime: "last-close" });
-  await using server = Bun.serve({
-    hostname: "127.0.0.1",
-    port: 0, // any free port
-    routes: {
-      "/health": new Response("ok"),
-      "/primes/:below": async request => {
-        // If the client disconnects, the request's signal cancels the task.
-        const result = countPrimes.with({ signal: request.signal }).submit(Number(request.params.below));
-        return Response.json(await pool.get(result));
-      },
-    },
+  await using server = await listen((request, response) => {
+    if (request.url === "/health") return void response.end("ok");
+    // If the client disconnects, this signal cancels the task.
+    const gone = new AbortController();
+    response.on("close", () => gone.abort());
+    const result = countPrimes.with({ signal: gone.signal }).submit(Number(request.url!.replace("/primes/", "")));
+    pool.get(result).then(
+      count => response.end(String(count)),
+      () => response.writeHead(500).end(),
+    );
   });
 
   const completed: string[] = [];

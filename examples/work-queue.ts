@@ -1,5 +1,5 @@
 // A work queue whose worker is killed in the middle of a job: another worker retries the job.
-// Run: bun examples/work-queue.ts
+// Run: node examples/work-queue.ts
 // Output:
 //   job 5 completed on attempt 2
 //   20 jobs completed, 0 remaining
@@ -9,7 +9,7 @@
 //   20 jobs completed, 0 remaining
 import { Store } from "plasmid-store";
 import { Channel } from "plasmid-store/channel";
-import { startPart } from "./support/start-part.ts";
+import { isPart, startPart } from "./support/start-part.ts";
 
 interface Work {
   id: number;
@@ -36,7 +36,7 @@ export async function work(name: string): Promise<void> {
   });
 }
 
-if (import.meta.main) {
+if (!isPart) {
   using store = Store.open("work-queue", { capacity: "64MiB", lifetime: "last-close" });
   using jobs = Channel.open<Work>(store, "jobs", { capacity: 8 });
   using results = Channel.open<Result>(store, "results");

@@ -1,5 +1,5 @@
 // Worker threads share a store with their own process and with other processes.
-// Run: bun examples/worker.ts
+// Run: node examples/worker.ts
 import { isMainThread, threadId, Worker, workerData } from "node:worker_threads";
 import { Store } from "plasmid-store";
 
@@ -24,7 +24,7 @@ if (isMainThread) {
     { name: "terms", pin: true },
   );
   for (let part = 0; part < parts; part++) {
-    if (store.shared) new Worker(import.meta.path, { workerData: [store.name, part] });
+    if (store.shared) new Worker(import.meta.filename, { workerData: [store.name, part] });
     else sumPart(store.name, part); // on macOS and Windows, Workers do not see the store
   }
   // Each Worker puts its sum under a name. A get of several names waits for all of them.

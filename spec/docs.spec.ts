@@ -7,7 +7,9 @@ import { root } from "../scripts/paths.ts";
 import { program } from "../src/cli/program.ts";
 import { temporaryFolder } from "./support/program.ts";
 import { lacksProgram, linkPackages, runExample, writeFile } from "./support/sandbox.ts";
-import { examplesOf, FRAMEWORKS_PAGE, isExempt, manualPages, snippetsOf } from "./support/snippets.ts";
+import { examplesOf, FRAMEWORKS_PAGE, isExempt, manualPages, type Snippet, snippetsOf } from "./support/snippets.ts";
+
+const usesBunApi = ({ text }: Snippet) => /\bBun\.\w|"bun:/.test(text);
 
 const pages = manualPages().filter(page => page !== FRAMEWORKS_PAGE);
 const examples = pages.flatMap(page => examplesOf(page));
@@ -18,6 +20,18 @@ for (const example of examples) test.skipIf(lacksProgram(example))(example.title
 test("no block is exempt from the tests", () => {
   expect(examples.length).toBeGreaterThan(20);
   expect(snippets.filter(isExempt).map(({ place }) => place)).toEqual([]);
+});
+
+test("every recipe that handles SIGTERM also handles SIGINT, and none relies on import.meta.main", () => {
+  const isWrong = (text: string) => text.includes('"SIGTERM"') !== text.includes('"SIGINT"') || /\.main\b/.test(text);
+  expect(snippets.filter(({ text }) => isWrong(text)).map(({ place }) => place)).toEqual([]);
+});
+
+test("only the recipes about Bun use its API", () => {
+  expect(snippets.filter(usesBunApi).map(({ place, file }) => `${place.split(":")[0]} ${file}`)).toEqual([
+    "docs/guides/testing.md cache.test.ts",
+    "docs/operate/deployment.md server.ts",
+  ]);
 });
 
 test("the manual has fewer than 23,000 words without the reference and internals, counted as by wc -w", () => {

@@ -19,6 +19,13 @@ test("the repository has at least five examples", () => {
   expect(examples.length).toBeGreaterThanOrEqual(5);
 });
 
+test("no example needs Bun, or import.meta.main, which Node.js 24.0 lacks", () => {
+  const files = [...new Bun.Glob("examples/support/*.ts").scanSync(root), ...examples];
+  const needsBun = (file: string) =>
+    /\bBun\.\w|"bun:|meta\.(main|dir|path)\b/.test(readFileSync(join(root, file), "utf8"));
+  expect(files.filter(needsBun)).toEqual([]);
+});
+
 /** Returns the comment lines below a title in the example; undefined if it has none. */
 function outputIn(example: string, title: string): string | undefined {
   const lines = new RegExp(`^// ${title}:\\n((?://   .*\\n)+)`, "m").exec(

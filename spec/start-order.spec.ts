@@ -13,10 +13,10 @@ import { examplesOf, type Section } from "./support/snippets.ts";
 const AWAIT_STORE = '$ until [ -e "$PLASMID_DIRECTORY/shop.plasmid" ]; do sleep 0.02; done';
 const CHECK_CAPACITY = '$ bun plasmid stat shop --json\n…"capacity":33554432…';
 
-/** Runs terminal commands among the files of the first section of a page that has `file`. */
-function run(page: string, file: string, commands: string[]): Promise<void> {
+/** Runs terminal commands among the files of the first or last section of a page that has `file`. */
+function run(page: string, file: string, commands: string[], isLast = false): Promise<void> {
   const sections = examplesOf(page).flatMap(example => example.sections);
-  const { files } = sections.find(({ files }) => files.has(file)) as Section;
+  const { files } = sections[isLast ? "findLast" : "find"](({ files }) => files.has(file)) as Section;
   const text = [...commands, CHECK_CAPACITY, "$ kill $(jobs -p); wait", "$ bun plasmid destroy shop"].join("\n");
   return runExample({
     title: page,
@@ -64,7 +64,7 @@ for (const [register, ...order] of [
         search,
         "$ bun plasmid destroy cache/searches",
       ];
-      await run("docs/start/tutorial.md", "tasks.ts", commands);
+      await run("docs/start/tutorial.md", "pool.ts", commands, true);
     },
     120_000,
   );

@@ -1,4 +1,9 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import type { Store } from "plasmid-store";
+
+/** Whether `startPart` has started this process. */
+export const isPart: boolean = process.env.EXAMPLE_PART !== undefined;
 
 /**
  * Runs an exported function of a module in a new process, passing the store's name followed by `args`. Resolves when
@@ -9,7 +14,7 @@ import type { Store } from "plasmid-store";
  */
 export async function startPart<A extends string[]>(
   store: Store,
-  { path }: ImportMeta,
+  { url }: ImportMeta,
   part: (store: string, ...args: A) => Promise<void>,
   ...args: A
 ): Promise<void> {
@@ -17,10 +22,11 @@ export async function startPart<A extends string[]>(
   const argumentList = [store.name, ...args].map(text => JSON.stringify(text)).join();
   // The IPC channel closes when this process exits, which makes the child exit too.
   const script = `process.on("disconnect", () => process.exit());
-    const module = await import(${JSON.stringify(path)});
-    await module.${part.name}(${argumentList});
+    const parts = await import(${JSON.stringify(url)});
+    await parts.${part.name}(${argumentList});
     process.exit();`;
-  const child = Bun.spawn([process.execPath, "-e", script], { stdio: ["ignore", "inherit", "inherit"], ipc() {} });
-  await child.exited;
+  const env = { ...process.env, EXAMPLE_PART: part.name };
+  const child = spawn(process.execPath, ["-e", script], { env, stdio: ["ignore", "inherit", "inherit", "ipc"] });
+  await once(child, "exit");
   if (child.exitCode) throw new Error(`${part.name} exited with code ${child.exitCode}`);
 }

@@ -94,7 +94,7 @@ test.each(RUNTIMES)("the processes of node:cluster share a cache on %s", async (
 
 test.each(RUNTIMES)("Vitest runs the recipe and the tests of the testing guide on %s", async (name, runtime) => {
   const guide = snippetsOf("docs/guides/testing.md").flatMap(({ file, text }) =>
-    file === undefined ? [] : [[file, text.replace('"bun:test"', '"vitest"').replaceAll(/\bjest\b/g, "vi")]],
+    file === undefined ? [] : [[file, text.replace(/"(bun|node):test"/, '"vitest"').replaceAll(/\bjest\b/g, "vi")]],
   );
   const directory = write("vitest", {
     ...Object.fromEntries(guide),

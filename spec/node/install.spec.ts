@@ -20,7 +20,8 @@ import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { installFromNpm } from "../../scripts/tools/npm.ts";
 import { copySources, pack } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
-import { snippetsOf } from "../support/snippets.ts";
+import { runExample } from "../support/sandbox.ts";
+import { examplesOf, snippetsOf, tour, withoutBun } from "../support/snippets.ts";
 
 const TIMEOUT_MS = 240_000;
 const READ = "100000 8.5\n";
@@ -81,6 +82,36 @@ describe("from a tarball that npm has installed", () => {
   test("no package has an install script", () => {
     expect(readFileSync(join(project, "package-lock.json"), "utf8")).not.toContain("hasInstallScript");
   });
+
+  test("without Bun, the README's example runs as written", () => runExample(tour(), { project, node }), TIMEOUT_MS);
+
+  test(
+    "the tutorial runs as written on Node.js, and needs Bun only after it says so",
+    async () => {
+      const page = "docs/start/tutorial.md";
+      const shop = join(folder.path, "shop");
+      cpSync(project, shop, { recursive: true, verbatimSymlinks: true });
+      const packages = (["hono", "@hono/node-server"] as const).map(
+        name => `${name}@${manifest.devDependencies[name]}`,
+      );
+      await succeed(shop, ...NPM_INSTALL, ...packages);
+      const [tutorial] = examplesOf(page);
+      const before = withoutBun(tutorial!);
+      const text = readFileSync(join(root, page), "utf8");
+      const [unmarked] = examplesOf(page, text.slice(0, text.indexOf("The remaining steps need the server")));
+      expect(before.sections.flatMap(({ steps }) => steps)).toEqual(unmarked!.sections.flatMap(({ steps }) => steps));
+      // docs.spec.ts sends SIGTERM.
+      await runExample(before, { project: shop, node, signal: "SIGINT" });
+
+      // As after `npm install bun`.
+      symlinkSync(bun, join(shop, "node_modules", ".bin", "bun"));
+      await runExample(
+        { title: page, sections: tutorial!.sections.slice(before.sections.length) },
+        { project: shop, node },
+      );
+    },
+    TIMEOUT_MS,
+  );
 
   const runtimes = { Bun: bun, "Node.js": node };
   for (const [writerName, writer] of Object.entries(runtimes)) {

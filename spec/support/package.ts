@@ -44,8 +44,12 @@ async function addNodeBundle(folder: string): Promise<void> {
 }
 
 /** Lets the programs in a directory import the package on Node.js and on Bun. Cheaper than `installPackage`. */
-export async function linkForNode(directory: string): Promise<void> {
-  const folder = join(directory, "node_modules", "plasmid-store");
+export function linkForNode(directory: string): Promise<void> {
+  return copyForNode(join(directory, "node_modules", "plasmid-store"));
+}
+
+/** Like `copyPackage`, with the bundle for Node.js and a link to the checkout's dependencies. */
+export async function copyForNode(folder: string): Promise<void> {
   copyPackage(folder);
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
   await addNodeBundle(folder);

@@ -64,7 +64,7 @@ const peers = ["@opentelemetry", "apache-arrow", "keyv", "unstorage"];
 
 /** Whether a program defines tests, which only `bun test` runs. It prints them as errors. */
 export function isSuite(text: string): boolean {
-  return /^import \{[^}]*\btest\b[^}]*\} from "bun:test"/m.test(text);
+  return /^import \{[^}]*\btest\b[^}]*\} from "(bun|node):test"/m.test(text);
 }
 
 /** Runs a program given as text, in a folder where `plasmid-store` is this checkout. */

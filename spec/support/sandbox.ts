@@ -1,4 +1,4 @@
-import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
 import { builtLibrary, root } from "../../scripts/paths.ts";
@@ -22,6 +22,10 @@ interface Options {
   /** A project that has the package installed. Default: a new directory, linked to this checkout. */
   project?: string;
   env?: Record<string, string | undefined>;
+  /** Runs the example with this Node.js, and without Bun on the PATH. Needs `project`. */
+  node?: string;
+  /** What `kill` sends. Default: SIGTERM. */
+  signal?: NodeJS.Signals;
 }
 
 function snippetsIn({ sections }: Example): Snippet[] {
@@ -43,10 +47,10 @@ export function lacksProgram(example: Example): boolean {
 }
 
 /** Installs this checkout and its development dependencies in a directory, as symbolic links. */
-export function linkPackages(project: string): void {
+export function linkPackages(project: string, copy: string = root): void {
   mkdirSync(join(project, "node_modules", ".bin"), { recursive: true });
-  symlinkSync(join(root, manifest.bin.plasmid), join(project, "node_modules", ".bin", "plasmid"));
-  symlinkSync(root, join(project, "node_modules", manifest.name));
+  symlinkSync(join(copy, manifest.bin.plasmid), join(project, "node_modules", ".bin", "plasmid"));
+  symlinkSync(copy, join(project, "node_modules", manifest.name));
   for (const name of new Set(Object.keys(manifest.devDependencies).map(name => name.split("/")[0]!))) {
     symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
   }
@@ -75,17 +79,20 @@ class Sandbox implements AsyncDisposable {
   readonly #env: Record<string, string | undefined>;
   readonly #ports = new Map<string, string>();
   readonly #background: Job[] = [];
+  readonly #isOnNode: boolean;
+  readonly #signal: NodeJS.Signals;
 
-  constructor({ project, env = process.env }: Options) {
+  constructor({ project, env = process.env, node, signal = "SIGTERM" }: Options) {
+    this.#isOnNode = node !== undefined;
+    this.#signal = signal;
     this.#project = project ?? join(this.#scratch, "project");
     const bin = join(this.#scratch, "bin");
-    const programs = {
-      bun: `exec "${process.execPath}" "$@"`,
-      python3: `exec "${python}" "$@"`,
-    };
+    const bun = process.execPath;
+    const programs = { python3: python, ...(node === undefined ? { bun, node: bun, npx: bun } : { node }) };
+    const path = (env.PATH ?? "").split(":").filter(entry => node === undefined || !existsSync(join(entry, "bun")));
     mkdirSync(bin);
-    for (const [name, line] of Object.entries(programs)) {
-      writeFileSync(join(bin, name), `#!/bin/sh\n${line}\n`, { mode: 0o755 });
+    for (const [name, program] of Object.entries(programs)) {
+      writeFileSync(join(bin, name), `#!/bin/sh\nexec "${program}" "$@"\n`, { mode: 0o755 });
     }
     if (project === undefined) {
       mkdirSync(this.#project);
@@ -97,7 +104,7 @@ class Sandbox implements AsyncDisposable {
       ...(project === undefined && { PLASMID_LIBRARY: builtLibrary("release") }),
       ...env,
       ...this.#stores.env,
-      PATH: `${bin}:${join(this.#project, "node_modules", ".bin")}:${env.PATH}`,
+      PATH: [bin, join(this.#project, "node_modules", ".bin"), ...path].join(":"),
       PORT: this.#port("3000"),
       NO_COLOR: "1",
       no_proxy: "*",
@@ -123,7 +130,8 @@ class Sandbox implements AsyncDisposable {
     const file = program.file ?? (language === "python" ? "example.py" : `example${isSuite(text) ? ".test" : ""}.ts`);
     this.save(file, program);
     const machine = machineOf(program);
-    const runner = language === "python" ? "python3" : isSuite(text) ? "bun test" : "bun";
+    const runner =
+      language === "python" ? "python3" : !isSuite(text) ? "node" : this.#isOnNode ? "node --test" : "bun test";
     const job = this.#start(place, `${runner} ./${file}`, machine && join(this.#stores.path, machine));
     await job.finish(outputOf(program).map(line => this.#localize(line)));
     if (job.stderr !== "" && !isSuite(text)) throw job.failure("wrote to stderr");
@@ -132,9 +140,9 @@ class Sandbox implements AsyncDisposable {
   async runSession(session: Snippet): Promise<void> {
     for (const { command, output } of commandsOf({ ...session, text: this.#localize(session.text) })) {
       if (/^kill %\d+$/.test(command)) {
-        await this.#background[Number(command.split("%")[1]) - 1]!.terminate();
+        await this.#background[Number(command.split("%")[1]) - 1]!.terminate(this.#signal);
       } else if (command === "kill $(jobs -p); wait") {
-        await Promise.all(this.#background.splice(0).map(job => job.terminate()));
+        await Promise.all(this.#background.splice(0).map(job => job.terminate(this.#signal)));
       } else if (command.endsWith(" &")) {
         const job = this.#start(session.place, command.slice(0, -2));
         this.#background.push(job);
@@ -212,10 +220,10 @@ class Job implements AsyncDisposable {
     this.#expectOutput(expected);
   }
 
-  async terminate(): Promise<void> {
-    this.#child.kill("SIGTERM");
+  async terminate(signal: NodeJS.Signals): Promise<void> {
+    this.#child.kill(signal);
     await this.#waitFor(this.#drained);
-    if (this.#child.exitCode !== 0 && this.#child.signalCode !== "SIGTERM") throw this.failure("did not stop cleanly");
+    if (this.#child.exitCode !== 0 && this.#child.signalCode !== signal) throw this.failure("did not stop cleanly");
   }
 
   #waitFor(work: Promise<unknown>): Promise<unknown> {
@@ -228,9 +236,13 @@ class Job implements AsyncDisposable {
   }
 
   #firstMissing(expected: readonly string[]): string | undefined {
-    let rest = this.#output;
+    // The runtimes print strings with different quotes.
+    const requote = (text: string) => text.replaceAll("'", '"');
+    let rest = requote(this.#output);
     return expected.find(line => {
-      const pieces = line.split("…").map(piece => piece.trim().split(/\s+/).map(RegExp.escape).join("\\s+"));
+      const pieces = requote(line)
+        .split("…")
+        .map(piece => piece.trim().split(/\s+/).map(RegExp.escape).join("\\s+"));
       // Without the lookarounds, "4" would match "42".
       const match = new RegExp(`(?<!\\w)${pieces.join(".*?")}(?!\\w)`).exec(rest);
       if (match !== null) rest = rest.slice(match.index + match[0].length);

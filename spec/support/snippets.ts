@@ -7,6 +7,7 @@
  *   another block imports or starts that file, it does not also run by itself.
  * - A `console` block is a terminal session: `$ command`, followed by expected output, in which `…` matches anything. A
  *   command that ends with `&` keeps running; `kill %1` stops the first of them, and `kill $(jobs -p); wait` all.
+ * - Commands are written for Node.js. On Bun, `bun` runs in place of `node` and `npx`, as the README tells its users.
  * - A program whose first line mentions the "first machine" or "second machine" runs on that node of a cluster.
  * - The files on `FRAMEWORKS_PAGE` need their frameworks, so spec/frameworks/ and spec/unstorage/nitro.spec.ts run them.
  * - `sh` blocks hold commands that a test cannot run. They are only parsed.
@@ -156,6 +157,17 @@ export function commandsOf({ place, text }: Snippet): { command: string; output:
 /** Returns the output that the comments of a program promise. */
 export function outputOf({ text }: Snippet): string[] {
   return [...text.matchAll(/(?:\/\/|#) => (.+)/g)].map(([, line]) => line!);
+}
+
+/** Whether a block uses Bun's API, its command or its preload, or needs the server. */
+export function needsBun({ text }: Snippet): boolean {
+  return /\bBun\.\w|"bun:|^\$ bun |plasmid serve|plasmid-store\/capture|\b(first|second) machine\b/m.test(text);
+}
+
+/** Returns the sections of an example before the first that needs Bun. */
+export function withoutBun({ title, sections }: Example): Example {
+  const end = sections.findIndex(({ steps }) => steps.some(needsBun));
+  return { title, sections: end < 0 ? sections : sections.slice(0, end) };
 }
 
 /** The README's example: a writer and a reader in two processes. */
