@@ -4,7 +4,7 @@ import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { callSite } from "../../src/engine/call-site.ts";
+import { callSite, NEXT_MODULE } from "../../src/engine/call-site.ts";
 import { isFromPackage } from "../../src/runtime/package-class.ts";
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), "plasmid-frames-")));
@@ -39,4 +39,19 @@ test("a constructor's frame is on the stack before its first statement runs", as
   const { Thing: local } = await import(writeModule("thing.mjs", source));
   expect([isFromPackage(installed), isFromPackage(local)]).toEqual([true, false]);
   expect([installed.built, local.built]).toEqual([0, 0]);
+});
+
+test("the frames of Next.js and Vite are recognized with the paths of Windows", () => {
+  const siteIn = (...frames: string[]) => {
+    const { prepareStackTrace } = Error;
+    Error.prepareStackTrace = () => ["Error", ...frames.map(frame => `    at ${frame}`)].join("\n");
+    try {
+      return callSite();
+    } finally {
+      Error.prepareStackTrace = prepareStackTrace;
+    }
+  };
+  expect(siteIn(String.raw`run (C:\shop\.next\server\page.js:1:2)`)?.module).toBe(NEXT_MODULE);
+  const ofVite = siteIn(String.raw`C:\shop\user.ts:3:4`, "runInlinedModule (file:///C:/vite.js:5:6)");
+  expect(ofVite).toMatchObject({ module: "/C:/shop/user.ts", position: "3:4" });
 });

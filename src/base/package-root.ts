@@ -1,4 +1,4 @@
-import { dirname } from "node:path";
+import { dirname, join, sep } from "node:path";
 
 /**
  * The directory of this package, unless it is part of an application's bundle. The tarball's pre-bundled code is at the
@@ -10,7 +10,7 @@ export const PACKAGE_ROOT: string = dirname(dirname(import.meta.dir));
  * This package's source directory if it is installed in node_modules; stack frames from there are hidden. Undefined in
  * a checkout or bundle.
  */
-const INSTALLED = PACKAGE_ROOT.includes("/node_modules/") ? `${PACKAGE_ROOT}/src/` : undefined;
+const INSTALLED = PACKAGE_ROOT.includes(`${sep}node_modules${sep}`) ? join(PACKAGE_ROOT, "src/") : undefined;
 
 /**
  * Removes this package's frames from an error's stack. Bun prints the source around the top frame, which is then the

@@ -28,6 +28,9 @@ const OF_VITE = /runInlinedModule\b/;
 /** A frame of an application's file: Node.js names its own `node:…`, and ES modules that it loaded by URL. */
 const FILE_FRAME = /(?:at |\()(\/[^()]*?):(\d+:\d+)\)?$/;
 
+/** It is rewritten to the form that the other patterns expect. A frame's path is only ever compared. */
+const WINDOWS_PATH = /(?<=at |\()[a-z]:[\\/].*/gi;
+
 /** Finds the innermost frame of a module's top-level code, also if a framework evaluates the module. */
 function moduleFrame(lines: readonly string[]): Frame | undefined {
   const at = lines.findIndex(line => OF_NEXT.test(line) || OF_VITE.test(line));
@@ -47,7 +50,9 @@ function moduleFrame(lines: readonly string[]): Frame | undefined {
 export function callSite(caller: (...args: never[]) => unknown = callSite): CallSite | null {
   const trace: { stack?: string } = {};
   captureStackTrace(trace, caller);
-  const frame = moduleFrame((trace.stack ?? "").split("\n"));
+  const frame = moduleFrame(
+    (trace.stack ?? "").replace(WINDOWS_PATH, path => `/${path.replaceAll("\\", "/")}`).split("\n"),
+  );
   if (frame === undefined) return null;
   if (!isTurnScheduled) {
     isTurnScheduled = true;

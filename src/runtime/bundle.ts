@@ -47,7 +47,9 @@ export function bundledMemoryCore(): string | undefined {
 }
 
 /** Whether `import.meta` refers to a file of this package: its source, or the tarball's pre-bundled code. */
-export const hasOwnMeta: boolean = /\/src\/(runtime\/bundle\.ts|prebundled\/[^/]+)$/.test(import.meta.path);
+export const hasOwnMeta: boolean = /\/src\/(runtime\/bundle\.ts|prebundled\/[^/]+)$/.test(
+  import.meta.path.replaceAll("\\", "/"),
+);
 
 /** Whether this module is running from an application's bundle. */
 export const isBundled: boolean = !hasOwnMeta || !resolvesToItself();
