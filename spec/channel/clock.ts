@@ -1,4 +1,5 @@
 import { CHANNEL_LEAD_AT } from "../../src/native/layout.ts";
+import { arrayOver } from "../../src/native/views.ts";
 import type { Store } from "../../src/store/store.ts";
 import { StructureKind } from "../../src/store/structure-name.ts";
 
@@ -7,7 +8,7 @@ export const HOUR = 3_600_000;
 /** Moves a channel's clock for all processes, without running any of their timers. */
 export function advanceClock(store: Store, channel: string, ms: number): void {
   const { structures } = store.internals;
-  const { buffer } = structures.open(StructureKind.channel, channel, { bytes: 0, isPersistent: false })!;
-  Atomics.add(new Uint32Array(buffer), CHANNEL_LEAD_AT / 4, ms);
-  structures.segment.detachAndRelease(buffer);
+  const structure = structures.open(StructureKind.channel, channel, { bytes: 0, isPersistent: false })!;
+  Atomics.add(arrayOver(Uint32Array, structure.buffer), CHANNEL_LEAD_AT / 4, ms);
+  structures.close(structure);
 }

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { Channel, type Job } from "../../src/channel/index.ts";
 import { InvalidArgumentError, TimedOutError } from "../../src/index.ts";
 import { CHANNEL_LEAD_AT } from "../../src/native/layout.ts";
+import { arrayOver } from "../../src/native/views.ts";
 import { StructureKind } from "../../src/store/structure-name.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
@@ -91,7 +92,7 @@ describe("delays", () => {
       bytes: 0,
       isPersistent: false,
     })!;
-    new Uint32Array(buffer)[CHANNEL_LEAD_AT / 4] = 0;
+    arrayOver(Uint32Array, buffer)[CHANNEL_LEAD_AT / 4] = 0;
     using again = Channel.open<number>(store, "jobs");
     expect(again.delayed).toBe(1);
     advanceClock(store, "jobs", 2 * HOUR);

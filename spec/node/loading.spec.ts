@@ -39,9 +39,8 @@ const PERMISSION = ["--permission", ...[project.path, root].map(path => `--allow
 
 test.each([
   ["in Electron", 'process.versions.electron = "40.0.0";', [], {}, /Electron.* separate Node\.js/],
-  ["on macOS", pretend("platform", "darwin"), [], {}, /need Linux .* darwin on \w+\. .* container/],
-  ["on another processor", pretend("arch", "riscv64"), [], {}, /need Linux .* linux on riscv64/],
-  ["with PLASMID_BACKEND=memory", "", [], { PLASMID_BACKEND: "memory" }, /no in-process stores.*PLASMID_DIRECTORY/],
+  ["on macOS, without the WebAssembly core", pretend("platform", "darwin"), [], {}, /in-process stores is missing/],
+  ["on another processor, likewise", pretend("arch", "riscv64"), [], {}, /in-process stores is missing/],
   ["with --no-addons", "", ["--no-addons"], {}, /Remove --no-addons/],
   ["with --permission", "", PERMISSION, {}, /add --allow-addons/],
 ])(

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { type Store, VersionError } from "../../src/index.ts";
+import { arrayOver } from "../../src/native/views.ts";
 import { StructureKind } from "../../src/store/structure-name.ts";
 import { Counter, Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
@@ -11,7 +12,8 @@ import { cleanUpAfterEach, directory, freshName, freshStore } from "./fresh.ts";
 cleanUpAfterEach();
 
 function plantVersion2(store: Store, kind: StructureKind, name: string, offset: number, settings?: string): Uint8Array {
-  const bytes = new Uint8Array(
+  const bytes = arrayOver(
+    Uint8Array,
     store.internals.structures.open(kind, name, { bytes: 64, isPersistent: true, settings })!.buffer,
   );
   bytes[offset] = 1;

@@ -86,7 +86,7 @@ export function startStopwatch(): () => number {
 export class SharedClock {
   readonly #id: string;
   readonly #realTime: () => number;
-  readonly #lead: Float64Array | Uint32Array;
+  #lead: Float64Array | Uint32Array;
 
   /** `id` names the cache or limiter. `realTime` is machine-wide. `lead[0]` is the shared offset from it, in ms. */
   constructor(id: string, realTime: () => number, lead: Float64Array | Uint32Array) {
@@ -96,6 +96,11 @@ export class SharedClock {
     // Start from the current time, ignoring how far the test advanced its fake timers before this clock existed.
     const fake = fakePeriod();
     if (fake !== undefined) fake.origins.getOrInsert(id, this.#origin() - fake.elapsed);
+  }
+
+  /** Stops using the shared offset, whose memory is about to be released. */
+  close(): void {
+    this.#lead = this.#lead.slice();
   }
 
   read(): number {

@@ -1,3 +1,4 @@
+import { arrayOver } from "../native/views.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
 import type { Entry } from "./entry.ts";
 import type { Invalidations } from "./invalidations.ts";
@@ -27,7 +28,7 @@ export class Expirations {
 
   constructor(invalidations: Invalidations, { buffer }: SharedStructure) {
     this.#invalidations = invalidations;
-    this.#words = new BigInt64Array(buffer);
+    this.#words = arrayOver(BigInt64Array, buffer);
   }
 
   /** Expires, as of `time`, all entries that depend on this tag slot and whose computation has already started. */

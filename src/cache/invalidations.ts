@@ -1,3 +1,4 @@
+import { arrayOver } from "../native/views.ts";
 import { xxHash32, xxHash64 } from "../runtime/hash.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
 import { namesAlong } from "./names.ts";
@@ -49,17 +50,22 @@ function bytesFor(slots: number): number {
 export class Invalidations {
   /** The number by which native calls identify the shared memory that holds the table. */
   readonly token: number;
-  readonly #words: BigInt64Array;
+  #words: BigInt64Array;
   /** The number of slots for tags. */
   readonly tagSlots: number;
   /** The same words as pairs of 32-bit halves. */
-  readonly #halves: Int32Array;
+  #halves: Int32Array;
 
   constructor({ buffer, token }: SharedStructure) {
     this.token = token;
-    this.#words = new BigInt64Array(buffer);
+    this.#words = arrayOver(BigInt64Array, buffer);
     this.tagSlots = (this.#words.length - FIRST_SLOT) / WORDS_PER_TAG_SLOT;
-    this.#halves = new Int32Array(buffer);
+    this.#halves = arrayOver(Int32Array, buffer);
+  }
+
+  close(): void {
+    this.#words = new BigInt64Array(0);
+    this.#halves = new Int32Array(0);
   }
 
   /** The current sequence number. An entry records it when its computation starts. */

@@ -3,6 +3,7 @@
  * their times are readings of its clock, so a load recreates the tables and lets the clock continue.
  */
 
+import { arrayOver } from "../native/views.ts";
 import { unixMs } from "../runtime/process.ts";
 import { structuresOf, valuesOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
@@ -30,15 +31,15 @@ export function saveCacheState(store: Store): SavedState | undefined {
   const table = openTable(store, INVALIDATIONS_NAME, 0);
   if (table === undefined) return undefined;
   const expirations = openTable(store, EXPIRATIONS_NAME, 0);
-  const lead = clockLeadOf(store);
+  const { lead, stats } = clockLeadOf(store);
   const state = {
-    ...(expirations && { expirations: new Uint8Array(expirations.buffer).slice() }),
-    invalidations: new Uint8Array(table.buffer).slice(),
+    ...(expirations && { expirations: arrayOver(Uint8Array, expirations.buffer).slice() }),
+    invalidations: arrayOver(Uint8Array, table.buffer).slice(),
     sequence: new Invalidations(table).sequence,
     clock: valuesOf(store).cachedObjects().clock() + lead[0]!,
     unixMs: unixMs(),
   };
-  for (const open of [table, expirations, { buffer: lead.buffer as ArrayBuffer }]) structuresOf(store).close(open);
+  for (const open of [table, expirations, stats]) structuresOf(store).close(open);
   return state;
 }
 
@@ -50,7 +51,7 @@ export function saveCacheState(store: Store): SavedState | undefined {
 export function loadCacheState(store: Store, saved: unknown): string | undefined {
   const state = saved === undefined ? undefined : checkState(saved);
   const obstacle = state === undefined ? "the file has no record of deletions" : obstacleTo(state, store);
-  const lead = clockLeadOf(store);
+  const { lead } = clockLeadOf(store);
   if (state !== undefined && obstacle === undefined) {
     const { clock, invalidations, expirations } = state;
     lead[0] = clock + Math.max(0, unixMs() - state.unixMs) - valuesOf(store).cachedObjects().clock();
@@ -83,16 +84,16 @@ export function checkState(saved: unknown): SavedState {
   throw new SaveFileError("the state of the cache in the last record is damaged");
 }
 
-function clockLeadOf(store: Store): Float64Array {
+function clockLeadOf(store: Store): { lead: Float64Array; stats: SharedStructure } {
   const structures = structuresOf(store);
-  const table = structures.open(StructureKind.cache, STATS_NAME, { bytes: STATS_BYTES, isPersistent: true })!;
-  const counters = new StatsRecorder(structures, table);
+  const stats = structures.open(StructureKind.cache, STATS_NAME, { bytes: STATS_BYTES, isPersistent: true })!;
+  const counters = new StatsRecorder(structures, stats);
   counters.close();
-  return counters.clockLead;
+  return { lead: counters.clockLead, stats };
 }
 
 function restoreTable(store: Store, name: string, contents: Uint8Array): void {
-  new Uint8Array(openTable(store, name, contents.length)!.buffer).set(contents);
+  arrayOver(Uint8Array, openTable(store, name, contents.length)!.buffer).set(contents);
 }
 
 /** With 0 `bytes`, returns undefined instead of creating the table. */

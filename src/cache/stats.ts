@@ -1,4 +1,5 @@
 import { type ProcessId, processKey } from "../base/process-id.ts";
+import { arrayOver } from "../native/views.ts";
 import { structuresOf } from "../store/access.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -65,8 +66,8 @@ class StatsTable {
   protected readonly structures: SharedStructures;
 
   constructor(structures: SharedStructures, { buffer }: SharedStructure) {
-    this.words = new Float64Array(buffer);
-    this.sums = new BigInt64Array(buffer);
+    this.words = arrayOver(Float64Array, buffer);
+    this.sums = arrayOver(BigInt64Array, buffer);
     this.structures = structures;
   }
 
@@ -113,7 +114,7 @@ class StatsTable {
 
 /** Counts the calls of this thread, in a row that other processes can read. */
 export class StatsRecorder extends StatsTable {
-  readonly #own: Float64Array;
+  #own: Float64Array;
   readonly #row: number;
 
   constructor(structures: SharedStructures, structure: SharedStructure) {
@@ -134,6 +135,7 @@ export class StatsRecorder extends StatsTable {
   /** Adds this thread's counters to the totals, and frees its row. */
   close(): void {
     this.#addToSums(this.#own);
+    this.#own = new Float64Array(WORDS);
     if (this.#row !== 0) Atomics.store(this.sums, this.#row * WORDS + OWNER, 0n);
   }
 

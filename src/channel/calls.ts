@@ -14,6 +14,7 @@ import {
 } from "../native/layout.ts";
 import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
+import { arrayOver } from "../native/views.ts";
 import { idText, type ObjectRef, refAt } from "../object/ref.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
@@ -71,10 +72,10 @@ export class ChannelCalls implements Disposable {
 
   #use(structure: SharedStructure): void {
     this.token = structure.token;
-    this.words = new Int32Array(structure.buffer);
+    this.words = arrayOver(Int32Array, structure.buffer);
     this.#structure = structure;
     this.#options = optionsOf(this.words);
-    const lead = new Uint32Array(structure.buffer, CHANNEL_LEAD_AT, 1);
+    const lead = arrayOver(Uint32Array, structure.buffer, CHANNEL_LEAD_AT, 1);
     this.#clock = new SharedClock(idText(structure.ref), () => this.#core.plasmid_clock_ms(), lead);
   }
 
@@ -159,7 +160,10 @@ export class ChannelCalls implements Disposable {
 
   /** Releases this handle. The channel stays in the store. */
   [Symbol.dispose](): void {
-    if (this.words.length > 0) this.#options = optionsOf(this.words);
+    if (this.words.length === 0) return;
+    this.#options = optionsOf(this.words);
+    this.words = new Int32Array(0);
+    this.#clock.close();
     this.structures.close(this.#structure);
   }
 

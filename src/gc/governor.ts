@@ -47,8 +47,9 @@ export class Governor {
     this.#segment = segment;
     this.mode = mode;
     this.close = register(segment, mode);
-    // With "never", the engine must release the views that the application drops.
-    if (!IS_DELAYED_BY_VIEWS && mode !== "never") this.#newViews = new NewViews(segment);
+    // With "never", the engine must release the views that the application drops. In-process, they are copies.
+    if (!IS_DELAYED_BY_VIEWS && mode !== "never" && segment.core.host === undefined)
+      this.#newViews = new NewViews(segment);
   }
 
   /** When the last collection for this store ended. */
@@ -160,7 +161,9 @@ export class Governor {
     if (this.#decide(generation, cause, facts, time) > time) return false;
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
     if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
-    this.#last[generation] = collect(generation, cause);
+    // "never" allows only a young collection, for ended views. In-process, only a full one can release those.
+    const needsFull = this.mode === "never" && this.#segment.core.host !== undefined;
+    this.#last[generation] = collect(needsFull ? "full" : generation, cause);
     this.#newViews?.reset();
     return true;
   }

@@ -2,12 +2,10 @@ import { readFileSync } from "node:fs";
 import { warnOnce } from "../base/arguments.ts";
 import { PlatformError } from "../base/errors.ts";
 import { openCore, type Pointer } from "../runtime/ffi.ts";
-import { memoryCoreObstacle } from "../runtime/process.ts";
 import { isInProcess, memoryCorePath } from "./backend.ts";
 import { libraryPaths } from "./library.ts";
 import type { MemoryHost } from "./memory/core.ts";
 import { coreInMemory } from "./memory-file.ts";
-import { checkRuntime } from "./platform.ts";
 
 // Ids and tokens are passed as i32, which has the same bits as u32 and the cheapest conversion. Addresses are returned
 // as numbers ("ptr"), or null for 0.
@@ -218,12 +216,11 @@ export type Symbols = ReturnType<typeof open>;
 
 let loaded: Symbols | undefined;
 
-/** Global key of the in-process core, so that its stores survive a module reload (`bun --hot`). */
-const IN_PROCESS = Symbol.for("plasmid.in-process");
+/** Global key of the in-process core, so that its stores survive a module reload (`bun --hot`). 0.4 has another. */
+const IN_PROCESS = Symbol.for("plasmid.in-process.2");
 const shared = globalThis as { [IN_PROCESS]?: Symbols };
 
 function openInProcess(): Symbols {
-  checkRuntime(memoryCoreObstacle());
   if (shared[IN_PROCESS] === undefined) {
     // Loaded lazily, because only the in-process backend needs it.
     const { openMemoryCore } = require("./memory/core.ts") as typeof import("./memory/core.ts");

@@ -1,12 +1,14 @@
 // The lifetime of the buffers over leased memory. On Node.js, I/O may use the address of any buffer that it was given,
 // even after a transfer. So there, a buffer that the application has seen is released only when its object is collected.
 
-import { GUARDS_IO, type Pointer, ptr, subBuffer, toArrayBuffer } from "../runtime/ffi.ts";
+import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../runtime/ffi.ts";
 import type { Symbols } from "./symbols.ts";
 
 interface Links {
   /** Undefined if the buffer owns ordinary memory. */
   readonly core: Symbols | undefined;
+  /** The address of the leased bytes. */
+  readonly at: number;
   /** The argument of `plasmid_release`. */
   readonly context: number;
   /** A second buffer, which keeps the bytes valid for as long as this object lives, even if it is detached. */
@@ -31,8 +33,8 @@ class Linked extends (identity as unknown as new (object: object) => object) {
     this.#links = links;
   }
 
-  static add(buffer: ArrayBuffer, core?: Symbols, context = 0): Links {
-    return new Linked(buffer, { core, context, owner: undefined, alias: undefined, retained: undefined }).#links;
+  static add(buffer: ArrayBuffer, core?: Symbols, at = 0, context = 0): Links {
+    return new Linked(buffer, { core, at, context, owner: undefined, alias: undefined, retained: undefined }).#links;
   }
 
   static of(buffer: ArrayBufferLike): Links | undefined {
@@ -54,23 +56,44 @@ function share(buffer: ArrayBufferLike, offset: number, bytes: number): ArrayBuf
   if (part !== undefined) return part;
   const links = Linked.of(buffer);
   if (links?.core === undefined) return undefined;
-  const at = ptr(buffer as ArrayBuffer) + offset;
   links.core.plasmid_share(links.context);
-  return wrap(links.core, at, bytes, links.context, false);
+  return wrap(links.core, links.at + offset, bytes, links.context, false);
 }
 
-function adopt(buffer: ArrayBuffer, core: Symbols | undefined, context: number | undefined): ArrayBuffer {
-  Linked.add(buffer, core, context);
+function adopt(buffer: ArrayBuffer, core: Symbols | undefined, at: number, context?: number): ArrayBuffer {
+  Linked.add(buffer, core, at, context);
   if (!GUARDS_IO) retainBytes(buffer);
   return buffer;
 }
 
 /** Returns a buffer over `bytes` (not 0) at an address. Garbage-collecting it releases the lease `context`. */
 export function createView(core: Symbols, at: number, bytes: number, context: number, isCounted: boolean): ArrayBuffer {
-  return adopt(wrap(core, at, bytes, context, isCounted), core, context);
+  return adopt(wrap(core, at, bytes, context, isCounted), core, at, context);
 }
 
-/** Whether a buffer holds a lease, and is not a copy. */
+/** Returns the store's bytes that a leased buffer is a copy of. Only in-process stores on Node.js create such copies. */
+export function originOf(buffer: ArrayBuffer): Uint8Array | undefined {
+  const links = WRAPS_WASM_MEMORY ? undefined : Linked.of(buffer);
+  return links?.core?.host?.bytesAt(links.at, buffer.byteLength);
+}
+
+/** A leased buffer whose bytes change in place. It may be a copy, so this type allows access only through `arrayOver`. */
+export type LiveBytes = Pick<ArrayBuffer, "byteLength">;
+
+/** Returns an array over the store's own bytes. It must not be used after their release, which may not detach it. */
+export function arrayOver<A extends ArrayBufferView>(
+  type: { readonly BYTES_PER_ELEMENT: number; new (buffer: ArrayBuffer, offset: number, length: number): A },
+  bytes: LiveBytes,
+  offset = 0,
+  length: number = Math.floor((bytes.byteLength - offset) / type.BYTES_PER_ELEMENT),
+): A {
+  const origin = originOf(bytes as ArrayBuffer);
+  if (origin === undefined) return new type(bytes as ArrayBuffer, offset, length);
+  const array = new type(origin.buffer as ArrayBuffer, origin.byteOffset + offset, length);
+  return Object.defineProperty(array, "lease", { value: bytes });
+}
+
+/** Whether a buffer holds a lease. */
 export function isLeased(buffer: ArrayBufferLike): boolean {
   return Linked.of(buffer)?.core !== undefined;
 }
@@ -95,7 +118,7 @@ export function aliasOf(
 ): ArrayBuffer | undefined {
   const links = Linked.of(buffer);
   const alias = bytes === 0 ? undefined : share(buffer, offset, bytes);
-  return alias && adopt(alias, links?.core, links?.context);
+  return alias && adopt(alias, links?.core, (links?.at ?? 0) + offset, links?.context);
 }
 
 /**
@@ -155,7 +178,8 @@ export function revoke(buffer: ArrayBuffer): boolean {
  * @returns false if Bun has I/O in flight on it
  */
 export function release(core: Symbols, buffer: ArrayBuffer): boolean {
-  if (!GUARDS_IO) Linked.of(buffer)?.owner?.transfer(0);
+  const owner = GUARDS_IO ? undefined : Linked.of(buffer)?.owner;
+  if (owner !== undefined) detach(core, owner);
   return detach(core, buffer);
 }
 

@@ -4,7 +4,8 @@ import { wholeViewMessage } from "../codec/types/views.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
 import type { RefId } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
-import { type Pointer, placeholderBuffer, ptr } from "../runtime/ffi.ts";
+import { type Pointer, placeholderBuffer } from "../runtime/ffi.ts";
+import { argumentOf, setPointer } from "./item.ts";
 import { refAt } from "./ref.ts";
 
 interface Shape {
@@ -24,7 +25,7 @@ const INBAND_BYTES = 64;
  */
 export class DraftItem {
   /** The item's address, to pass to the core. */
-  readonly at: Pointer;
+  readonly at: Pointer | Uint32Array;
   readonly #words: Uint32Array;
   readonly #ownInband: Uint8Array;
   /** The encoded description of the last draft's array. Kept alive here, because the core has only its address. */
@@ -39,8 +40,8 @@ export class DraftItem {
     this.#words = new Uint32Array(memory);
     this.#ownInband = new Uint8Array(memory, INBAND_AT);
     this.#inband = this.#ownInband;
-    this.at = ptr(this.#words);
-    setU64(this.#words, Item.buffers, this.at + SPAN_AT);
+    this.at = argumentOf(this.#words);
+    setPointer(this.#words, Item.buffers, new Uint8Array(memory, SPAN_AT, Span.size));
     setU64(this.#words, Item.name, segment.exchangeAt + Exchange.name);
     this.#words[Item.bufferCount >> 2] = 1;
   }
@@ -76,7 +77,7 @@ export class DraftItem {
         : wholeViewMessage(this.#encoder, kind, bytes / shape.BYTES_PER_ELEMENT);
     this.#inband = inband.length > INBAND_BYTES ? new Uint8Array(inband.length) : this.#ownInband;
     this.#inband.set(inband);
-    setU64(this.#words, Item.inband, ptr(this.#inband));
+    setPointer(this.#words, Item.inband, this.#inband);
     this.#words[Item.inbandBytes >> 2] = inband.byteLength;
     setU64(this.#words, SPAN_AT + Span.bytes, bytes);
     this.#shape = shape;

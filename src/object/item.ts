@@ -2,6 +2,7 @@ import { EncodeError } from "../codec/wire/errors.ts";
 import { ItemFlag, SLOT_MAY_BE_DEAD } from "../native/code.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
 import { packRefs, REF_WORDS } from "../native/ref-id.ts";
+import { symbols } from "../native/symbols.ts";
 import { type Pointer, ptr } from "../runtime/ffi.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -34,6 +35,18 @@ export function payloadBytes(object: EncodedValue): number {
   return bytes;
 }
 
+/** Points the field at byte `field` of `words` to `array`, which the caller must keep alive. */
+export function setPointer(words: Uint32Array, field: number, array: Uint8Array | Uint32Array | Int32Array): void {
+  const { host } = symbols();
+  if (host !== undefined) host.setPointer(words, field, array);
+  else setU64(words, field, array.byteLength === 0 ? 0 : ptr(array));
+}
+
+/** Returns the cheapest argument with which to pass `words` to the core repeatedly. */
+export function argumentOf(words: Uint32Array): Pointer | Uint32Array {
+  return symbols().host === undefined ? ptr(words) : words;
+}
+
 /** The `plasmid_item[]` for one call to the core. Keeps the memory that the items point to alive. */
 export class Items {
   /** The array that is passed to the core. */
@@ -50,19 +63,19 @@ export class Items {
 
   #write(at: number, object: EncodedObject): void {
     const { words } = this;
-    setU64(words, at + Item.inband, this.#address(object.inband));
+    this.#point(words, at + Item.inband, object.inband);
     words[(at + Item.inbandBytes) >> 2] = object.inband.byteLength;
     if (object.buffers.length > 0) {
       const spans = this.#spans(object);
-      setU64(words, at + Item.buffers, this.#address(spans));
+      this.#point(words, at + Item.buffers, spans);
       words[(at + Item.bufferCount) >> 2] = spans.length / (Span.size / 4);
     }
     if (object.references.length > 0) {
-      setU64(words, at + Item.references, this.#address(packContained(object.references)));
+      this.#point(words, at + Item.references, packContained(object.references));
       words[(at + Item.referenceCount) >> 2] = object.references.length;
     }
     if (object.name !== undefined) {
-      setU64(words, at + Item.name, this.#address(object.name));
+      this.#point(words, at + Item.name, object.name);
       words[(at + Item.nameBytes) >> 2] = object.name.byteLength;
     }
     words[(at + Item.flags) >> 2] = object.flags;
@@ -72,7 +85,7 @@ export class Items {
   reserve(lengths: readonly number[]): void {
     const spans = new Uint32Array((lengths.length * Span.size) / 4);
     for (const [i, bytes] of lengths.entries()) setU64(spans, i * Span.size + Span.bytes, bytes);
-    setU64(this.words, Item.buffers, this.#address(spans));
+    this.#point(this.words, Item.buffers, spans);
     this.words[Item.bufferCount >> 2] = lengths.length;
   }
 
@@ -94,18 +107,16 @@ export class Items {
       // The encoded value still records the length of a buffer that is now detached, so no reader could decode it.
       if (buffer.byteLength === 0 && (buffer.buffer as ArrayBuffer).detached)
         throw new EncodeError("a getter detached a buffer that was already encoded; put a copy of it", "$");
-      setU64(spans, at + Span.address, this.#address(buffer));
+      this.#point(spans, at + Span.address, buffer);
       setU64(spans, at + Span.bytes, buffer.byteLength);
       at += Span.size;
     }
     return spans;
   }
 
-  // Returns an array's address (0 if it is empty), and keeps the array alive.
-  #address(array: Uint8Array | Uint32Array | Int32Array): number {
-    if (array.byteLength === 0) return 0;
+  #point(words: Uint32Array, field: number, array: Uint8Array | Uint32Array | Int32Array): void {
     this.#alive.push(array);
-    return ptr(array);
+    setPointer(words, field, array);
   }
 
   /** The token of item `i`, as written by the core. */
@@ -136,7 +147,7 @@ function packContained(refs: readonly ObjectRef[]): Int32Array {
 /** A reusable `plasmid_item` for an object without buffers or refs. The value and name are in the exchange area. */
 export class SmallItem {
   /** The item's address, to pass to the core. */
-  readonly at: Pointer;
+  readonly at: Pointer | Uint32Array;
   /** The item as signed words. */
   readonly words = new Int32Array(Item.size / 4);
   /** The index in `words` at which the core writes the new object's ref: its slot, then four id words. */
@@ -146,7 +157,7 @@ export class SmallItem {
     const words = new Uint32Array(this.words.buffer);
     setU64(words, Item.inband, exchangeAt + Exchange.data);
     setU64(words, Item.name, exchangeAt + Exchange.name);
-    this.at = ptr(this.words);
+    this.at = argumentOf(words);
   }
 
   set(bytes: number, nameBytes: number, flags: number): void {

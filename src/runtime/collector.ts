@@ -1,5 +1,5 @@
 /** The garbage collector. Only src/gc may force a collection. */
-import { edenGC } from "bun:jsc";
+import { edenGC, releaseWeakRefs } from "bun:jsc";
 import { installCompiledCode } from "./jit-roots.ts";
 
 export { heapSize } from "bun:jsc";
@@ -17,6 +17,11 @@ export function collectYoung(): void {
 export function collectAll(): void {
   installCompiledCode();
   Bun.gc(true);
+}
+
+/** Lets the engine collect the targets of WeakRefs that were used since the event loop last turned. */
+export function releaseKeptObjects(): void {
+  releaseWeakRefs();
 }
 
 export interface Weak<T extends object> {

@@ -27,22 +27,6 @@ function areAddonsDisabled(): boolean {
   return false;
 }
 
-/** Views of an in-process store are separate buffers over the memory of WebAssembly, which JavaScript cannot create. */
-export function memoryCoreObstacle(): Obstacle | undefined {
-  const { platform, arch, versions } = process;
-  if (versions.electron !== undefined) return nativeCoreObstacle();
-  if (platform === "linux" && (arch === "x64" || arch === "arm64")) {
-    return {
-      what: "PLASMID_BACKEND is memory, but Node.js has no in-process stores",
-      advice: "Unset it. To keep the stores of tests apart, set PLASMID_DIRECTORY to a new directory in /dev/shm.",
-    };
-  }
-  return {
-    what: `on Node.js, stores need Linux on x64 or arm64, but this is ${platform} on ${arch}`,
-    advice: "Run it in a Linux container or in WSL. Or run it with Bun, which has in-process stores there.",
-  };
-}
-
 /** Loads the streams of Node.js, which most programs can do without. */
 export function isMainThread(): boolean {
   return process.getBuiltinModule("node:worker_threads").isMainThread;
@@ -81,7 +65,7 @@ export async function importFile(path: string): Promise<unknown> {
   const isHooked = Object.hasOwn(load.extensions, /\.(c?ts|[jt]sx)$/.exec(path)?.[0] ?? "");
   // Outside of a package, this may return the path that it was given.
   const manifest = isHooked ? findPackageJSON(url) : undefined;
-  const isModule = manifest?.endsWith("/package.json") && load(manifest).type === "module";
+  const isModule = manifest?.endsWith("package.json") && load(manifest).type === "module";
   return isHooked && !isModule ? load(path) : await import(url.href);
 }
 

@@ -18,11 +18,6 @@ export function nativeCoreObstacle(version: string = Bun.version): Obstacle | un
   };
 }
 
-/** Returns what prevents this runtime from having in-process stores, if anything. */
-export function memoryCoreObstacle(): Obstacle | undefined {
-  return undefined;
-}
-
 export function isMainThread(): boolean {
   return Bun.isMainThread;
 }

@@ -1,5 +1,6 @@
 import { inspect as inspectInNode, isDeepStrictEqual } from "node:util";
 import { addon } from "./addon.node.ts";
+import { privateQueue } from "./microtasks.node.ts";
 import type * as portable from "./values.ts";
 
 export function inspect(value: unknown, { depth = 8, compact = false } = {}): string {
@@ -22,7 +23,15 @@ export function isFulfilled(promise: Promise<unknown>): boolean {
 }
 
 export function peek<T>(value: T | PromiseLike<T>): T {
-  return (addon.peek === undefined ? value : addon.peek(value)) as T;
+  if (addon.core !== undefined || !(value instanceof Promise)) return (addon.peek ? addon.peek(value) : value) as T;
+  const { handler, run } = privateQueue();
+  let result: unknown = value;
+  value.then(
+    handler(fulfilled => (result = fulfilled)),
+    handler(() => {}),
+  );
+  run();
+  return result as T;
 }
 
 const WIDE = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\p{Emoji_Presentation}]/gu;

@@ -2,6 +2,7 @@
 
 import { basename } from "node:path";
 import { REF_WORDS, writeRef } from "../native/ref-id.ts";
+import { arrayOver, type LiveBytes } from "../native/views.ts";
 import { type ObjectRef, refAt } from "../object/ref.ts";
 import { xxHash64 } from "../runtime/hash.ts";
 import { inspectorOf, refsOf, structuresOf } from "../store/access.ts";
@@ -47,7 +48,7 @@ export class Mark implements Disposable {
     const layout = { bytes: BYTES, isPersistent: true, isPassive: true };
     this.#store = store;
     this.#structure = structuresOf(store).open(StructureKind.snapshot, name, layout)!;
-    this.#words = new Uint32Array(this.#structure.buffer);
+    this.#words = arrayOver(Uint32Array, this.#structure.buffer);
   }
 
   /** The mark of a canonical path, whatever its file contains now or later. @throws StoreFullError */
@@ -97,12 +98,12 @@ export class Mark implements Disposable {
 
   /** Without a file, forgets the one that was loaded. */
   noteLoaded(file?: SnapshotFile): void {
-    Atomics.store(new BigUint64Array(this.#structure.buffer), FINGERPRINT, file?.fingerprint() ?? 1n);
+    Atomics.store(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT, file?.fingerprint() ?? 1n);
   }
 
   /** Of the file that was loaded, until the next save. It is 0 if only release 0.4 has used the mark. */
   get fingerprint(): bigint {
-    return Atomics.load(new BigUint64Array(this.#structure.buffer), FINGERPRINT);
+    return Atomics.load(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT);
   }
 
   /** Returns the fingerprint of the file at the path, unless the store has loaded it, or it is the store's latest save. */
@@ -122,13 +123,13 @@ export class Mark implements Disposable {
 
   /** Records the id of the first save that is loaded. Returns whether that is `save`. */
   isFirstSave(save: number): boolean {
-    const owner = Atomics.compareExchange(new BigInt64Array(this.#structure.buffer), SAVE, 0n, BigInt(save));
+    const owner = Atomics.compareExchange(arrayOver(BigInt64Array, this.#structure.buffer), SAVE, 0n, BigInt(save));
     return owner === 0n || owner === BigInt(save);
   }
 
   /** Two words in which a loader of counters leaves notes for its successor. */
   get journal(): BigInt64Array {
-    return new BigInt64Array(this.#structure.buffer).subarray(JOURNAL);
+    return arrayOver(BigInt64Array, this.#structure.buffer).subarray(JOURNAL);
   }
 
   [Symbol.dispose](): void {
@@ -138,7 +139,7 @@ export class Mark implements Disposable {
 
 /** Like `Mark.ofPath(…).state`, but creates nothing, so it works in a full store. */
 export function stateOf(store: Store, path: string): LoadState {
-  const read = (buffer: ArrayBuffer) => Atomics.load(new Uint32Array(buffer), STATE) as LoadState;
+  const read = (buffer: LiveBytes) => Atomics.load(arrayOver(Uint32Array, buffer), STATE) as LoadState;
   return structuresOf(store).peek(StructureKind.snapshot, nameOf(path), read) ?? LoadState.NONE;
 }
 
@@ -159,7 +160,7 @@ export class SharedRefs implements Journal, Disposable {
   readonly #store: Store;
   readonly #indexes: ReadonlyMap<number, number>;
   readonly #structure: SharedStructure | undefined;
-  readonly #words: Int32Array;
+  #words: Int32Array;
 
   /** `indexes` is `PinnedRecords.shared`. If the store has no room for the journal, it stays empty. */
   constructor(store: Store, digest: string, indexes: ReadonlyMap<number, number>) {
@@ -167,7 +168,7 @@ export class SharedRefs implements Journal, Disposable {
     this.#store = store;
     this.#indexes = indexes;
     this.#structure = structuresOf(store).open(StructureKind.snapshot, `${digest} refs`, layout);
-    this.#words = new Int32Array(this.#structure?.buffer ?? new ArrayBuffer(0));
+    this.#words = arrayOver(Int32Array, this.#structure?.buffer ?? new ArrayBuffer(0));
   }
 
   get(number: number): ObjectRef | undefined {
@@ -182,6 +183,7 @@ export class SharedRefs implements Journal, Disposable {
 
   /** Call it once the load is complete. */
   free(): void {
+    this.#words = new Int32Array(0);
     if (this.#structure !== undefined) structuresOf(this.#store).free(this.#structure);
   }
 

@@ -1,3 +1,4 @@
+import { arrayOver } from "../native/views.ts";
 import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
@@ -112,7 +113,7 @@ function addCounter(store: Store, record: CounterRecord, number: number, journal
   if (Atomics.load(journal, STEP) >= done) return false;
   const structures = structuresOf(store);
   const counter = structures.open(StructureKind.counter, record.name, COUNTER_LAYOUT)!;
-  const cell = new BigInt64Array(counter.buffer, 0, 1);
+  const cell = arrayOver(BigInt64Array, counter.buffer, 0, 1);
   const wasAdded = Atomics.load(journal, STEP) === done - 1n && seemsAdded(cell, journal[BEFORE]!, value);
   if (!wasAdded) {
     Atomics.store(journal, BEFORE, Atomics.load(cell, 0));

@@ -1,6 +1,7 @@
 import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
+import { arrayOver } from "../native/views.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
@@ -78,7 +79,7 @@ export class Counter {
 
   #open(): void {
     this.#structure = structuresOf(this.#store).open(StructureKind.counter, this.name, COUNTER_LAYOUT)!;
-    this.#number = new BigInt64Array(this.#structure.buffer, 0, 1);
+    this.#number = arrayOver(BigInt64Array, this.#structure.buffer, 0, 1);
   }
 
   #check(value: bigint | number): bigint {
@@ -96,6 +97,6 @@ export class Counter {
 /** Returns a counter's value without creating the counter, or undefined if it does not exist. @throws BadNameError */
 export function counterValueOf(store: Store, name: string): bigint | undefined {
   return structuresOf(store).peek(StructureKind.counter, name, bytes =>
-    Atomics.load(new BigInt64Array(bytes, 0, 1), 0),
+    Atomics.load(arrayOver(BigInt64Array, bytes, 0, 1), 0),
   );
 }

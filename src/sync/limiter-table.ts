@@ -1,6 +1,8 @@
 /** Chooses and opens the shared structures of a rate limiter. docs/internals/format.md describes them. */
+
 import { isFull } from "../native/failure.ts";
 import { LimitOverflow } from "../native/layout.ts";
+import { arrayOver } from "../native/views.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 
 /** A hash table bucket: its size (`PLASMID_LIMIT_GROUP_BYTES`), and the average keys planned for it (31 fit). */
@@ -55,12 +57,12 @@ export function openLimiterTable(
   let overflow = keys === undefined ? undefined : open(`${common}${own}`, 0);
   if (overflow === undefined) {
     overflow = open(common, 0) ?? openOverflow(common, hasTable(DEFAULT_GROUPS) ? DEFAULT_GROUPS : own);
-    if (overflow !== undefined && keys !== undefined && !joins(new Uint32Array(overflow.buffer))) {
+    if (overflow !== undefined && keys !== undefined && !joins(arrayOver(Uint32Array, overflow.buffer))) {
       structures.close(overflow);
       overflow = openOverflow(`${common}${own}`, own);
     }
   }
-  const groups = (overflow && new Uint32Array(overflow.buffer)[LimitOverflow.groups / 4]) || own;
+  const groups = (overflow && arrayOver(Uint32Array, overflow.buffer)[LimitOverflow.groups / 4]) || own;
   try {
     return { table: open(`${windowMs}/${groups}`, groups * GROUP.bytes)!, overflow };
   } catch (error) {

@@ -7,6 +7,7 @@ import { OptionNames } from "../base/option-names.ts";
 import { formatBytes } from "../base/size-text.ts";
 import { Code, LimitAction } from "../native/code.ts";
 import { Limited, LimitOverflow, u64 } from "../native/layout.ts";
+import { arrayOver } from "../native/views.ts";
 import { idText, refAt } from "../object/ref.ts";
 import { sha256 } from "../runtime/hash.ts";
 import { structuresOf } from "../store/access.ts";
@@ -149,7 +150,7 @@ export class RateLimiter {
     // Any call frees the memory of expired keys, and reopens a limiter that was freed.
     this.#call(LimitAction.PEEK, "", 1);
     const { table, overflow } = this.#tables;
-    const header = new Uint32Array(overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
+    const header = arrayOver(Uint32Array, overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
     return {
       bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes),
       crowded: u64(header, LimitOverflow.crowded),
@@ -224,7 +225,7 @@ export class RateLimiter {
     this.#tables = openLimiterTable(this.#structures, this.name, this.windowMs, this.#keys);
     const { ref, buffer } = this.#tables.table;
     const realTime = () => this.#structures.segment.core.plasmid_clock_ms();
-    this.#clock = new SharedClock(idText(ref), realTime, new Uint32Array(buffer, CLOCK_LEAD_AT, 1));
+    this.#clock = new SharedClock(idText(ref), realTime, arrayOver(Uint32Array, buffer, CLOCK_LEAD_AT, 1));
   }
 
   // Not an error, because the store may be resized before that many keys arrive.

@@ -1,6 +1,6 @@
 import { OutOfMemoryError } from "../../base/errors.ts";
-import { Item, Span, setU64, u64 } from "../layout.ts";
-import { bytesAt, type Instance } from "./instance.ts";
+import { Item, setU64 } from "../layout.ts";
+import type { Instance } from "./instance.ts";
 
 const ALIGNMENT = 64;
 const SCRATCH_BYTES = 1 << 20;
@@ -14,6 +14,8 @@ export class Arguments {
   #end = 0;
   readonly #overflowBlocks: number[] = [];
   readonly #copied: { from: Uint8Array; at: number }[] = [];
+  /** The arrays that the pointers of a struct stand for, by byte offset. The core cannot reach them by an address. */
+  readonly pointers: WeakMap<ArrayBufferView, Map<number, ArrayBufferView>> = new WeakMap();
 
   constructor(instance: Instance) {
     this.#instance = instance;
@@ -29,31 +31,18 @@ export class Arguments {
     return at;
   }
 
-  /** Deep-copies an array of `plasmid_item`. The core writes its results to the copy. */
-  items(items: Uint8Array): number {
-    const at = this.#copy(items);
-    for (let item = at; item < at + items.length; item += Item.size) {
-      const words = this.#words(item, Item.size);
-      const spans = this.#replace(words, Item.buffers, words[Item.bufferCount >> 2]! * Span.size);
-      this.#replace(words, Item.inband, words[Item.inbandBytes >> 2]!);
-      this.#replace(words, Item.references, words[Item.referenceCount >> 2]! * 20);
-      this.#replace(words, Item.name, words[Item.nameBytes >> 2]!);
-      for (let i = 0; i < words[Item.bufferCount >> 2]!; i++) {
-        const span = this.#words(spans + i * Span.size, Span.size);
-        this.#replace(span, Span.address, u64(span, Span.bytes));
-      }
-    }
+  /** Copies an array in, along with all that it points to. */
+  deepCopy(array: ArrayBufferView): number {
+    const at = this.#copy(new Uint8Array(array.buffer, array.byteOffset, array.byteLength));
+    for (const [field, target] of this.pointers.get(array) ?? [])
+      setU64(this.#words(at + field, 8), 0, target.byteLength === 0 ? 0 : this.deepCopy(target));
     return at;
   }
 
-  /** Copies the items' result fields back. */
+  /** Copies the result fields of an array of `plasmid_item` back. */
   itemResults(items: Uint8Array, at: number): void {
-    for (let item = 0; item < items.length; item += Item.size) {
-      const words = this.#words(at + item, Item.size);
-      const room = u64(words, Item.room);
-      if (room !== 0) setU64(words, Item.room, room + this.#instance.base);
+    for (let item = 0; item < items.length; item += Item.size)
       items.set(this.#instance.bytes.subarray(at + item + Item.token, at + item + Item.size), item + Item.token);
-    }
   }
 
   /** Finishes the call: copies arrays back, and frees any memory that was allocated beyond the scratch block. */
@@ -68,17 +57,6 @@ export class Arguments {
 
   #words(at: number, bytes: number): Uint32Array {
     return new Uint32Array(this.#instance.bytes.buffer, at, bytes / 4);
-  }
-
-  // Replaces a host address with a WebAssembly address, copying the data in if needed. Returns the new address.
-  #replace(words: Uint32Array, field: number, bytes: number): number {
-    const address = u64(words, field);
-    if (address === 0 || bytes === 0) return 0;
-    const { base, bytes: memory } = this.#instance;
-    const isInside = address >= base && address < base + memory.length;
-    const at = isInside ? address - base : this.#copy(bytesAt(address, bytes));
-    setU64(words, field, at);
-    return at;
   }
 
   #copy(from: Uint8Array): number {

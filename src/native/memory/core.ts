@@ -1,21 +1,26 @@
 import { MAX_TIMER_MS, startInterval, type Timeout } from "../../base/clock.ts";
-import { type Pointer, type ToArrayBuffer, toArrayBuffer } from "../../runtime/ffi.ts";
-import { BufferRow, Exchange, Item, Structure, setU64, u64 } from "../layout.ts";
+import { type Pointer, ptr, type ToArrayBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../../runtime/ffi.ts";
+import { Item } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
-import { bytesAt, Instance } from "./instance.ts";
+import { Instance } from "./instance.ts";
 import { type OwnedBuffers, ownedBuffers } from "./released.ts";
 
 type Signatures = Record<string, { readonly args: readonly string[]; readonly returns: string }>;
 type Argument = number | bigint | ArrayBufferView | null;
 type Call = (...args: Argument[]) => unknown;
 
-/** What an in-process store needs in addition to the functions of plasmid.h. */
+/** What an in-process store needs in addition to the functions of plasmid.h. Addresses are offsets in its memory. */
 export interface MemoryHost {
   /** Calls `woken` when the core wakes this thread through the wake socket `fd`. */
   connect(fd: number, woken: () => void): { ref(): void; unref(): void; terminate(): void };
   /** Returns the paths of all stores in the WebAssembly core's emulated file system. */
   paths(): string[];
+  /** Requires a deallocator. On Node.js, the result is a copy. */
   readonly toArrayBuffer: ToArrayBuffer;
+  bytesAt(at: number, count: number): Uint8Array;
+  u32(at: Pointer, offset: number): number;
+  /** Makes the pointer at byte `field` of `words` stand for `array` when `words` is passed as items. */
+  setPointer(words: Uint32Array, field: number, array: ArrayBufferView): void;
   /** Call after detaching a buffer whose bytes are no longer in use. */
   detached(buffer: ArrayBuffer): void;
   /** Call after a garbage collection, to free the closed stores that only garbage referred to. */
@@ -25,13 +30,10 @@ export interface MemoryHost {
 /** Loads the WebAssembly core for in-process stores. Its functions have the same signatures as the native library's. */
 export function openMemoryCore(signatures: Signatures, file: string): Record<string, unknown> & { host: MemoryHost } {
   const instance = new Instance(file);
-  const { exports } = instance;
-  const released = ownedBuffers({
-    release: context => exports.host_release(context),
-    drop: store => exports.plasmid_drop(0, store),
-  });
-  const calls = new Calls(instance, released);
-  startInterval(() => calls.releaseCollected(), IDLE_MS).unref();
+  const args = new Arguments(instance);
+  const base = WRAPS_WASM_MEMORY ? ptr(instance.bytes) : undefined;
+  const released = ownedBuffers(instance, base);
+  const calls = new Calls(instance, released, args);
   const core: Record<string, unknown> = {};
   for (const [name, { args, returns }] of Object.entries(signatures)) core[name] = calls.of(name, args, returns);
   return Object.assign(core, {
@@ -41,20 +43,24 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
       connect: (fd: number, woken: () => void) => connect(instance, fd, woken),
       paths: () => instance.paths(),
       toArrayBuffer: (at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer) =>
-        deallocator === undefined
-          ? toArrayBuffer(at, offset, bytes)
-          : released.create(at, offset, bytes, context, deallocator),
+        released.create(at + offset, bytes, context!, deallocator!),
+      // Bun would count the whole memory again for each of its earlier buffers that an array retains.
+      bytesAt: (at: number, count: number) =>
+        base === undefined
+          ? instance.bytesAt(at, count)
+          : new Uint8Array(toArrayBuffer((base + at) as Pointer, 0, count)),
+      u32: (at: Pointer, offset: number) => new Uint32Array(instance.upTo(at + offset + 4).buffer, at + offset, 1)[0]!,
+      setPointer(words: Uint32Array, field: number, array: ArrayBufferView) {
+        args.pointers.getOrInsertComputed(words, () => new Map()).set(field, array);
+      },
       detached: (buffer: ArrayBuffer) => released.detached?.(buffer),
       freeCollected() {
-        calls.releaseCollected();
+        released.drain();
         instance.runThreadsNow();
       },
     },
   });
 }
-
-/** How often to release the leases and handles of garbage-collected buffers if the application makes no calls. */
-const IDLE_MS = 250;
 
 function connect(instance: Instance, fd: number, woken: () => void) {
   instance.listeners.set(fd, woken);
@@ -79,10 +85,10 @@ class Calls {
   readonly #released: OwnedBuffers;
   readonly #arguments: Arguments;
 
-  constructor(instance: Instance, released: OwnedBuffers) {
+  constructor(instance: Instance, released: OwnedBuffers, args: Arguments) {
     this.#instance = instance;
     this.#released = released;
-    this.#arguments = new Arguments(instance);
+    this.#arguments = args;
   }
 
   /** Wraps a WebAssembly export so that it has the native function's signature. */
@@ -90,22 +96,15 @@ class Calls {
     const call = this.#instance.exports[name] as Call;
     const result = this.#result(returns, name);
     if (name === "plasmid_create" || name === "plasmid_put_many") return this.#withItems(call);
-    if (name.startsWith("plasmid_lease")) return this.#withRows(this.#plain(call));
     const hasArrays = args.some((type, i) => type === "ptr" && (i > 0 || args[1] === "ptr" || args.length === 1));
     const given = args.includes("u64") ? this.#withBigInts(call, args) : call;
     const whole = hasArrays ? this.#withArrays(given) : this.#plain(given);
-    const converted = result === undefined ? whole : (...args: Argument[]) => result(whole(...args));
-    return name === "plasmid_structure_open" ? this.#withStructure(converted) : converted;
-  }
-
-  /** Releases the leases, handles and stores of garbage-collected buffers, and schedules the core's cleanup thread. */
-  releaseCollected(): void {
-    if (this.#released.drain()) this.#instance.runThreads();
+    return result === undefined ? whole : (...args: Argument[]) => result(whole(...args));
   }
 
   #plain(call: Call): Call {
     return (...args) => {
-      this.releaseCollected();
+      this.#released.drain();
       return call(...args);
     };
   }
@@ -116,7 +115,7 @@ class Calls {
 
   #withArrays(call: Call): Call {
     return (...args) => {
-      this.releaseCollected();
+      this.#released.drain();
       try {
         return call(...args.map(arg => (ArrayBuffer.isView(arg) ? this.#arguments.array(arg) : arg)));
       } finally {
@@ -127,12 +126,11 @@ class Calls {
 
   #withItems(call: Call): Call {
     return (store, given, count = 1) => {
-      this.releaseCollected();
-      const items = ArrayBuffer.isView(given)
-        ? new Uint8Array(given.buffer, given.byteOffset, given.byteLength)
-        : bytesAt(given as number, Item.size * (count as number));
+      this.#released.drain();
+      const words = given as Uint32Array;
+      const items = new Uint8Array(words.buffer, words.byteOffset, Item.size * (count as number));
       try {
-        const at = this.#arguments.items(items);
+        const at = this.#arguments.deepCopy(words);
         const code = call(store, at, count);
         this.#arguments.itemResults(items, at);
         return code;
@@ -142,43 +140,9 @@ class Calls {
     };
   }
 
-  // Wraps a lease call, translating the WebAssembly addresses in its result rows to host addresses.
-  #withRows(call: Call): Call {
-    return (store, ...ref) => {
-      const code = call(store, ...ref);
-      if ((code as number) < 0) return code;
-      const { exports } = this.#instance;
-      const exchange = this.#words(exports.plasmid_exchange_of(store as number) >>> 0, Exchange.name);
-      const rows = u64(exchange, Exchange.rows);
-      const count = exchange[Exchange.buffers >> 2]!;
-      for (let i = 0; i < count; i++) this.#toHostAddress(this.#words(rows + i * BufferRow.size, 8), BufferRow.address);
-      for (const field of [Exchange.inbandAt, Exchange.rows, Exchange.referenceRows])
-        this.#toHostAddress(exchange, field);
-      return code;
-    };
-  }
-
-  #withStructure(call: Call): Call {
-    return (store, bytes, row) => {
-      const token = call(store, bytes, row);
-      if ((token as number) > 0) this.#toHostAddress(row as Uint32Array, Structure.at);
-      return token;
-    };
-  }
-
-  #toHostAddress(words: Uint32Array, field: number): void {
-    const at = u64(words, field);
-    if (at !== 0) setU64(words, field, at + this.#instance.base);
-  }
-
-  #words(at: number, bytes: number): Uint32Array {
-    return new Uint32Array(this.#instance.upTo(at + bytes).buffer, at, bytes / 4);
-  }
-
   #result(type: string, name: string): ((value: unknown) => unknown) | undefined {
-    const { base } = this.#instance;
     if (type === "cstring") return at => this.#instance.text(at as number);
     if (name === "plasmid_context") return Number;
-    return type === "ptr" ? at => ((at as number) >>> 0) + base : undefined;
+    return type === "ptr" ? at => (at as number) >>> 0 : undefined;
   }
 }

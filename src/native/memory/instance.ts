@@ -2,7 +2,6 @@ import { readFileSync } from "node:fs";
 import { inNextTurn, MAX_TIMER_MS } from "../../base/clock.ts";
 import { PlatformError } from "../../base/errors.ts";
 import { unstoppable } from "../../base/real-clock.ts";
-import { type Pointer, ptr, toArrayBuffer } from "../../runtime/ffi.ts";
 import { sleepSync, uptimeMs } from "../../runtime/process.ts";
 
 /** The exports of csrc/platform/wasm, and the functions of plasmid.h. */
@@ -18,24 +17,20 @@ interface Exports {
   host_socket_close(fd: number): void;
   host_release(context: number): void;
   plasmid_drop(bytes: number, store: number): void;
-  plasmid_exchange_of(store: number): number;
   readonly [name: string]: unknown;
 }
 
 const PAGE = 65536;
 const MAX_PAGES = 65535;
-const MIN_PAGES = 4096;
 /** Minimum number of pages to grow by. */
 const STEP_PAGES = 256;
 
 /** Thrown to unwind an emulated thread of the core when it goes to sleep. */
 const SUSPENDED = new Error("a core thread was suspended");
 
-/** The WebAssembly core. Its linear memory never moves, so host addresses into it stay valid. */
+/** The WebAssembly core. Its linear memory is declared as shared, because only then does it grow in place. */
 export class Instance {
   readonly exports: Exports;
-  /** The address of the linear memory in this process. */
-  readonly base: number;
   /** A view of the linear memory. Earlier views stay valid when the memory grows. */
   bytes: Uint8Array;
   /** The listeners of the wake sockets, by descriptor. */
@@ -43,25 +38,22 @@ export class Instance {
   readonly #woken = new Set<number>();
   #isScheduled = false;
 
-  /** @throws PlatformError if there is too little memory. */
+  /** @throws PlatformError if the engine has no WebAssembly, or too little memory. */
   constructor(file: string) {
-    const module = new WebAssembly.Module(readFileSync(file));
-    const { exports } = new WebAssembly.Instance(module, { host: this.#imports() });
-    this.exports = exports as unknown as Exports;
-    const { memory } = this.exports;
-    const first = pagesOf(memory);
-    if (!growsInPlace(memory)) growFully(memory);
-    const pages = pagesOf(memory);
-    this.base = ptr(new Uint8Array(memory.buffer));
-    // Not a view of `memory.buffer`, which is detached when the memory grows.
-    this.bytes = bytesAt(this.base, pages * PAGE);
+    try {
+      const module = new WebAssembly.Module(readFileSync(file));
+      this.exports = new WebAssembly.Instance(module, { host: this.#imports() }).exports as unknown as Exports;
+    } catch (cause) {
+      const advice = "Do not disable WebAssembly, as --jitless does, and raise any limit of `ulimit -v`.";
+      throw new PlatformError(`the core for in-process stores cannot be loaded: ${cause}`, { cause }, advice);
+    }
+    this.bytes = new Uint8Array(this.exports.memory.buffer);
     this.exports._initialize();
-    this.exports.host_give_pages(first * PAGE, (pages - first) * PAGE);
   }
 
   /** Returns a view of the memory up to at least `end`. Renews `bytes` if the core's malloc has grown the memory. */
   upTo(end: number): Uint8Array {
-    if (end > this.bytes.length) this.bytes = bytesAt(this.base, pagesOf(this.exports.memory) * PAGE);
+    if (end > this.bytes.length) this.bytes = new Uint8Array(this.exports.memory.buffer);
     return this.bytes;
   }
 
@@ -73,7 +65,7 @@ export class Instance {
     if (pages < needed) return 0;
     try {
       const from = memory.grow(pages);
-      this.bytes = bytesAt(this.base, (from + pages) * PAGE);
+      this.bytes = new Uint8Array(memory.buffer);
       this.exports.host_give_pages(from * PAGE, pages * PAGE);
       return 1;
     } catch {
@@ -85,10 +77,11 @@ export class Instance {
     return {
       host_monotonic_ms: unstoppable(uptimeMs),
       host_unix_ms: () => Date.now(),
-      host_random: (at: number, count: number) => void crypto.getRandomValues(this.#at(at, count)),
+      host_random: (at: number, count: number) =>
+        this.bytesAt(at, count).set(crypto.getRandomValues(new Uint8Array(count))),
       host_pid: () => process.pid,
       host_grow: (bytes: number) => this.#grow(bytes),
-      host_say: (at: number, count: number) => void process.stderr.write(this.#at(at, count).slice()),
+      host_say: (at: number, count: number) => void process.stderr.write(this.bytesAt(at, count).slice()),
       host_sleep: (ms: number) => sleepSync(Math.min(ms, MAX_TIMER_MS)),
       host_run_threads: () => this.runThreads(),
       host_suspend: () => {
@@ -101,9 +94,9 @@ export class Instance {
     };
   }
 
-  #at(at: number, count: number): Uint8Array<ArrayBuffer> {
+  bytesAt(at: number, count: number): Uint8Array {
     const [from, to] = [at >>> 0, (at >>> 0) + count];
-    return this.upTo(to).subarray(from, to) as Uint8Array<ArrayBuffer>;
+    return this.upTo(to).subarray(from, to);
   }
 
   /** Schedules the core's emulated threads for the next event loop iteration. */
@@ -157,32 +150,3 @@ export class Instance {
 }
 
 const pagesOf = (memory: WebAssembly.Memory) => memory.buffer.byteLength / PAGE;
-
-/** Whether the runtime reserved address space for growth. If not, growing moves the memory and invalidates views. */
-function growsInPlace(memory: WebAssembly.Memory): boolean {
-  const before = ptr(new Uint8Array(memory.buffer));
-  memory.grow(1);
-  return ptr(new Uint8Array(memory.buffer)) === before;
-}
-
-// Grows to the largest possible size up front. The OS commits each page only when it is first written.
-function growFully(memory: WebAssembly.Memory): void {
-  for (let pages = MAX_PAGES; pages >= MIN_PAGES; pages >>= 1) {
-    try {
-      memory.grow(pages - memory.buffer.byteLength / PAGE);
-      return;
-    } catch {
-      // The OS refused; try half the size.
-    }
-  }
-  throw new PlatformError(
-    "not enough memory for in-process stores",
-    {},
-    "Close other applications, or raise the `ulimit -v` limit.",
-  );
-}
-
-/** Returns the bytes at an address of this process. */
-export function bytesAt(address: number, count: number): Uint8Array {
-  return new Uint8Array(toArrayBuffer(address as Pointer, 0, count));
-}

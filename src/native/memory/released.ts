@@ -1,7 +1,10 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { cc, type Pointer, ptr, type ToArrayBuffer, toArrayBuffer } from "../../runtime/ffi.ts";
+import { startInterval } from "../../base/clock.ts";
+import { releaseKeptObjects } from "../../runtime/collector.ts";
+import { cc, type Pointer, ptr, toArrayBuffer } from "../../runtime/ffi.ts";
+import type { Instance } from "./instance.ts";
 
 /**
  * C source of the buffer deallocators. The garbage collector may run them at any time, so they only append their
@@ -21,6 +24,8 @@ void move(double *longer) {
 `;
 
 const INITIAL_ENTRIES = 1 << 16;
+/** How often to empty the queue if the application makes no calls. */
+const IDLE_MS = 250;
 
 function compile() {
   const directory = mkdtempSync(join(tmpdir(), "plasmid-"));
@@ -41,10 +46,11 @@ function compile() {
   }
 }
 
-/** Callbacks that release what a collected buffer owned. */
-export interface ReleaseCallbacks {
-  release(context: number): void;
-  drop(store: number): void;
+/** A negative number stands for a store. */
+function releaseIn(instance: Instance, owned: number): void {
+  if (owned < 0) instance.exports.plasmid_drop(0, -owned);
+  else instance.exports.host_release(owned);
+  instance.runThreads();
 }
 
 /** Creates buffers and tracks when they are garbage-collected. */
@@ -52,19 +58,21 @@ export interface OwnedBuffers {
   /** Deallocators to pass to `create`. */
   readonly release: Pointer;
   readonly drop: Pointer;
-  create: ToArrayBuffer;
+  create(at: number, bytes: number, context: Pointer, deallocator: Pointer): ArrayBuffer;
   /** Call after detaching a buffer, to release its bytes early. */
   detached?(buffer: ArrayBuffer): void;
-  /** Runs the callbacks for buffers collected since the last call. Returns whether there were any. */
-  drain(): boolean;
+  /** Releases the leases, handles and stores of the buffers that were collected since the last call. */
+  drain(): void;
 }
 
-/** Uses native deallocators if Bun's C compiler is available, and a FinalizationRegistry otherwise. */
-export function ownedBuffers(callbacks: ReleaseCallbacks): OwnedBuffers {
+/** Uses native deallocators if Bun's C compiler is available. Without `base`, the memory's address, buffers are copies. */
+export function ownedBuffers(instance: Instance, base: number | undefined): OwnedBuffers {
+  if (base === undefined)
+    return new RegisteredBuffers(instance, (at, bytes) => instance.bytesAt(at, bytes).slice().buffer);
   try {
-    return new ReleasedBuffers(callbacks);
+    return new ReleasedBuffers(instance, base);
   } catch {
-    return new RegisteredBuffers(callbacks);
+    return new RegisteredBuffers(instance, (at, bytes) => toArrayBuffer((base + at) as Pointer, 0, bytes));
   }
 }
 
@@ -73,21 +81,24 @@ class ReleasedBuffers implements OwnedBuffers {
   readonly release: Pointer;
   readonly drop: Pointer;
   readonly #native = compile();
-  readonly #callbacks: ReleaseCallbacks;
+  readonly #instance: Instance;
+  readonly #base: number;
   #queue = new Float64Array(INITIAL_ENTRIES);
   #live = 0;
 
   /** @throws Error if this system has no compiler for deallocators. */
-  constructor(callbacks: ReleaseCallbacks) {
-    this.#callbacks = callbacks;
+  constructor(instance: Instance, base: number) {
+    this.#instance = instance;
+    this.#base = base;
+    startInterval(() => this.drain(), IDLE_MS).unref();
     this.#native.move(ptr(this.#queue));
     this.release = addressOf(this.#native.release);
     this.drop = addressOf(this.#native.drop);
   }
 
-  create(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
+  create(at: number, bytes: number, context: Pointer, deallocator: Pointer): ArrayBuffer {
     this.#add();
-    return toArrayBuffer(at, offset, bytes, context, deallocator);
+    return toArrayBuffer((this.#base + at) as Pointer, 0, bytes, context, deallocator);
   }
 
   // Counts a new live buffer, and grows the queue if it no longer has room for all of them.
@@ -98,15 +109,8 @@ class ReleasedBuffers implements OwnedBuffers {
     this.#queue = longer;
   }
 
-  drain(): boolean {
-    if (this.#queue[0] === 0) return false;
-    while (this.#queue[0] !== 0) {
-      const collected = this.#native.take();
-      this.#live--;
-      if (collected < 0) this.#callbacks.drop(-collected);
-      else this.#callbacks.release(collected);
-    }
-    return true;
+  drain(): void {
+    for (; this.#queue[0] !== 0; this.#live--) releaseIn(this.#instance, this.#native.take());
   }
 }
 
@@ -114,51 +118,60 @@ function addressOf(native: unknown): Pointer {
   return (native as { ptr: Pointer }).ptr;
 }
 
-/** Placeholders for the deallocator addresses. */
-const RELEASE = 1 as Pointer;
-const DROP = 2 as Pointer;
+/** A WeakRef retains its target until the event loop turns. This bounds what a synchronous loop retains that way. */
+const MAX_KEPT = 4096;
 
-/** The lease, handle or store that a buffer owns. */
-interface Owned {
-  readonly context: number;
-  readonly isStore: boolean;
+/** Lives as long as a buffer. A WeakRef to the buffer itself would keep its memory through young collections. */
+interface Marker {
+  weak?: WeakRef<Marker>;
 }
 
-/** Fallback without a C compiler. Collected buffers are reported only in a later event loop iteration. */
-export class RegisteredBuffers implements OwnedBuffers {
-  readonly release: Pointer = RELEASE;
-  readonly drop: Pointer = DROP;
-  readonly #owned = new WeakMap<ArrayBuffer, Owned>();
-  readonly #registry = new FinalizationRegistry<Owned>(owned => this.#collected.push(owned));
-  readonly #callbacks: ReleaseCallbacks;
-  #collected: Owned[] = [];
+/** Tracks buffers without native code. Unlike a deallocator, it does not follow a buffer's memory through a transfer. */
+class RegisteredBuffers implements OwnedBuffers {
+  readonly release = 1 as Pointer;
+  readonly drop = 2 as Pointer;
+  readonly #instance: Instance;
+  readonly #wrap: (at: number, bytes: number) => ArrayBuffer;
+  readonly #markers = new WeakMap<ArrayBuffer, Marker>();
+  /** The argument of `releaseIn`, by marker. */
+  readonly #live = new Map<WeakRef<Marker>, number>();
+  readonly #registry = new FinalizationRegistry<WeakRef<Marker>>(weak => this.#end(weak));
+  /** Empty after a full collection. The registry reports that only in a later turn of the event loop. */
+  #canary = new WeakRef({});
+  #created = 0;
 
-  constructor(callbacks: ReleaseCallbacks) {
-    this.#callbacks = callbacks;
+  constructor(instance: Instance, wrap: (at: number, bytes: number) => ArrayBuffer) {
+    this.#instance = instance;
+    this.#wrap = wrap;
   }
 
-  create(at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer): ArrayBuffer {
-    const buffer = toArrayBuffer(at, offset, bytes);
-    const owned = { context: context as number, isStore: deallocator === DROP };
-    this.#owned.set(buffer, owned);
-    this.#registry.register(buffer, owned, buffer);
+  create(at: number, bytes: number, context: Pointer, deallocator: Pointer): ArrayBuffer {
+    if (++this.#created % MAX_KEPT === 0) releaseKeptObjects();
+    // The lease also ends if the copy fails.
+    const marker: Marker = {};
+    marker.weak = new WeakRef(marker);
+    this.#live.set(marker.weak, deallocator === this.drop ? -context : context);
+    this.#registry.register(marker, marker.weak, marker.weak);
+    const buffer = this.#wrap(at, bytes);
+    this.#markers.set(buffer, marker);
     return buffer;
   }
 
   detached(buffer: ArrayBuffer): void {
-    const owned = this.#owned.get(buffer);
-    if (owned === undefined || !this.#registry.unregister(buffer)) return;
-    this.#collected.push(owned);
+    const marker = this.#markers.get(buffer);
+    if (marker !== undefined) this.#end(marker.weak!);
   }
 
-  drain(): boolean {
-    if (this.#collected.length === 0) return false;
-    const collected = this.#collected;
-    this.#collected = [];
-    for (const { context, isStore } of collected) {
-      if (isStore) this.#callbacks.drop(context);
-      else this.#callbacks.release(context);
-    }
-    return true;
+  drain(): void {
+    if (this.#canary.deref() !== undefined) return;
+    this.#canary = new WeakRef({});
+    for (const weak of this.#live.keys()) if (weak.deref() === undefined) this.#end(weak);
+  }
+
+  #end(weak: WeakRef<Marker>): void {
+    const owned = this.#live.get(weak);
+    if (!this.#live.delete(weak)) return;
+    this.#registry.unregister(weak);
+    releaseIn(this.#instance, owned!);
   }
 }

@@ -61,7 +61,7 @@ export class ArrivingObject {
     if (buffers.length > 0) {
       // The core has written the buffer table after the encoded value.
       const table = new Uint32Array(
-        this.#segment.borrow(address + Math.ceil(inband / 8) * 8, buffers.length * Span.size),
+        this.#segment.borrow(address + Math.ceil(inband / 8) * 8, buffers.length * Span.size).slice().buffer,
       );
       for (const [i, bytes] of buffers.entries()) found.push({ address: address + u64(table, i * Span.size), bytes });
     }
@@ -72,7 +72,7 @@ export class ArrivingObject {
   fill(payload: Uint8Array): void {
     let at = 0;
     for (const { address, bytes } of this.destinations()) {
-      new Uint8Array(this.#segment.borrow(address, bytes)).set(payload.subarray(at, at + bytes));
+      this.#segment.borrow(address, bytes).set(payload.subarray(at, at + bytes));
       at += bytes;
     }
   }
@@ -81,7 +81,7 @@ export class ArrivingObject {
   parts(): ObjectRef[] {
     const { inband, references } = this.#layout;
     if (references.length === 0 || inband === 0) return [];
-    const message = new Uint8Array(this.#segment.borrow(this.#items.reserved.address, inband));
+    const message = this.#segment.borrow(this.#items.reserved.address, inband);
     return envelopeOf(message)?.parts.flatMap(index => references[index] ?? []) ?? [];
   }
 

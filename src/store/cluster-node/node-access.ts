@@ -277,7 +277,7 @@ export class NodeAccess {
 
   /** Returns a view on a draft's memory. The caller must keep the draft alive. */
   memory({ address, bytes }: Destination): Uint8Array {
-    return new Uint8Array(this.#segment.borrow(address, bytes));
+    return this.#segment.borrow(address, bytes);
   }
 
   /** Computes the checksum of a chunk for transfer to another node. */

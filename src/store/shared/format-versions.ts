@@ -1,6 +1,8 @@
 /** The format versions of shared structures. docs/internals/format.md lists them. */
+
 import { VersionError } from "../../base/errors.ts";
 import { ChannelHeader } from "../../native/layout.ts";
+import { arrayOver, type LiveBytes } from "../../native/views.ts";
 import { StructureKind } from "../structure-name.ts";
 
 /** The version of every kind of structure that this release reads and writes. */
@@ -19,9 +21,9 @@ const VERSION_OFFSETS: Readonly<Record<StructureKind, number>> = {
 };
 
 /** Reads a structure's format version. A structure too short to store one, such as a counter, has version 1. */
-export function structureVersion(kind: StructureKind, buffer: ArrayBuffer): number {
+export function structureVersion(kind: StructureKind, buffer: LiveBytes): number {
   const offset = VERSION_OFFSETS[kind];
-  return buffer.byteLength < offset + 4 ? 1 : new DataView(buffer).getUint32(offset, true) + 1;
+  return buffer.byteLength < offset + 4 ? 1 : arrayOver(Uint32Array, buffer, offset, 1)[0]! + 1;
 }
 
 /** The error for a record that a later release wrote. `what` names the record. */

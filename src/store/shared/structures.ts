@@ -3,6 +3,7 @@ import type { ProcessId } from "../../base/process-id.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import { Process, processAt, Structure, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
+import type { LiveBytes } from "../../native/views.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
@@ -43,7 +44,7 @@ export interface SharedStructure {
   readonly token: number;
   /** Retains nothing. */
   readonly ref: ObjectRef;
-  readonly buffer: ArrayBuffer;
+  readonly buffer: LiveBytes;
 }
 
 /** Opens and manages a store's structures: the mutable shared memory behind locks, channels and caches. */
@@ -113,16 +114,16 @@ export class SharedStructures {
   }
 
   /** Calls `read` with a structure's bytes, even in a full store. Returns undefined if it does not exist. @throws as `open` */
-  peek<T>(kind: StructureKind, name: string, read: (buffer: ArrayBuffer) => T): T | undefined {
+  peek<T>(kind: StructureKind, name: string, read: (buffer: LiveBytes) => T): T | undefined {
     const structure = this.open(kind, name, { bytes: 0, isPersistent: false, isPassive: true });
     const result = structure && read(structure.buffer);
     this.close(structure);
     return result;
   }
 
-  /** Detaches a structure's buffer now. Otherwise it keeps the store's memory allocated until it is garbage collected. */
-  close(structure: Pick<SharedStructure, "buffer"> | undefined): void {
-    if (structure !== undefined) this.segment.detachAndRelease(structure.buffer);
+  /** Releases a structure without waiting for a garbage collection. Drop its arrays first: see `arrayOver`. */
+  close(structure: SharedStructure | undefined): void {
+    if (structure !== undefined) this.segment.detachAndRelease(structure.buffer as ArrayBuffer);
   }
 
   /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
@@ -160,7 +161,7 @@ export class SharedStructures {
   free(structure: SharedStructure): boolean {
     const { core, at, byRef } = this.segment;
     const code = byRef.free(structure.ref);
-    this.segment.detachAndRelease(structure.buffer);
+    this.close(structure);
     core.plasmid_finish_releases(at);
     return this.segment.checkLock(code) >= 0;
   }

@@ -28,9 +28,10 @@ const dropped = new FinalizationRegistry<() => void>(forget => forget());
 
 /** This thread's wake sockets by descriptor. Global, so that they survive a module reload (`bun --hot`). */
 const KEY = Symbol.for("plasmid.bells");
-const shared = threadGlobal as { [KEY]?: Map<number, WakeSocket> };
 
 function wakeSockets(): Map<number, WakeSocket> {
+  // Each in-process core numbers its own descriptors, and Jest loads one for every test file.
+  const shared = (symbols().host ?? threadGlobal) as { [KEY]?: Map<number, WakeSocket> };
   if (shared[KEY] === undefined) {
     const all = new Map<number, WakeSocket>();
     shared[KEY] = all;

@@ -34,7 +34,7 @@ export function announceName(store: Store, name: string): (() => void) | undefin
       gateOf(store).run(() => {
         if (store.closed) return;
         if (own !== undefined) claims.release(own.row);
-        structures.segment.detachAndRelease(structure.buffer);
+        structures.close(structure);
       });
   } catch (error) {
     // The actor matters more than the warning, so a full store is no reason to fail.
