@@ -193,7 +193,7 @@ describe("an in-process store", () => {
     expect(await runText(program)).toEqual({ ...well, stdout: "true true\n" });
   });
 
-  test("works if the engine moves a WebAssembly memory when it grows", async () => {
+  test("works if the engine would move an ordinary WebAssembly memory when it grows", async () => {
     // The engine reserves addresses for the first few memories only.
     const program = `const others = Array.from({ length: 12 }, () => new WebAssembly.Memory({ initial: 1 }));
       ${IN_PROCESS} ${USES}
@@ -201,15 +201,37 @@ describe("an in-process store", () => {
     expect(await runText(program)).toEqual({ ...well, stdout: "false 10000 2 0 elsewhere\n12\n" });
   });
 
-  test("is limited to 1 GiB, and an error reports that no further store fits", async () => {
-    const program = `${IN_PROCESS}
-      const open = i => Store.open("large-" + i, { capacity: "64GiB" });
+  test.each([
+    ["undefined", "4194304,1048576"],
+    ["1e6", "1000000,1000000,1000000"],
+  ])(
+    "is limited to 1 GiB, and an error reports that no further store fits, with maxObjects %s",
+    async (given, limits) => {
+      const program = `${IN_PROCESS}
+      const open = i => Store.open("large-" + i, { capacity: "64GiB", maxObjects: ${given} });
       console.log(open(0).stats().capacity === 2 ** 30, open(0).stats().capacity === 2 ** 30);
-      try { for (let i = 1; i < 9; i++) open(i); } catch (error) { console.log(error.code, error.message); }`;
-    const { stdout, ...ended } = await runText(program);
-    expect(ended).toEqual(well);
-    expect(stdout).toStartWith("true true\nERR_PLASMID_NO_SPACE The stores of this process share 4 GiB");
-    expect(stdout).toContain("close and destroy other stores");
+      const stores = [];
+      try { for (let i = 0; i < 9; i++) stores.push(open(i)); } catch (error) { console.log(error.code, error.message); }
+      console.log(stores.map(store => store.stats().maxObjects).join());`;
+      const { stdout, ...ended } = await runText(program);
+      expect(ended).toEqual(well);
+      expect(stdout).toStartWith("true true\nERR_PLASMID_NO_SPACE The stores of this process share 4 GiB");
+      expect(stdout).toContain("close and destroy other stores");
+      expect(stdout).toEndWith(`\n${limits}\n`);
+    },
+  );
+
+  test("wakes its waiters although the thread has a second core with the same descriptors, as in Jest", async () => {
+    const program = `${IN_PROCESS}
+      const stores = [Store.open("a", { capacity: "4MiB" })];
+      for (const path of Object.keys(require.cache)) if (path.includes("/src/")) delete require.cache[path];
+      delete globalThis[Symbol.for("plasmid.in-process.2")];
+      stores.push((await import("plasmid-store")).Store.open("a", { capacity: "4MiB" }));
+      for (const [i, store] of stores.entries()) {
+        setTimeout(() => store.put(i, { name: "later" }), 10);
+        console.log(await store.get("later"));
+      }`;
+    expect(await runText(program, undefined, unbundled)).toEqual({ ...well, stdout: "0\n1\n" });
   });
 
   test("survives a reload of the package, as by bun --hot", async () => {

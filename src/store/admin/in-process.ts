@@ -13,10 +13,18 @@ export const IN_PROCESS_CAPACITY = 2 ** 28;
 /** Larger capacities are clamped to this rather than rejected, so that applications run unchanged. */
 export const MAX_IN_PROCESS_CAPACITY = 2 ** 30;
 
-/** Calls `open`, and retries after a GC if out of space. @throws NoSpaceError if the retry fails too. */
-export function openInProcess<T>(name: string, mode: GcMode, open: () => T): T {
+/** The table has a row of 280 bytes for every 256 bytes of capacity by default. If that doesn't fit, for this many. */
+const LEAN_BYTES_PER_OBJECT = 1024;
+
+/** Calls `open`. If out of space, retries after a GC, then with a smaller table. @throws NoSpaceError */
+export function openInProcess<T>(
+  name: string,
+  mode: GcMode,
+  settings: OpenSettings,
+  open: (settings: OpenSettings) => T,
+): T {
   try {
-    return open();
+    return open(settings);
   } catch (error) {
     if (!(error instanceof NoSpaceError || error instanceof OutOfMemoryError || error instanceof SystemError))
       throw error;
@@ -24,16 +32,21 @@ export function openInProcess<T>(name: string, mode: GcMode, open: () => T): T {
   // A closed store holds its memory until its views are garbage collected, and tests open many stores in a row.
   collectIfDue("full", "shortage", { mode });
   symbols().host?.freeCollected();
-  try {
-    return open();
-  } catch (cause) {
-    if (!(cause instanceof NoSpaceError)) throw cause;
-    throw new NoSpaceError(
-      "the stores of this process share 4 GiB, which leaves no room for another of this size",
-      { store: name, cause },
-      "Use a smaller capacity, or close and destroy other stores.",
-    );
+  const lean = Math.ceil((settings.capacity || IN_PROCESS_CAPACITY) / LEAN_BYTES_PER_OBJECT);
+  let cause: unknown;
+  for (const maxObjects of [settings.maxObjects, settings.maxObjects || lean]) {
+    try {
+      return open({ ...settings, maxObjects });
+    } catch (error) {
+      if (!(error instanceof NoSpaceError || error instanceof OutOfMemoryError)) throw error;
+      cause = error;
+    }
   }
+  throw new NoSpaceError(
+    "the stores of this process share 4 GiB with their tables, which leaves no room for another of this size",
+    { store: name, cause },
+    "Give the stores a smaller capacity or maxObjects, or close and destroy other stores.",
+  );
 }
 
 /** @throws PlatformError for options that an in-process store does not support. */

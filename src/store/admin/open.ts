@@ -32,8 +32,8 @@ export function openSegment(name: string, options: OpenOptions): Segment {
     warnInProcess();
     checkInProcess(name, settings);
     const capacity = Math.min(settings.capacity, MAX_IN_PROCESS_CAPACITY);
-    return openInProcess(name, gcModeOf(options), () =>
-      openWith(options, directory, name, { ...settings, capacity }, IN_PROCESS_CAPACITY),
+    return openInProcess(name, gcModeOf(options), { ...settings, capacity }, fitted =>
+      openWith(options, directory, name, fitted, IN_PROCESS_CAPACITY),
     );
   }
   if (!options.mustExist) for (const path of [directory, ...(settings.spill?.directories ?? [])]) createParents(path);
