@@ -11,8 +11,7 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
   PLASMID_DIRECTORY: "The store directory, for calls and commands that name none. Default: `/dev/shm/plasmid-<uid>`.",
   PLASMID_STORE: "The store, for commands that name none.",
   PLASMID_CONFIG: "The server's [configuration file](#configuration-file), like `--config`.",
-  PLASMID_BACKEND:
-    "`memory` keeps stores inside one process, as on macOS and Windows. Useful for unit tests. Only on Bun.",
+  PLASMID_BACKEND: "`memory` keeps stores inside one process, as on macOS and Windows. Useful for unit tests.",
   PLASMID_MESSAGE_FORMAT: "The default of the store option `format`.",
   PLASMID_GC: "The default of the option `gc` of stores and caches, also in task workers and in the server.",
   PLASMID_POLLING: "`0` turns the store option `polling` off by default, also for a server's workers.",
