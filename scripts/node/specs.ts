@@ -4,7 +4,7 @@ import { delimiter, dirname, join } from "node:path";
 import { run } from "../command.ts";
 import { root } from "../paths.ts";
 import type { Environment } from "../test/environment.ts";
-import { patternsOf } from "../test/exceptions.ts";
+import { type ExceptedTests, patternsOf } from "../test/exceptions.ts";
 import type { Outcome } from "../test/report.ts";
 import { runSpecs } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
@@ -57,11 +57,22 @@ export function nodeSpecs(): string[] {
 
 let environment: Promise<Environment> | undefined;
 
-export async function runSpecsOnNode(version: string, specs: readonly string[]): Promise<Outcome> {
+/** Variables for the processes, and the tests that do not apply with them. */
+interface Variant {
+  readonly env: Environment;
+  readonly tests: readonly ExceptedTests[];
+}
+
+export async function runSpecsOnNode(version: string, specs: readonly string[], variant?: Variant): Promise<Outcome> {
   environment ??= nodeEnvironment(join(root, "build", "node-code"));
   const [node, variables] = await Promise.all([installNode(version), environment]);
-  const env = { ...variables, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
+  const env = { ...variables, ...variant?.env, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
   await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
   const bun = [node, join(import.meta.dir, "test", "run.ts")];
-  return runSpecs(specs, { bun, env, isUnbundled: true, only: patternsOf(...testsFor(version)) });
+  return runSpecs(specs, {
+    bun,
+    env,
+    isUnbundled: true,
+    only: patternsOf(...testsFor(version), ...(variant?.tests ?? [])),
+  });
 }

@@ -1,8 +1,10 @@
 /** Reruns the public API's specs with in-process stores. */
 import { updateMemoryCore } from "../build/memory-core.ts";
+import { OLDEST_NODE } from "../node/install.ts";
+import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { quick } from "../test/environment.ts";
 import { type ExceptedFiles, type ExceptedTests, patternsOf } from "../test/exceptions.ts";
-import type { Report } from "../test/report.ts";
+import type { Outcome, Report } from "../test/report.ts";
 import { ALL_CORES, machine } from "../test/slots.ts";
 import { runSpecs, specsBelow } from "../test/specs.ts";
 
@@ -11,6 +13,8 @@ const DISK = "in-process stores cannot spill to disk";
 const FILE = "an in-process store has no file that a test could read, damage or move";
 const FAULTS = "without page faults, a write through a view changes the store";
 const MOVES = "views cannot move to private memory";
+const COPIES = "it compares the addresses of two reads, which are copies";
+const ONLY_FULL = "without the addon, only full collections release refs and views";
 
 /** Spec files that do not apply to in-process stores, with the reason. */
 const FILES: ExceptedFiles = {
@@ -142,6 +146,7 @@ const TESTS: ExceptedTests = {
   "spec/tasks/results.spec.ts": [
     [OTHERS, "the death of a worker", "a trace contains the latest task", "tasks that free space run first"],
   ],
+  "spec/collections/space.spec.ts": [["an in-process store cannot grow", "is merged whole once there is room"]],
   "spec/cache/cache.spec.ts": [[OTHERS, "of another process do not keep a full cache"]],
   "spec/cache/compute.spec.ts": [[OTHERS, "with other processes"]],
   "spec/cache/update.spec.ts": [[OTHERS, "with other processes"]],
@@ -170,6 +175,44 @@ const TESTS: ExceptedTests = {
   ],
 };
 
+/** More tests that do not apply on Node.js, where views are copies. */
+const TESTS_ON_NODE: ExceptedTests = {
+  "spec/collections/values.spec.ts": [[COPIES, "are views of the collection"]],
+  "spec/store/drafts.spec.ts": [
+    [
+      "the view is a copy, so an aborted draft's space is free at once",
+      "at the end of its `using` block is aborted",
+      "while zlib reads it",
+    ],
+  ],
+  "spec/store/full.spec.ts": [[ONLY_FULL, "needs a full collection only occasionally"]],
+  "spec/store/put-get.spec.ts": [
+    [COPIES, "shares only the bytes of large arrays", "a frozen ref reads a large object"],
+  ],
+  "spec/store/released-views.spec.ts": [
+    [ONLY_FULL, "need no full collection", "garbage views of many objects are collected"],
+    [OTHERS, "another process gets the memory"],
+  ],
+  "spec/store/views.spec.ts": [
+    [
+      "a copy that was transferred needs no object",
+      "a transferred buffer keeps",
+      "a buffer that was transferred to a Worker",
+    ],
+  ],
+  "spec/store/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],
+  "spec/tensor/tensor.spec.ts": [[COPIES, "is read in place from shared memory"]],
+};
+
+/** The specs that every run tests on Node.js: those of copies, their release, and each user of structures. */
+const MAIN_ON_NODE = [
+  "spec/store/{closed-structures,drafts,io-in-flight,leases,put-get,released-views,update,views}.spec.ts",
+  "spec/{cache/{cache,compute},channel/channel,collections/store,sync/{counter,rate-limiter},tasks/pool}.spec.ts",
+  "spec/snapshot/{cache,snapshot,space}.spec.ts",
+].map(pattern => new Bun.Glob(pattern));
+
+const isMainOnNode = (spec: string): boolean => MAIN_ON_NODE.some(pattern => pattern.match(spec));
+
 /** The task specs that also run without worker processes. */
 const TASKS = [
   "spec/tasks/actor-lifecycle.spec.ts",
@@ -185,10 +228,31 @@ function inProcessSpecs(): string[] {
   return [...specs.filter(spec => FILES[spec] === undefined), ...TASKS];
 }
 
+const ENV = { ...quick, PLASMID_BACKEND: "memory" };
+
+let updated: Promise<void> | undefined;
+
+export async function runInProcess(runtime: "Bun" | "Node.js", isChosen: (spec: string) => boolean): Promise<Outcome> {
+  updated ??= machine.run(ALL_CORES, updateMemoryCore);
+  await updated;
+  const specs = inProcessSpecs().filter(isChosen);
+  if (runtime === "Bun") return runSpecs(specs, { env: ENV, only: patternsOf(TESTS) });
+  const onNode = new Set(nodeSpecs());
+  return runSpecsOnNode(
+    OLDEST_NODE,
+    specs.filter(spec => onNode.has(spec)),
+    { env: ENV, tests: [TESTS, TESTS_ON_NODE] },
+  );
+}
+
+/** Runs all specs on Bun, and on Node.js those of the code that differs there. */
 export async function inProcessSteps(report: Report): Promise<void> {
-  await report.step("stores in one process: specs", async () => {
-    await machine.run(ALL_CORES, updateMemoryCore);
-    const env = { ...quick, PLASMID_BACKEND: "memory" };
-    return runSpecs(inProcessSpecs(), { env, only: patternsOf(TESTS) });
-  });
+  await report.step("stores in one process: specs", () => runInProcess("Bun", () => true));
+  await report.step("stores in one process: main specs on Node.js", () => runInProcess("Node.js", isMainOnNode));
+}
+
+export async function otherInProcessSteps(report: Report): Promise<void> {
+  await report.step("stores in one process: other specs on Node.js", () =>
+    runInProcess("Node.js", spec => !isMainOnNode(spec)),
+  );
 }

@@ -5,7 +5,7 @@
 
 import { runCommand } from "../test/steps.ts";
 import { newestBun, runSpecsOnBun } from "./bun.ts";
-import { inProcessSteps } from "./in-process.ts";
+import { inProcessSteps, otherInProcessSteps } from "./in-process.ts";
 import { platformSteps } from "./steps.ts";
 import { platformSpecs } from "./suite.ts";
 
@@ -15,6 +15,7 @@ await runCommand("platforms", ["zig"], async report => {
     return { ...(await runSpecsOnBun(version, platformSpecs())), note: `Bun ${version}` };
   });
   await inProcessSteps(report);
+  await otherInProcessSteps(report);
   await platformSteps(report, "linux-x64-musl");
   await platformSteps(report, "linux-arm64-glibc");
   await platformSteps(report, "linux-arm64-musl");

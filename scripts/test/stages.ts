@@ -6,7 +6,7 @@ import { FIRST_NODE, installNode, NEWEST_NODE, OLDEST_NODE } from "../node/insta
 import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { type Preset, root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
-import { inProcessSteps } from "../platforms/in-process.ts";
+import { inProcessSteps, otherInProcessSteps } from "../platforms/in-process.ts";
 import { platformSteps } from "../platforms/steps.ts";
 import { buildTargets, runCoreGroups } from "./core.ts";
 import { checkedLibrary, long } from "./environment.ts";
@@ -137,6 +137,7 @@ export const STAGES: readonly Stage[] = [
     about: "in-process stores; emulated containers; a sample on musl and arm64",
     programs: ["zig", "redis-server"],
     required: platforms,
+    sampled: otherInProcessSteps,
   },
   {
     name: "packaging",

@@ -12,9 +12,10 @@ import {
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import manifest from "../../package.json" with { type: "json" };
+import { MEMORY_CORE, updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { run } from "../../scripts/command.ts";
 import { NODE_BUNDLE } from "../../scripts/node/bundle.ts";
-import { installNode, NODE_VERSIONS } from "../../scripts/node/install.ts";
+import { installNode, NEWEST_NODE, NODE_VERSIONS } from "../../scripts/node/install.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { installFromNpm } from "../../scripts/tools/npm.ts";
@@ -72,7 +73,10 @@ function commandIn(message: string): string[] {
 
 const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"];
 
-beforeAll(async () => succeed(createProject(project), ...NPM_INSTALL, await pack(folder.path)), TIMEOUT_MS);
+beforeAll(async () => {
+  await updateMemoryCore();
+  await succeed(createProject(project), ...NPM_INSTALL, await pack(folder.path, [MEMORY_CORE]));
+}, TIMEOUT_MS);
 afterAll(() => {
   folder[Symbol.dispose]();
   shared[Symbol.dispose]();
@@ -151,6 +155,27 @@ describe("from a tarball that npm has installed", () => {
     },
     TIMEOUT_MS,
   );
+
+  // The permissions leave Node.js no access to /proc, /sys or /dev.
+  const confined = ["--permission", `--allow-fs-read=${project}`, `--allow-fs-write=${project}`];
+  const withoutNativeCode: Record<string, () => Promise<string[]>> = {
+    Bun: async () => [bun],
+    "Bun with --no-addons": async () => [bun, "--no-addons"],
+    "Node.js with --no-addons": async () => [node, "--no-addons", ...confined],
+    "the newest Node.js with --no-addons": async () => [await installNode(NEWEST_NODE), "--no-addons"],
+  };
+  for (const [runtime, command] of Object.entries(withoutNativeCode)) {
+    test.each(["darwin", "win32"])(
+      `on %s, every feature works within one process on ${runtime}`,
+      async platform => {
+        cpSync(join(import.meta.dir, "other-system.js"), join(project, "other-system.js"));
+        const shell = shellIn(project, { PLASMID_DIRECTORY: "", PLASMID_LIBRARY: "/nowhere" });
+        const output = await shell(...(await command()), "other-system.js", platform, join(project, `${runs}.save`));
+        expect(output).toBe(`there is no shared memory for stores on ${platform}\n8.5\n`);
+      },
+      TIMEOUT_MS,
+    );
+  }
 
   test("Node.js runs the package, with workers, from pnpm's layout, and writes nothing there", async () => {
     const linked = createProject(join(folder.path, "linked"));

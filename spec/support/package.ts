@@ -1,5 +1,5 @@
 import { copyFileSync, cpSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { buildNodeBundle, nodeFiles } from "../../scripts/node/bundle.ts";
 import { builtLibrary, root } from "../../scripts/paths.ts";
@@ -55,11 +55,12 @@ export async function copyForNode(folder: string): Promise<void> {
   await addNodeBundle(folder);
 }
 
-/** Packs this checkout with the core for this host. Returns the path of the tarball. */
-export async function pack(folder: string): Promise<string> {
+/** Packs this checkout with the core for this host, and any other built files. Returns the path of the tarball. */
+export async function pack(folder: string, built: readonly string[] = []): Promise<string> {
   const tarball = join(folder, "plasmid-store.tgz");
   const copy = join(folder, "package");
   await installPackage(copy);
+  for (const file of built) cpSync(file, join(copy, relative(root, file)));
   const command = [process.execPath, "pm", "pack", "--ignore-scripts", "--filename", tarball];
   const { code, output } = await run(command, { cwd: copy });
   if (code !== 0) throw new Error(output);

@@ -71,8 +71,18 @@ async function runTest({ name, work, isSkipped, timeoutMs }: Test, groups: reado
   await new Promise(resolve => setTimeout(resolve));
 }
 
+function hasSelectedTest({ items }: Group, path: readonly string[]): boolean {
+  return items.some(item =>
+    "items" in item ? hasSelectedTest(item, [...path, item.name]) : selected.test([...path, item.name].join(" ")),
+  );
+}
+
 async function runGroup(groups: readonly Group[]): Promise<void> {
-  const { items, hooks, isSkipped } = groups.at(-1)!;
+  const group = groups.at(-1)!;
+  const { items, hooks } = group;
+  const path = groups.slice(1).map(({ name }) => name);
+  // As in Bun, a group whose tests are all filtered out runs no hooks.
+  const isSkipped = group.isSkipped || (path.length > 0 && !hasSelectedTest(group, path));
   if (!isSkipped) await attempt(hooks.beforeAll);
   for (const item of items) await ("items" in item ? runGroup([...groups, item]) : runTest(item, groups));
   if (!isSkipped) await attempt(hooks.afterAll);
