@@ -66,8 +66,12 @@ test("any value that can be encoded comes back unchanged", () => {
   fc.assert(
     fc.property(anything, value => {
       const clone = structuredClone(value);
-      // Bun.deepEquals treats two invalid dates, or two arrays with NaN in them, as different.
-      fc.pre(Bun.deepEquals(clone, structuredClone(value)));
+      // The matcher treats two invalid dates, or two arrays with NaN in them, as different.
+      try {
+        expect(structuredClone(value)).toEqual(clone);
+      } catch {
+        fc.pre(false);
+      }
       expect(store.peek(store.put(value))).toEqual(clone);
     }),
     { numRuns: 300 },
