@@ -34,6 +34,11 @@ export function isMainThread(): boolean {
 
 export const isExecutable: boolean = false;
 
+export function isNodeExecutable(): boolean {
+  // Deno lacks the module.
+  return (process.getBuiltinModule("node:sea") as { isSea(): boolean } | undefined)?.isSea() === true;
+}
+
 export function mainFile(): string {
   return process.argv[1] ?? "";
 }

@@ -25,6 +25,11 @@ export function isMainThread(): boolean {
 /** Whether this process is a compiled executable. */
 export const isExecutable: boolean = Bun.isStandaloneExecutable;
 
+/** Whether this process is a single executable application of Node.js. */
+export function isNodeExecutable(): boolean {
+  return false;
+}
+
 /** The path of the script that this process was started with. */
 export function mainFile(): string {
   return Bun.main;

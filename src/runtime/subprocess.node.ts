@@ -6,14 +6,20 @@ const CHANNEL_END_TIMEOUT_MS = 1000;
 
 const ignore = (): void => undefined;
 
+/** In a thread, `closeSync` warns about a descriptor that the core has opened. The spawn makes it blocking again. */
+function closing(fd: number): Disposable {
+  const socket = new (process.getBuiltinModule("node:net").Socket)({ fd, readable: false, writable: false });
+  return { [Symbol.dispose]: () => void socket.destroy() };
+}
+
 export function spawnWithIpc([file, ...args]: string[], options: SpawnOptions): Subprocess {
-  const { stderr, descriptors, ipc, onExit, ...rest } = options;
-  // In a thread, `closeSync` warns about a descriptor that the core has opened. The spawn makes this one blocking again.
-  const socket = new (process.getBuiltinModule("node:net").Socket)({ fd: stderr, readable: false, writable: false });
-  using _stderr = { [Symbol.dispose]: () => void socket.destroy() };
+  const { stdout, stderr, descriptors, ipc, onExit, ...rest } = options;
+  using _stderr = closing(stderr);
+  using _stdout = stdout === undefined ? undefined : closing(stdout);
+  const stdio = ["ignore", stdout ?? "inherit", stderr, ...descriptors, "ipc"] as const;
   const child = process
     .getBuiltinModule("node:child_process")
-    .spawn(file!, args, { ...rest, detached: true, stdio: ["ignore", "inherit", stderr, ...descriptors, "ipc"] });
+    .spawn(file!, args, { ...rest, detached: true, stdio: [...stdio] });
   // A message to a process that has died is an error event. The exit is reported anyway.
   child.on("error", ignore).on("message", ipc);
   // Node.js reveals the cause only later.

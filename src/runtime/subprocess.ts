@@ -17,7 +17,7 @@ export interface SpawnOptions {
   readonly env: Record<string, string | undefined>;
   /** The socket for the child's stderr, which the call closes. The child has no input. */
   readonly stderr: number;
-  /** Like `stderr`, but only for a server, and so only on Bun. Default: the child shares this process's stdout. */
+  /** Like `stderr`. Default: the child shares this process's stdout. */
   readonly stdout?: number | undefined;
   /** The child's descriptors from 3 on. */
   readonly descriptors: readonly number[];

@@ -23,7 +23,7 @@ import { checkRef, checkResources } from "./client/submit-options.ts";
 import { registerPool } from "./host/reloads.ts";
 import type { TaskHost } from "./host/task-host.ts";
 import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
-import { POOL_DEFAULTS } from "./process/child.ts";
+import { checkCanSpawn, POOL_DEFAULTS } from "./process/child.ts";
 import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
@@ -189,6 +189,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
         throw new InvalidArgumentError(`the amount of "${resource}" is ${amount}`, { store: name }, "use 0 or more");
     // If other processes cannot open the store, fall back to running tasks in this process, one at a time.
     const range = isInProcess() ? { min: 0, max: 0 } : requested;
+    if (range.max > 0) checkCanSpawn();
     const directory = directoryOf(storeOptions);
     const spawned = spawnAhead(range.min, directory);
     let store: Store | undefined;

@@ -7,7 +7,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import {
-  BUNDLED_META,
+  bundledMetaAdvice,
   Definitions,
   type Identity,
   localPathOf,
@@ -254,7 +254,7 @@ export function actor<C extends ActorType>(
     throw new InvalidArgumentError(
       "an actor needs its module, a name and a class",
       {},
-      `write actor(import.meta, "Name", class { … }), or pass module in CommonJS${module ? "" : `. ${BUNDLED_META}`}`,
+      `write actor(import.meta, "Name", class { … }), or pass module in CommonJS${module ? "" : `. ${bundledMetaAdvice()}`}`,
     );
   }
   return definedActors.add(meta, name, type, identity => new Actor(module, identity, type)) as Actor<C>;

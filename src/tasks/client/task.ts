@@ -7,7 +7,7 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import {
-  BUNDLED_META,
+  bundledMetaAdvice,
   Definitions,
   type Identity,
   localPathOf,
@@ -319,7 +319,7 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
     throw new InvalidArgumentError(
       "the first argument must be import.meta, or module in CommonJS",
       {},
-      `${usage}. ${BUNDLED_META}`,
+      `${usage}. ${bundledMetaAdvice()}`,
     );
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);

@@ -22,6 +22,10 @@ export const EMBEDDED_ROOT = "/$bunfs/";
 export const BUNDLE_RULE =
   "The workers of a bundled or compiled program run its top-level code up to Pool.open or Pool.connect. Import its tasks first, then await the pool in the main thread, and only then start anything else.";
 
+/** The likely cause of EADDRINUSE in a worker. */
+export const SERVER_IN_WORKER =
+  "Workers import the file that defines a task, so that file must not start your server. Define tasks in a module of their own, and keep a bundler from merging the two: with esbuild, add it as an entry point and pass --splitting; with Nitro and Nuxt, move it to a package in node_modules.";
+
 let workerFile = import.meta.path;
 
 /** Names the file of a split bundle whose code turns a process into a worker. This module may be in another one. */

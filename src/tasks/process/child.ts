@@ -7,7 +7,7 @@ import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { STDERR } from "../../base/write-all.ts";
 import { launchOf } from "../../runtime/launch.ts";
-import { isExecutable, sleepSync } from "../../runtime/process.ts";
+import { isExecutable, isNodeExecutable, sleepSync } from "../../runtime/process.ts";
 import { type Subprocess, spawnWithIpc } from "../../runtime/subprocess.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
@@ -21,8 +21,8 @@ import {
 } from "../protocol/messages.ts";
 import { createSharedFile } from "../protocol/shared-file.ts";
 import { WORKER_EXIT_TIMEOUT_MS, WORKER_STOP_GRACE_MS } from "../timeouts.ts";
-import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle } from "./bundle.ts";
-import { flushRelays, type OutputListener, OutputRelay } from "./output-relay.ts";
+import { BUNDLE_RULE, type Bundle, bundleAt, bundleStartTimeoutMs, ownBundle, SERVER_IN_WORKER } from "./bundle.ts";
+import { flushRelays, logsStreams, type OutputListener, OutputRelay } from "./output-relay.ts";
 import { childMark, WORKER_SUFFIX, WORKER_VARIABLE } from "./worker-mark.ts";
 
 /** For a store that a pool creates. Each worker and each actor is one client. */
@@ -126,6 +126,13 @@ export function ownProgram(): WorkerProgram {
   return { file: PROGRAM, ...ownBundle(), environment: {}, args: process.argv.slice(2) };
 }
 
+/** @throws PlatformError if a worker would be another instance of the application */
+export function checkCanSpawn(): void {
+  if (!isNodeExecutable()) return;
+  const what = "a single executable application of Node.js cannot start workers, because it runs no other script";
+  throw new PlatformError(what, {}, "Run the application with node.");
+}
+
 /** The live child processes of all hosts in this process. */
 const running = new Set<Child>();
 
@@ -198,6 +205,7 @@ export class Child {
   hasStopHooks = false;
 
   constructor(program: WorkerProgram = ownProgram(), { onOutput, directory, file }: ChildOptions = {}) {
+    checkCanSpawn();
     const { command, cwd, env, inherited } = launchOf(program.file, program.args ?? [], program.kind);
     const linkFile = directory === undefined ? undefined : this.#attachLink(directory);
     using _link = { [Symbol.dispose]: () => void (linkFile !== undefined && closeSync(linkFile)) };
@@ -208,8 +216,8 @@ export class Child {
       ...(program.sharesPackage && { sharesPackage: true }),
       ...(linkFile !== undefined && { linkFile: STDERR + descriptors.length }),
     };
-    this.#stderr = new OutputRelay(onOutput && (lines => onOutput(this.pid, "stderr", lines)));
-    const stdout = onOutput && this.#relayStdout(onOutput);
+    this.#stderr = new OutputRelay("stderr", onOutput && (lines => onOutput(this.pid, "stderr", lines)));
+    const stdout = onOutput !== undefined || logsStreams ? this.#relayStdout(onOutput) : undefined;
     this.#child = spawnWithIpc(command, {
       ...(cwd !== undefined && { cwd }),
       ...(program.kind !== undefined && { argv0: command[0] + WORKER_SUFFIX }),
@@ -237,9 +245,9 @@ export class Child {
     running.add(this);
   }
 
-  #relayStdout(onOutput: OutputListener): OutputRelay {
+  #relayStdout(onOutput: OutputListener | undefined): OutputRelay {
     try {
-      return new OutputRelay(lines => onOutput(this.pid, "stdout", lines));
+      return new OutputRelay("stdout", onOutput && (lines => onOutput(this.pid, "stdout", lines)));
     } catch (error) {
       // There will be no spawn to close it.
       closeSync(this.#stderr.sink);
@@ -287,10 +295,12 @@ export class Child {
   get exitSummary(): string {
     const { exitCode, signalCode } = this.#child;
     const how = signalCode === null ? `exit code ${exitCode}` : String(signalCode);
+    const { tail } = this.#stderr;
+    const advice = tail.includes("EADDRINUSE") && !tail.includes(SERVER_IN_WORKER) ? SERVER_IN_WORKER : "";
     // The timer remains set if the worker of a bundle never became ready.
-    if (this.#startTimer === undefined) return [how, this.#stderr.tail].join("\n").trimEnd();
+    if (this.#startTimer === undefined) return [how, tail, advice].join("\n").trimEnd();
     const why = this.#isOverdue ? `not ready after ${Math.round(bundleStartTimeoutMs() / 1000)} s` : how;
-    return [why, this.#stderr.tail, BUNDLE_RULE].filter(Boolean).join("\n");
+    return [why, tail, BUNDLE_RULE].filter(Boolean).join("\n");
   }
 
   /** The message for actor calls that fail because this process exited. */

@@ -1,7 +1,7 @@
 import { readSync } from "node:fs";
 import { nextTurn } from "../../base/clock.ts";
 import { race } from "../../base/race.ts";
-import { STDERR, writeOutput } from "../../base/write-all.ts";
+import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
 import { type DescriptorReader, readToEnd } from "../../runtime/subprocess.ts";
@@ -18,6 +18,9 @@ const FLUSH_BYTES = 2 ** 20;
 /** How much output is passed to a listener before the event loop runs, because a server must keep serving. */
 const BYTES_PER_TURN = 65_536;
 
+/** In cluster mode, PM2 logs what passes through `process.stdout` and `process.stderr`. The descriptors are its daemon's. */
+export const logsStreams: boolean = process.env.exec_mode === "cluster_mode";
+
 const openRelays = new Set<OutputRelay>();
 
 /** Copies the output that the event loop has not seen yet. A task's result can arrive before it. */
@@ -28,20 +31,22 @@ export function flushRelays(): void {
 export type OutputListener = (pid: number, stream: "stdout" | "stderr", lines: string[]) => void;
 
 /**
- * Copies a child's output to a listener, or else to this process's stderr, and retains its last lines. It has its own
- * sockets, because the pipes of a subprocess cannot be read synchronously.
+ * Copies a child's output to a listener, or else to the same stream of this process, and retains its last lines. It has
+ * its own sockets, because the pipes of a subprocess cannot be read synchronously.
  */
 export class OutputRelay {
   /** The child's end. The spawn closes it. */
   readonly sink: number;
   readonly #source: number;
+  readonly #stream: "stdout" | "stderr";
   readonly #lines: LineSplitter | undefined;
   readonly #reader: DescriptorReader;
   readonly #decoder = new TextDecoder();
   #tail = "";
   #bytesSinceTurn = 0;
 
-  constructor(onLines?: (lines: string[]) => void) {
+  constructor(stream: "stdout" | "stderr", onLines?: (lines: string[]) => void) {
+    this.#stream = stream;
     const ends = new Int32Array(2);
     const code = symbols().plasmid_output_pair(ends);
     if (code < 0) throw failure(code);
@@ -94,9 +99,10 @@ export class OutputRelay {
   #write(part: Uint8Array): void {
     if (part.length === 0) return;
     const text = this.#decoder.decode(part, { stream: true });
+    if (this.#lines !== undefined) this.#lines.write(text);
+    else if (logsStreams) process[this.#stream].write(text);
     // An application waits for a slow reader, as its console does.
-    if (this.#lines === undefined) writeOutput(STDERR, part);
-    else this.#lines.write(text);
+    else writeOutput(this.#stream === "stdout" ? STDOUT : STDERR, part);
     this.#tail = (this.#tail + text).slice(-TAIL_LENGTH);
   }
 }

@@ -9,6 +9,7 @@ import type { Callable } from "../../codec/index.ts";
 import { callSite } from "../../engine/call-site.ts";
 import { isBundled } from "../../runtime/bundle.ts";
 import { wyhash } from "../../runtime/hash.ts";
+import { isNodeExecutable } from "../../runtime/process.ts";
 
 /** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;
@@ -46,8 +47,14 @@ export function pathOf(meta: ModuleMeta | undefined): string | undefined {
 }
 
 /** What to do if `pathOf` finds no file although the argument is `import.meta`. */
-export const BUNDLED_META =
-  "A bundler may have emptied import.meta: pass { url: import.meta.url } with webpack, build with --format=esm with esbuild, or keep this module out of the bundle";
+export function bundledMetaAdvice(): string {
+  if (isNodeExecutable())
+    return "The modules in a single executable application have no file for workers to import, and it cannot start workers. Run the application with node";
+  // Nitro replaces `import.meta.url` with a field of this global, which names the server.
+  if ("_importMeta_" in globalThis)
+    return "Nitro and Nuxt merge this module with the server, which workers must not run. Move it to a package in node_modules, which they keep out of the bundle";
+  return "A bundler may have emptied import.meta: pass { url: import.meta.url } with webpack, build with --format=esm and --splitting with esbuild, or keep this module out of the bundle";
+}
 
 /**
  * Identifies one evaluation of a module by its `import.meta` or `module`. In a bundle from another node, that is the

@@ -12,6 +12,7 @@ import { attachmentOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import { watchBlocking } from "../../store/wait/thread-waits.ts";
 import { currentJob } from "../client/context.ts";
+import { SERVER_IN_WORKER } from "../process/bundle.ts";
 import "../client/names.ts";
 import { defaultMode, watchProxies } from "../../gc/thread.ts";
 import { proxyCounts } from "../client/actor-proxy.ts";
@@ -233,6 +234,7 @@ function catchStrayErrors(runner: Runner): void {
   process.on("uncaughtException", error => {
     if (process.listenerCount("uncaughtException") > 1) return;
     console.error(error);
+    if (Object(error).code === "EADDRINUSE") console.error(SERVER_IN_WORKER);
     // Before 1.5, Bun does not restore the context of a rejection, so its task is unknown.
     if (!runner.survives(error, currentJob())) process.exit(1);
   });
