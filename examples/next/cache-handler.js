@@ -1,38 +1,148 @@
-// A cache handler for Next.js. All servers on the machine share their pages, their fetch results and revalidation.
+// Shares the caches of Next.js between all servers on the machine: pages, fetch results, "use cache" and revalidation.
 // docs/guides/frameworks.md#nextjs shows how to configure it.
-import { readFileSync } from "node:fs";
-import { Cache } from "plasmid-store/cache";
+//
+// This is Next.js's own handler, with its memory cache and its record of revalidated tags moved to shared memory. Until
+// they are moved, and wherever they cannot be, it behaves as if no handler were configured.
+import { createDefaultCacheHandler } from "next/dist/server/lib/cache-handlers/default.js";
+import fileSystemCache from "next/dist/server/lib/incremental-cache/file-system-cache.js";
+import { tagsManifest } from "next/dist/server/lib/incremental-cache/tags-manifest.external.js";
 
-let cache;
+/** Give each site on the machine its own name. */
+const NAME = "next";
+const CAPACITY = "256MiB";
+/** Once this many different tags have been revalidated, everything cached expires, and the record starts again. */
+const MAX_TAGS = 20_000;
 
-export default class CacheHandler {
-  // Next.js creates a handler for each request.
-  constructor({ dev, serverDistDir }) {
-    // The build must not leave a cache behind.
-    if (cache !== undefined || process.env.NEXT_PHASE === "phase-production-build") return;
-    // The cache outlives a deployment, but pages refer to the scripts of their own build.
-    const build = dev ? "development" : readFileSync(`${serverDistDir}/../BUILD_ID`, "utf8");
-    cache = Cache.open("next", { capacity: "256MiB" }).namespace(build);
+// Node.js imports all exports of a CommonJS module as the default, and bundlers don't.
+const FileSystemCache = fileSystemCache.default ?? fileSystemCache;
+
+/** The clock by which Next.js dates entries and tags. */
+const now = () => performance.timeOrigin + performance.now();
+
+/** Settles once this process has tried to open the shared caches. Never rejects. */
+let opened;
+let useCache = createDefaultCacheHandler(50 * 2 ** 20);
+
+async function open(fs, serverDistDir) {
+  // Next.js also bundles this file into edge code, such as middleware. There, the bundler removes this block.
+  if (process.env.NEXT_RUNTIME !== "edge") {
+    const { Store } = await import("plasmid-store");
+    const { Cache } = await import("plasmid-store/cache");
+    const { SharedMap } = await import("plasmid-store/collections");
+    // The cache outlives a deployment, but pages refer to the scripts of their own build. The id alone may be constant.
+    const idFile = `${serverDistDir}/../BUILD_ID`;
+    const build = [await fs.readFile(idFile, "utf8"), +(await fs.stat(idFile)).mtime, process.env.NEXT_DEPLOYMENT_ID];
+    const cache = Cache.open(NAME, { capacity: CAPACITY }).namespace(build.join(" "));
+    shareTags(Store.open(`${NAME}-tags`, { capacity: "64MiB" }), SharedMap.from([]));
+    FileSystemCache.memoryCache = memoryCacheIn(cache.namespace("pages"));
+    useCache = { ...useCache, ...useCacheIn(cache.namespace("functions")) };
+  }
+}
+
+/** The record is pinned in a store of its own, because evicting a tag would bring back what it has invalidated. */
+function shareTags(store, empty) {
+  const update = change => store.update("tags", (old = { byTag: empty }) => change(old), { pin: "name" });
+  update(old => old);
+  const tags = store.current("tags");
+  tagsManifest.get = tag => {
+    const { byTag, others } = tags.value;
+    return byTag.get(tag) ?? others;
+  };
+  tagsManifest.set = (tag, state) => {
+    update(old => {
+      const isFull = old.byTag.size >= MAX_TAGS;
+      const { byTag, others } = isFull ? { byTag: empty, others: { expired: Math.floor(now()) } } : old;
+      return { byTag: byTag.with([[tag, state]]), others };
+    });
+    return tagsManifest;
+  };
+}
+
+function memoryCacheIn(cache) {
+  return {
+    get: key => cache.get(key),
+    set(key, entry) {
+      try {
+        // One server may read an old entry from the disk while another renders a new one.
+        cache.update(key, old => (old?.lastModified > entry.lastModified ? old : entry));
+      } catch {
+        // Props that cannot be encoded are read from the disk, as JSON.
+        cache.delete(key);
+      }
+    },
+  };
+}
+
+/** The rules for expiry are those of the default handler. */
+function useCacheIn(cache) {
+  const pending = new Map();
+  return {
+    async get(key) {
+      await pending.get(key);
+      const entry = cache.get(key);
+      if (entry === undefined || now() > entry.timestamp + entry.revalidate * 1000) return undefined;
+      const states = entry.tags.map(tag => tagsManifest.get(tag));
+      if (states.some(state => state?.expired > entry.timestamp && state.expired <= now())) return undefined;
+      const isStale = states.some(state => state?.stale > entry.timestamp);
+      const value = new ReadableStream({
+        start(controller) {
+          controller.enqueue(entry.value);
+          controller.close();
+        },
+      });
+      return { ...entry, value, revalidate: isStale ? -1 : entry.revalidate };
+    },
+    async set(key, pendingEntry) {
+      const { promise, resolve } = Promise.withResolvers();
+      pending.set(key, promise);
+      try {
+        const entry = await pendingEntry;
+        if (entry.expire !== 0) cache.set(key, { ...entry, value: await new Response(entry.value).bytes() });
+      } catch {
+        // The function has failed, which Next.js reports.
+      } finally {
+        if (pending.get(key) === promise) pending.delete(key);
+        resolve();
+      }
+    },
+  };
+}
+
+export default class CacheHandler extends FileSystemCache {
+  // Next.js creates a handler for each request. That of middleware has no directory.
+  constructor(context) {
+    super(context);
+    const { dev, fs, serverDistDir } = context;
+    if (dev || serverDistDir === undefined || process.env.NEXT_PHASE === "phase-production-build") return;
+    opened ??= open(fs, serverDistDir).catch(error => console.warn(`This server does not share its cache. ${error}`));
   }
 
-  async get(key, { tags = [], softTags = [] }) {
-    if (cache === undefined) return null;
-    // A fetch result also depends on the tags of whoever reads it, such as those of revalidatePath. For each of them, an
-    // entry records since when it has not been revalidated.
-    const validSince = tag => cache.getOrSet(`tag:${tag}`, () => Date.now(), { tags: [tag] });
-    const since = Math.max(0, ...(await Promise.all([...tags, ...softTags].map(validSince))));
-    const entry = cache.get(key);
-    return entry?.lastModified >= since ? entry : null;
+  async get(key, context) {
+    await opened;
+    return super.get(key, context);
   }
 
-  async set(key, value, { tags = [], cacheControl }) {
-    const pageTags = value?.headers?.["x-next-cache-tags"]?.split(",") ?? [];
-    cache?.set(key, { value, lastModified: Date.now(), cacheControl }, { tags: [...tags, ...pageTags] });
+  async set(key, value, context) {
+    await opened;
+    return super.set(key, value, context);
   }
 
-  async revalidateTag(tags) {
-    for (const tag of [tags].flat()) cache?.deleteByTag(tag);
+  async revalidateTag(tags, durations) {
+    await opened;
+    return super.revalidateTag(tags, durations);
   }
 
-  resetRequestCache() {}
+  // The class itself is the handler for "use cache".
+  static get = forward("get");
+  static set = forward("set");
+  static refreshTags = forward("refreshTags");
+  static getExpiration = forward("getExpiration");
+  static updateTags = forward("updateTags");
+}
+
+function forward(method) {
+  return async (...args) => {
+    await opened;
+    return useCache[method](...args);
+  };
 }

@@ -1,15 +1,17 @@
 // Runs the recipes of docs/guides/frameworks.md with the tarball. That of Nitro is in spec/unstorage/nitro.spec.ts.
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
-import { installNode } from "../../scripts/node/install.ts";
+import { installNode, NEWEST_NODE } from "../../scripts/node/install.ts";
 import { TestFolder } from "../server/serve.ts";
+import { freePort } from "../support/directory.ts";
 import { pack } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { writeFile } from "../support/sandbox.ts";
 import { FRAMEWORKS_PAGE, filesOf, snippetsOf } from "../support/snippets.ts";
 import { until } from "../support/until.ts";
+import { copyOf, copyWithOwnHandlers, SITE, startOrigin, visit } from "./next-site.ts";
 import { environmentOf, type Server, serve } from "./server.ts";
 
 setDefaultTimeout(600_000);
@@ -24,6 +26,7 @@ const RUNTIMES: [name: string, runtime: string[]][] = [
 ];
 
 const recipe = (heading: string) => filesOf(FRAMEWORKS_PAGE, heading);
+const ESBUILD = snippetsOf(FRAMEWORKS_PAGE).find(({ text }) => text.startsWith("esbuild "))!.text;
 const tool = (name: string) => join(project, "node_modules", ".bin", name);
 
 /** Writes files to a directory of the project, and returns its path. */
@@ -41,7 +44,8 @@ async function succeed(command: string[], cwd: string, env: Record<string, strin
   return output;
 }
 
-const build = (name: string, cwd: string) => succeed([node, tool(name), "build"], cwd, { NODE_ENV: "production" });
+const build = (name: string, cwd: string, env = {}) =>
+  succeed([node, tool(name), "build"], cwd, { NODE_ENV: "production", ...env });
 
 /** Uses what the package loads on demand: the core, collections and the parser. `useStore()` returns 42. */
 const USE_STORE = `import { Store } from "plasmid-store";
@@ -73,23 +77,127 @@ beforeAll(async () => {
 afterAll(() => folder[Symbol.dispose]());
 
 test("every block of the page is a file of a tested recipe", () => {
-  const headings = ["node:cluster and PM2", "Tasks", "Next.js", "SvelteKit", "Nitro and Nuxt", "Vitest"];
+  const headings = ["node:cluster", "Tasks", "PM2", "Next.js", "SvelteKit", "Nitro and Nuxt", "Vitest"];
   const tested = headings.flatMap(heading => Object.values(recipe(heading)));
-  expect(snippetsOf(FRAMEWORKS_PAGE).map(({ text }) => text)).toEqual(tested);
+  const blocks = snippetsOf(FRAMEWORKS_PAGE).map(({ text }) => text);
+  expect(blocks.filter(text => text !== ESBUILD)).toEqual(tested);
 });
 
 test.each(RUNTIMES)("the processes of node:cluster share a cache on %s", async (_, runtime) => {
   using stores = new TestFolder();
-  await using server = await serve(
-    [...runtime, "cluster.js"],
-    write("cluster", recipe("node:cluster and PM2")),
-    stores.path,
-  );
+  await using server = await serve([...runtime, "cluster.js"], write("cluster", recipe("node:cluster")), stores.path);
   const answers = new Set<string>();
   await until(async () => answers.add(await server.get("/")).size > 1);
   const [first, second] = [...answers].map(answer => answer.split(",")[0]);
   expect(second).toBe(first!);
   expect(await server.stop()).toBe("");
+});
+
+test.each(["cluster", "fork"])("PM2 in %s mode logs the output of tasks, and a reload lets them finish", async mode => {
+  using stores = new TestFolder();
+  // The task for 3 runs until the file "go" exists.
+  const body = `async n => {
+    console.log("out é", n);
+    console.error("error é", n);
+    while (n === 3 && !process.getBuiltinModule("node:fs").existsSync("go")) await new Promise(go => setTimeout(go, 10));
+    return n * n;
+  }`;
+  const directory = write(`pm2-${mode}`, {
+    "server.js": `${recipe("PM2")["server.js"]} process.on("SIGINT", () => console.log("stopping"));`,
+    "lib/tasks.js": recipe("Tasks")["lib/tasks.js"]!.replace("n => n * n", body),
+  });
+  const home = join(folder.path, mode);
+  const PORT = String(freePort());
+  // The first two prevent its checks for updates.
+  const settings = { PM2_DISCRETE_MODE: "true", PM2_DISABLE_VERSION_CHECK: "true", PM2_NO_INTERACTION: "true" };
+  // In fork mode, PM2 finds `node` on the PATH.
+  const PATH = `${join(node, "..")}:${process.env.PATH}`;
+  const env = { ...environmentOf(stores.path), ...settings, PM2_HOME: home, PORT, PATH };
+  const pm2 = async (...args: string[]) =>
+    expect(await run([node, tool("pm2"), ...args], { cwd: directory, env })).toMatchObject({ code: 0 });
+  const get = async (n: number) => (await fetch(`http://127.0.0.1:${PORT}/${n}`, { keepalive: false })).text();
+  const log = (name: string) => (existsSync(join(home, name)) ? readFileSync(join(home, name), "utf8") : "");
+
+  await using _daemon = { [Symbol.asyncDispose]: () => pm2("kill") };
+  const instances = mode === "cluster" ? ["-i", "2"] : [];
+  await pm2("start", "server.js", ...instances, "--kill-timeout", "120000", "--merge-logs");
+  await until(async () => (await get(2).catch(String)) === "4");
+  const slow = get(3);
+  await until(
+    () => log("logs/server-out.log").includes("out é 3") && log("logs/server-error.log").includes("error é 3"),
+  );
+  const reloaded = pm2("reload", "server");
+  await until(() => log("logs/server-out.log").includes("stopping"));
+  write(`pm2-${mode}`, { go: "" });
+  expect(await slow).toBe("9");
+  await reloaded;
+  await until(async () => (await get(2).catch(String)) === "4");
+  // Each task ran once: the new processes use the cache of the old ones.
+  expect(log("logs/server-out.log").match(/out é \d/g)).toEqual(["out é 2", "out é 3"]);
+  expect(log("pm2.log")).not.toContain("é");
+});
+
+describe("esbuild", () => {
+  const writeApp = () => write("esbuild", { ...recipe("Tasks"), ...recipe("PM2") });
+  const esbuild = (command: string) => {
+    const program = join(project, "node_modules", "@esbuild", `linux-${process.arch}`, "bin", "esbuild");
+    return succeed([program, ...command.trim().split(" ").slice(1)], writeApp());
+  };
+
+  test.each([ESBUILD, `${ESBUILD.trim()} --minify`])(
+    "a server runs its tasks without their sources: %s",
+    async command => {
+      await esbuild(command);
+      rmSync(join(project, "esbuild", "lib"), { recursive: true });
+      for (const [, runtime] of RUNTIMES) {
+        using stores = new TestFolder();
+        await using server = await serve([...runtime, "dist/server.js"], join(project, "esbuild"), stores.path);
+        expect([await server.get("/7"), await server.stop()]).toEqual(["49", ""]);
+      }
+    },
+  );
+
+  test.each(RUNTIMES)("a worker that runs the server names the recipe on %s", async (_, runtime) => {
+    write("esbuild", {
+      "merged.js": `import { errorMonitor } from "node:events";
+        import { createServer } from "node:http";
+        import { openPool, square } from "./lib/tasks.js";
+        const server = createServer().listen(process.env.TAKEN ?? 0, "127.0.0.1", async () => {
+          process.env.TAKEN = server.address().port;
+          const pool = await openPool();
+          await pool.run(square, 2).catch(error => console.log("rejected:", error.message));
+          await pool.close();
+          server.close();
+        });
+        if (process.argv[2] === "exit") server.on("error", error => { console.error(error); process.exit(1); });
+        await new Promise(resolve => server.on("listening", resolve).on(errorMonitor, resolve));`,
+    });
+    await esbuild(ESBUILD.replace("server.js lib/tasks.js", "merged.js"));
+    using stores = new TestFolder();
+    const outputOf = async (mode: string) =>
+      (await run([...runtime, "dist/merged.js", mode], { cwd: writeApp(), env: environmentOf(stores.path) })).output;
+    expect(await outputOf("throw")).toMatch(/EADDRINUSE.*entry point and pass --splitting/s);
+    expect(await outputOf("exit")).toMatch(/rejected:.*EADDRINUSE.*entry point and pass --splitting/s);
+  });
+});
+
+test("a single executable application uses stores, and refuses tasks and workers at once", async () => {
+  const directory = write("sea", {
+    "sea.json": JSON.stringify({ main: "main.cjs", output: "app", disableExperimentalSEAWarning: true }),
+    "main.cjs": `const load = require("node:module").createRequire(process.execPath);
+      const { Pool, task } = load("plasmid-store/tasks");
+      console.log(load("./use-store.js").useStore());
+      try { task({}, "one", () => 1); } catch (error) { console.log(error.message); }
+      Pool.open("sea", { workers: 1 }).catch(error => console.log(error.code, error.message));`,
+    "use-store.js": USE_STORE,
+  });
+  await succeed([await installNode(NEWEST_NODE), "--build-sea", "sea.json"], directory);
+  expect((await succeed([join(directory, "app")], directory)).split("\n")).toEqual([
+    "42",
+    expect.stringMatching(/single executable application.*Run the application with node/),
+    expect.stringMatching(/^ERR_PLASMID_PLATFORM .*cannot start workers.*with node/),
+    "",
+  ]);
 });
 
 test.each(RUNTIMES)("Vitest runs the recipe and the tests of the testing guide on %s", async (name, runtime) => {
@@ -202,6 +310,9 @@ describe("a bundle for Node.js that inlines the package", () => {
 
 describe("the standalone output of Next.js, without its project", () => {
   const output = join(folder.path, "standalone");
+  const oracle = join(folder.path, "oracle");
+  /** Servers write to their directory, so each visit starts from a copy of the build. */
+  const copyOfOutput = (name: string) => copyOf(output, join(folder.path, name));
   const route = (imports: string, value: string) =>
     `${imports}\nexport const GET = async request => Response.json(${value});`;
 
@@ -212,6 +323,12 @@ describe("the standalone output of Next.js, without its project", () => {
     write(".", {
       ...recipe("Tasks"),
       ...recipe("Next.js"),
+      ...SITE,
+      // Unlike cacheComponents, this allows "use cache" beside the older ways to cache, so one build has them all.
+      "next.config.js": recipe("Next.js")["next.config.js"]!.replace(
+        "export default {",
+        "$& experimental: { useCache: true },",
+      ),
       "cache-handler.js": readFileSync(join(modules, "plasmid-store", "examples", "next", "cache-handler.js"), "utf8"),
       "lib/external.js": USE_STORE,
       "lib/inlined.js": USE_STORE.replaceAll("plasmid-store", "inlined"),
@@ -236,12 +353,100 @@ describe("the standalone output of Next.js, without its project", () => {
       "app/path/route.js": route('import { revalidatePath } from "next/cache";', 'revalidatePath("/") ?? 0'),
       "app/tag/route.js": route('import { revalidateTag } from "next/cache";', 'revalidateTag("data", "max") ?? 0'),
     });
-    await build("next", project);
+    using origin = startOrigin("build");
+    await build("next", project, { ORIGIN: origin.url });
     // The external copy alone would deploy these dependencies.
     expect(readFileSync(join(project, ".next/server/app/inlined/route.js.nft.json"), "utf8")).toContain("/esrecurse/");
     renameSync(join(project, ".next", "standalone"), output);
+    copyWithOwnHandlers(output, oracle);
     // This must be the last use of the project.
     rmSync(project, { recursive: true });
+  });
+
+  /** Visits the site with a new origin, whose URL the servers get. */
+  async function visitWith(runtimes: string[][], directories: string[], stores: string) {
+    using origin = startOrigin("origin");
+    await using stack = new AsyncDisposableStack();
+    const servers: Server[] = [];
+    for (const [i, runtime] of runtimes.entries())
+      servers.push(stack.use(await serve([...runtime, "server.js"], directories[i]!, stores, { ORIGIN: origin.url })));
+    const visited = await visit(servers, origin.requests);
+    return { visited, errors: withoutSourceMaps((await Promise.all(servers.map(server => server.stop()))).join("")) };
+  }
+
+  /** Next.js does not deploy source maps. */
+  const withoutSourceMaps = (errors: string) => errors.replaceAll(/^warn: Could not decode sourcemap .*\n/gm, "");
+
+  describe("compared with one server that has the handlers of Next.js", () => {
+    let expected: string[];
+
+    beforeAll(async () => {
+      using stores = new TestFolder();
+      const { visited, errors } = await visitWith([[node]], [oracle], stores.path);
+      expect([errors, readdirSync(stores.path)]).toEqual(["", []]);
+      expected = visited;
+      // Guards against a site that caches nothing, or never reaches its origin.
+      expect(expected.filter(line => line.startsWith("/item/") && line.includes("origin items 1"))).toHaveLength(20);
+      expect(expected[0]).toMatch(/^\/built 200 HIT .*middleware.* build built 1/);
+    });
+
+    test("servers on Node.js and Bun that take turns give the same responses, with the same origin requests", async () => {
+      using stores = new TestFolder();
+      // With a directory each, they can share nothing through the disk.
+      const directories = [copyOfOutput("first"), copyOfOutput("second")];
+      expect(await visitWith([[node], bun], directories, stores.path)).toEqual({ visited: expected, errors: "" });
+    });
+
+    test("a server that cannot open the cache does too, and warns once", async () => {
+      const { visited, errors } = await visitWith(
+        [[node]],
+        [copyOfOutput("unshared")],
+        join(output, "server.js", "stores"),
+      );
+      expect(visited).toEqual(expected);
+      expect(errors).toMatch(/^This server does not share its cache\. .*server\.js\/stores.*\n$/);
+    });
+  });
+
+  test("revalidations outlast a full cache and a full record of tags", async () => {
+    const directory = copyOfOutput("full");
+    const handler = readFileSync(join(directory, "cache-handler.js"), "utf8");
+    writeFile(join(directory, "small.js"), handler.replace("256MiB", "4MiB").replace("20_000", "50"));
+    writeFile(
+      join(directory, "fill.js"),
+      `import { nodeFs as fs } from "next/dist/server/lib/node-fs-methods.js";
+      import Handler from "./small.js";
+      const handler = new Handler({ fs, flushToDisk: true, serverDistDir: ".next/server", revalidatedTags: [] });
+      const set = (key, body) => handler.set(key, { kind: "FETCH", data: { body } }, { fetchCache: true, tags: [key] });
+      const has = async key => (await handler.get(key, { kind: "FETCH", tags: [key] })) !== null;
+      const tick = () => new Promise(resolve => setTimeout(resolve, 20));
+      if (process.argv[2] === "fill") {
+        await set("kept", "");
+        await set("revalidated", "");
+        await tick();
+        await handler.revalidateTag("revalidated");
+        for (let i = 0; i < 100; i++) await set("filler" + i, "x".repeat(100_000));
+      } else if (process.argv[2] === "tags") {
+        for (let i = 0; i < 60; i++) await handler.revalidateTag("tag" + i);
+        await set("new", "");
+      } else console.log(await has("kept"), await has("revalidated"), await has("new"));`,
+    );
+    using stores = new TestFolder();
+    const outputs: string[] = [];
+    for (const step of ["fill", "read", "tags", "read"])
+      outputs.push((await run([node, "fill.js", step], { cwd: directory, env: environmentOf(stores.path) })).output);
+    expect(outputs).toEqual(["", "true false false\n", "", "false false true\n"]);
+  });
+
+  test("a new build with the same id does not serve the pages of the old one", async () => {
+    using stores = new TestFolder();
+    using origin = startOrigin("origin");
+    for (const count of [1, 2]) {
+      const directory = copyOfOutput(`build ${count}`);
+      utimesSync(join(directory, ".next", "BUILD_ID"), count, count);
+      await using server = await serve([node, "server.js"], directory, stores.path, { ORIGIN: origin.url });
+      expect(await server.get("/item/1")).toContain(`origin items ${count}`);
+    }
   });
 
   test("runs stores and tasks, and shares pages and revalidation between Node.js and Bun", async () => {
@@ -268,7 +473,6 @@ describe("the standalone output of Next.js, without its project", () => {
       await untilShared();
     }
     expect(await onNode.stop()).toBe("");
-    // Next.js does not deploy source maps.
-    expect((await onBun.stop()).replaceAll(/^warn: Could not decode sourcemap .*\n/gm, "")).toBe("");
+    expect(withoutSourceMaps(await onBun.stop())).toBe("");
   });
 });

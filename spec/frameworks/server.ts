@@ -1,6 +1,7 @@
 import { freePort } from "../support/directory.ts";
 
 export interface Server extends AsyncDisposable {
+  readonly url: string;
   /** Returns the body of the response. */
   get(path: string): Promise<string>;
   /** Kills the server, and returns what it wrote to stderr. */
@@ -14,13 +15,13 @@ export function environmentOf(stores: string): Record<string, string> {
 }
 
 /** Starts a server on a free port, which it gets as the variable PORT and in place of the argument "$PORT". */
-export async function serve(command: string[], cwd: string, stores: string): Promise<Server> {
+export async function serve(command: string[], cwd: string, stores: string, env = {}): Promise<Server> {
   const PORT = String(freePort());
   const child = Bun.spawn(
     command.map(word => (word === "$PORT" ? PORT : word)),
     {
       cwd,
-      env: { ...process.env, NODE_ENV: undefined, ...environmentOf(stores), PORT },
+      env: { ...process.env, NODE_ENV: undefined, ...environmentOf(stores), ...env, PORT },
       stdio: ["ignore", "ignore", "pipe"],
       // One signal to its process group also kills its children.
       detached: true,
@@ -42,6 +43,7 @@ export async function serve(command: string[], cwd: string, stores: string): Pro
     await Bun.sleep(100);
   }
   return {
+    url: `http://127.0.0.1:${PORT}`,
     async get(path) {
       // A connection of its own, which any process of a cluster may accept.
       const request = () => fetch(`http://127.0.0.1:${PORT}${path}`, { keepalive: false });

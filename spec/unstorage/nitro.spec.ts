@@ -29,7 +29,12 @@ const ROUTES = {
       const double = decode(encode(x => 2 * x, { code: true }), { code: true });
       return [double(store.peek(store.put(SharedMap.from([["half", 21]]))).get("half"))];
     });`,
+  packaged: `import { openPool, square } from "jobs";
+    export default defineEventHandler(async () => [await (await openPool()).run(square, 7)]);`,
+  merged: 'export default defineEventHandler(() => import("../lib/tasks.ts").then(() => "", String));',
 };
+
+const TASKS = filesOf(FRAMEWORKS_PAGE, "Tasks")["lib/tasks.js"]!;
 
 async function succeed(command: string[], env: Record<string, string> = {}): Promise<void> {
   expect(await run(command, { cwd: project, env })).toMatchObject({ code: 0 });
@@ -44,6 +49,10 @@ beforeAll(async () => {
     join(project, "nitro.config.js"),
     CONFIG.replace("export default {", '$& compatibilityDate: "2025-01-01",'),
   );
+  await Bun.write(join(project, "lib", "tasks.ts"), TASKS);
+  await Bun.write(join(project, "node_modules", "jobs", "index.js"), TASKS);
+  const manifest = { name: "jobs", version: "1.0.0", type: "module", exports: "./index.js" };
+  await Bun.write(join(project, "node_modules", "jobs", "package.json"), JSON.stringify(manifest));
   for (const [name, text] of Object.entries(ROUTES)) await Bun.write(join(project, "routes", `${name}.js`), text);
 }, 600_000);
 
@@ -71,6 +80,8 @@ test.each([
     expect(value).toHaveLength(36);
     await until(async () => (await second.get("/keys")).includes("cached"));
     expect([await second.get("/cached"), await second.get("/store")]).toEqual([value, "[42]"]);
+    expect(await second.get("/packaged")).toBe("[49]");
+    expect(await second.get("/merged")).toMatch(/Nitro and Nuxt merge.*package in node_modules/);
     expect([await first.stop(), await second.stop()]).toEqual(["", ""]);
   },
   600_000,
