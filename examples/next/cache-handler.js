@@ -31,7 +31,8 @@ async function open(fs, serverDistDir) {
     const { SharedMap } = await import("plasmid-store/collections");
     // The cache outlives a deployment, but pages refer to the scripts of their own build. The id alone may be constant.
     const idFile = `${serverDistDir}/../BUILD_ID`;
-    const build = [await fs.readFile(idFile, "utf8"), +(await fs.stat(idFile)).mtime, process.env.NEXT_DEPLOYMENT_ID];
+    const builtAt = Math.floor((await fs.stat(idFile)).mtimeMs / 1000);
+    const build = [await fs.readFile(idFile, "utf8"), builtAt, process.env.NEXT_DEPLOYMENT_ID];
     const cache = Cache.open(NAME, { capacity: CAPACITY }).namespace(build.join(" "));
     shareTags(Store.open(`${NAME}-tags`, { capacity: "64MiB" }), SharedMap.from([]));
     FileSystemCache.memoryCache = memoryCacheIn(cache.namespace("pages"));

@@ -451,6 +451,8 @@ describe("the standalone output of Next.js, without its project", () => {
 
   test("runs stores and tasks, and shares pages and revalidation between Node.js and Bun", async () => {
     using stores = new TestFolder();
+    // The runtimes round this time differently.
+    await succeed(["touch", "-d", "@1000.0007", ".next/BUILD_ID"], output);
     await using onNode = await serve([node, "server.js"], output, stores.path);
     await using onBun = await serve([...bun, "server.js"], output, stores.path);
     for (const server of [onNode, onBun]) {
