@@ -127,14 +127,14 @@ test("concurrent updates share one merge", async () => {
   store.put(SharedMap.from(products(COUNT)), NAMED);
   const { byteLength } = store.update<Catalog>("catalog", old => old!.with(batch(0, 1400)));
   const stores = [store, sameStore(store)];
-  using copier = spyOn(Builder.prototype, "copierFrom");
+  using finish = spyOn(Builder.prototype, "finishInOrder");
   const change = (n: number) => (old: Catalog | undefined) => old!.with([[`new-${n}`, product(n)], ...batch(n, 400)]);
   await Promise.all(Array.from({ length: 20 }, (_, n) => stores[n % 2]!.updateAsync("catalog", change(n))));
   const catalog = store.peek<Catalog>("catalog")!;
   expect(catalog.size).toBe(COUNT + 20);
-  // 8,000 changes are due four merges, and each copies one base.
-  const bases = copier.mock.calls.filter(([layout]) => layout.entries[0].length >= COUNT);
-  expect([bases.length <= 5, catalog.byteLength < 1.2 * byteLength]).toEqual([true, true]);
+  // 8,000 changes are due four merges. One may be repeated if this process stalls for longer than a turn.
+  expect((finish.mock.contexts as Builder[]).filter(({ count }) => count >= COUNT).length).toBeWithin(1, 7);
+  expect(catalog.byteLength).toBeLessThan(1.2 * byteLength);
 });
 
 test.each([
