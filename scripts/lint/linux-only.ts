@@ -12,6 +12,7 @@ const ALLOWED = [
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
   "src/base/{errors,procfs}.ts", // error hints for Linux; reading other processes' command lines
   "src/runtime/process.node.ts", // error hints for Linux
+  "src/runtime/thread.ts", // only for the server and the CLI
   "src/code-cache/compile.ts", // ignores the failure on other systems
   "src/capture/start.ts", // has a fallback for systems without user ids
   "src/{server,cluster,cli}/**",
