@@ -45,30 +45,51 @@ function shareTags(store, empty) {
   const update = change => store.update("tags", (old = { byTag: empty }) => change(old), { pin: "name" });
   update(old => old);
   const tags = store.current("tags");
+  // If the record becomes unusable, everything cached expires, and this server starts its own.
+  const own = new Map();
+  let lost;
+  const shared = work => {
+    if (lost !== undefined) return undefined;
+    return attempt(work, () => void (lost = { expired: Math.floor(now()) }));
+  };
   tagsManifest.get = tag => {
-    const { byTag, others } = tags.value;
+    const { byTag, others } = shared(() => tags.value) ?? { byTag: own, others: lost };
     return byTag.get(tag) ?? others;
   };
   tagsManifest.set = (tag, state) => {
-    update(old => {
+    const add = old => {
       const isFull = old.byTag.size >= MAX_TAGS;
       const { byTag, others } = isFull ? { byTag: empty, others: { expired: Math.floor(now()) } } : old;
       return { byTag: byTag.with([[tag, state]]), others };
-    });
+    };
+    if (shared(() => update(add)) === undefined) own.set(tag, state);
     return tagsManifest;
   };
 }
 
+let hasWarned = false;
+
+/** Keeps the site working if a store fails, as it does after `plasmid destroy`. */
+function attempt(work, otherwise = () => undefined) {
+  try {
+    return work();
+  } catch (error) {
+    if (!hasWarned) console.warn(`This server no longer shares its cache, until it is restarted. ${error}`);
+    hasWarned = true;
+    return otherwise();
+  }
+}
+
 function memoryCacheIn(cache) {
   return {
-    get: key => cache.get(key),
+    get: key => attempt(() => cache.get(key)),
     set(key, entry) {
       try {
         // One server may read an old entry from the disk while another renders a new one.
         cache.update(key, old => (old?.lastModified > entry.lastModified ? old : entry));
       } catch {
         // Props that cannot be encoded are read from the disk, as JSON.
-        cache.delete(key);
+        attempt(() => cache.delete(key));
       }
     },
   };
@@ -80,7 +101,7 @@ function useCacheIn(cache) {
   return {
     async get(key) {
       await pending.get(key);
-      const entry = cache.get(key);
+      const entry = attempt(() => cache.get(key));
       if (entry === undefined || now() > entry.timestamp + entry.revalidate * 1000) return undefined;
       const states = entry.tags.map(tag => tagsManifest.get(tag));
       if (states.some(state => state?.expired > entry.timestamp && state.expired <= now())) return undefined;

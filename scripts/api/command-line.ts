@@ -4,7 +4,7 @@ import { block, code, page, table, wrap } from "./markdown.ts";
 
 const INTRODUCTION = `# Command line
 
-The package installs the command \`plasmid\`; in a project, run it as \`bun plasmid COMMAND\`. Commands on stores and
+The package installs the command \`plasmid\`; in a project, run it as \`npx plasmid COMMAND\` or \`bun plasmid COMMAND\`. Commands on stores and
 objects need no server.
 
 - **Objects:** a NAME may also be a ref string, such as \`plasmid:4b4b…@1\`. After \`--\`, a name may begin with a dash.

@@ -408,7 +408,7 @@ describe("the standalone output of Next.js, without its project", () => {
     });
   });
 
-  test("revalidations outlast a full cache and a full record of tags", async () => {
+  test("revalidations outlast a full cache, a full record of tags, and destroyed stores", async () => {
     const directory = copyOfOutput("full");
     const handler = readFileSync(join(directory, "cache-handler.js"), "utf8");
     writeFile(join(directory, "small.js"), handler.replace("256MiB", "4MiB").replace("20_000", "50"));
@@ -429,13 +429,31 @@ describe("the standalone output of Next.js, without its project", () => {
       } else if (process.argv[2] === "tags") {
         for (let i = 0; i < 60; i++) await handler.revalidateTag("tag" + i);
         await set("new", "");
+      } else if (process.argv[2] === "destroy") {
+        console.warn = text => console.log(text.split(",")[0]);
+        console.log(await has("new"));
+        const { Store } = await import("plasmid-store");
+        for (const name of ["cache/next", "next-tags"]) Store.destroy(name);
+        console.log(await has("new"));
+        await tick();
+        await set("later", "");
+        console.log(await has("later"));
+        await tick();
+        await handler.revalidateTag("later");
+        console.log(await has("later"));
       } else console.log(await has("kept"), await has("revalidated"), await has("new"));`,
     );
     using stores = new TestFolder();
     const outputs: string[] = [];
-    for (const step of ["fill", "read", "tags", "read"])
+    for (const step of ["fill", "read", "tags", "read", "destroy"])
       outputs.push((await run([node, "fill.js", step], { cwd: directory, env: environmentOf(stores.path) })).output);
-    expect(outputs).toEqual(["", "true false false\n", "", "false false true\n"]);
+    expect(outputs).toEqual([
+      "",
+      "true false false\n",
+      "",
+      "false false true\n",
+      "true\nThis server no longer shares its cache\nfalse\ntrue\nfalse\n",
+    ]);
   });
 
   test("a new build with the same id does not serve the pages of the old one", async () => {

@@ -46,6 +46,31 @@ test("without Bun, the commands work on a local store", async () => {
   await output("destroy main");
 });
 
+test("inspect reads a pipe whose writer is slow", async () => {
+  const child = Bun.spawn([node, script, "inspect", "-"], { ...options, stdin: "pipe", stdout: "pipe" });
+  child.stdin.write(Uint8Array.of(0x92, 1));
+  await child.stdin.flush();
+  await Promise.race([child.exited, Bun.sleep(1000)]);
+  child.stdin.write(Uint8Array.of(2));
+  await child.stdin.end();
+  expect([await child.stdout.text(), await child.exited]).toEqual([expect.stringContaining("3 bytes"), 0]);
+});
+
+test("a bun whose install script has not run is ignored", async () => {
+  using tools = temporaryFolder("tools");
+  writeFileSync(join(tools.path, "bun"), 'echo "Error: the postinstall script was not run." >&2\nexit 1\n', {
+    mode: 0o755,
+  });
+  symlinkSync(node, join(tools.path, "node"));
+  const start = (...args: string[]) =>
+    run(["/bin/sh", script, ...args], { ...options, env: { ...options.env, PATH: tools.path } });
+  expect(await start("--version")).toMatchObject({ code: 0 });
+  expect(await start("serve", "main")).toMatchObject({
+    code: 1,
+    output: expect.stringContaining("install script must run"),
+  });
+});
+
 test("input above the memory limit ends the process with exit code 1", async () => {
   const emptyMaps = Buffer.alloc(5 + 20_000_000, 0x80);
   emptyMaps[0] = 0xdd;

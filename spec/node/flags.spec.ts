@@ -58,6 +58,17 @@ test.each([
   expect(await runApp(flags)).toMatchObject({ code: 0, output: expect.stringMatching(OUTPUT) });
 });
 
+test("without the addon, large arrays of every kind are encoded without listing their indexes", async () => {
+  const program = `import { decode, encode } from "plasmid-store/codec";
+    const arrays = [new Float16Array(4e6), new Uint8Array(4e6), Buffer.alloc(4e6)];
+    const named = [new Float16Array(100), new Array(100).fill(0)].map(array => Object.assign(array, { unit: "m" }));
+    console.log(decode(encode([...arrays, ...named])).map(array => array.unit ?? array.length).join());`;
+  writeFileSync(join(project.path, "arrays.mjs"), program);
+  const flags = ["--no-warnings", "--no-addons", "--frozen-intrinsics", "--max-old-space-size=64"];
+  const ran = await run([await installNode(), ...flags, "arrays.mjs"], { cwd: project.path, env: shared.env });
+  expect(ran).toMatchObject({ code: 0, output: "4000000,4000000,4000000,m,m\n" });
+});
+
 longOnly(test)("a pool names each permission that it lacks", async () => {
   let flags = "--permission --allow-fs-read=* --allow-fs-write=* --allow-addons";
   for (const flag of ["--allow-net", "--allow-child-process"]) {

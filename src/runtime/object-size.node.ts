@@ -39,7 +39,16 @@ function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp):
   if (addon.countNames !== undefined) return addon.countNames(array) === names;
   // Indexes are listed first, and symbols last.
   if (array.length <= MAX_LISTED) return Reflect.ownKeys(array).at(-1) === (names ? "length" : lastIndexOf(array));
-  return end.test(inspect(array, OMIT_ELEMENTS));
+  const shown = inspect(array, OMIT_ELEMENTS);
+  // Members of the prototype follow too for a Float16Array on Node.js 24, and for all with --frozen-intrinsics.
+  return end.test(shown) || shown === inspect(ordinaryTwinOf(array), OMIT_ELEMENTS);
+}
+
+function ordinaryTwinOf(array: ArrayLike<unknown>): object {
+  const field = (name: PropertyKey) => Reflect.get(Uint8Array.prototype, name, array);
+  const View = Array.isArray(array) ? undefined : Reflect.get(globalThis, field(Symbol.toStringTag));
+  const twin = View ? new View(field("buffer"), field("byteOffset"), field("length")) : new Array(array.length);
+  return Object.setPrototypeOf(twin, Object.getPrototypeOf(array));
 }
 
 const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (length ? `${length - 1}` : undefined);

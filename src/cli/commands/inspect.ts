@@ -9,6 +9,7 @@ import { SharedMap } from "../../collections/index.ts";
 import { describeCollection, isCollection } from "../../formats/collections.ts";
 import { isPlainObject } from "../../formats/entry.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
+import { ByteReader } from "../../transfer/bytes.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
 import { limitMemory, MAX_EXPANSION_OPTION, useCommandFor } from "../shared/files.ts";
@@ -44,9 +45,9 @@ export const inspect = command("inspect", {
   });
 
 async function treeOf(file: string, { depth, items, lines, json, maxExpansion }: Options): Promise<string[]> {
-  let message = new Uint8Array(0);
+  let message: Uint8Array = new Uint8Array(0);
   try {
-    message = readFileSync(file === "-" ? 0 : file);
+    message = file === "-" ? await new ByteReader(0).take(Infinity) : readFileSync(file);
     limitMemory(file, maxExpansion).count(message.length);
     const tree = readTree(message, { depth, items });
     const collections = await collectionsOf(message, depth, items);

@@ -8,11 +8,13 @@ const root = require("node:url").fileURLToPath(new URL("../../..", import.meta.u
 const args = process.argv.slice(2);
 
 function findBun() {
-  const { existsSync, statSync } = require("node:fs");
+  const { existsSync, readFileSync, statSync } = require("node:fs");
+  // Without its install script, npm's bun is a short text that cannot be executed.
+  const isProgram = file => statSync(file).size > 65536 || readFileSync(file, "latin1").startsWith("#!");
   const above = path => [join(path, "node_modules", ".bin"), ...(dirname(path) === path ? [] : above(dirname(path)))];
   return [...(process.env.PATH ?? "").split(delimiter).filter(Boolean), ...above(root)]
     .map(directory => resolve(directory, "bun"))
-    .find(file => existsSync(file) && statSync(file).isFile() && statSync(file).mode & 0o111);
+    .find(file => existsSync(file) && statSync(file).isFile() && statSync(file).mode & 0o111 && isProgram(file));
 }
 
 function startBun(bun) {
@@ -41,6 +43,7 @@ if (bun) {
       ? 'plasmid serve runs on Bun, which does not support Yarn\'s Plug\'n\'Play. Set "nodeLinker: node-modules" in .yarnrc.yml.'
       : `plasmid serve needs Bun 1.4.5 or newer, which is neither on the PATH nor in node_modules.
 Install it with: npm install bun
+Its install script must run, which pnpm and --ignore-scripts prevent.
 Or build ./plasmid, a standalone binary that needs no runtime, with: npx -y bun@1.4.5 "${join(root, "scripts/release/executable.ts")}"`,
   );
 } else {
