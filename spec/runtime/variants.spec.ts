@@ -30,6 +30,7 @@ export type Variants = [
   Fits<typeof import("../../src/runtime/share-package.ts"), typeof import("../../src/runtime/share-package.node.ts")>,
   Fits<typeof import("../../src/runtime/spare-timer.ts"), typeof import("../../src/runtime/spare-timer.node.ts")>,
   Fits<typeof import("../../src/runtime/subprocess.ts"), typeof import("../../src/runtime/subprocess.node.ts")>,
+  Fits<typeof import("../../src/runtime/thread.ts"), typeof import("../../src/runtime/thread.node.ts")>,
   Fits<
     typeof import("../../src/runtime/top-level-frame.ts"),
     typeof import("../../src/runtime/top-level-frame.node.ts")
@@ -41,5 +42,6 @@ export type Variants = [
 test("every variant is listed above", () => {
   const variants = readdirSync(join(root, "src", "runtime")).filter(name => name.endsWith(".node.ts"));
   const text = readFileSync(import.meta.path, "utf8");
-  expect(variants.filter(name => !text.includes(`/${name}"`))).toEqual(["addon.node.ts"]);
+  // These have no counterpart for Bun.
+  expect(variants.filter(name => !text.includes(`/${name}"`)).sort()).toEqual(["addon.node.ts", "microtasks.node.ts"]);
 });

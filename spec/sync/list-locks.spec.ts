@@ -78,8 +78,9 @@ test("lists of objects, events and commands show the kind and name of a structur
     [...loaded.objects()].map(({ name, structure }) => name ?? `${structure?.kind} ${structure?.name}`).sort(),
   ).toEqual([
     "counter hits\u{1f600}",
-    // The loader's own lock and its record of the load.
+    // The loader's own lock and its records of the saved store's id and name.
     "lock plasmid load channels and counters",
+    expect.stringMatching(/^snapshot origin /),
     expect.stringMatching(/^snapshot origin /),
     "value",
   ]);
