@@ -664,6 +664,15 @@ export interface TaskContext {
   readonly task: string;
   /** Aborted when the task is cancelled. */
   readonly signal: AbortSignal;
+  /** The name of the node that runs the task. Undefined outside a cluster. */
+  readonly node: string | undefined;
+  /** 1 for the first attempt, and one more for each retry, on whichever node. */
+  readonly attempt: number;
+  /**
+   * The indexes of the units that the task holds of each of its `resources`, such as `{ gpu: [1] }`. The list is empty
+   * for a resource of which the pool has more than 256.
+   */
+  readonly resources: Readonly<Record<string, readonly number[]>>;
 }
 
 /**

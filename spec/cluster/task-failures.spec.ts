@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
@@ -13,6 +14,7 @@ import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
+import * as assigned from "../tasks/assignment-tasks.ts";
 import * as tasks from "../tasks/defined.ts";
 import { FAST_DEATH, failureOf, reportOf, SECRET, TestCluster, type TestNode, workerOf } from "./cluster.ts";
 
@@ -46,6 +48,14 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const near = pool.store.parse(String(second.store.put(new Uint8Array(100_000), { pin: true })));
     const filled = tasks.fill.with({ near }).submit(50_000, 3);
     expect((await third.store.get(third.store.parse<Float64Array>(String(filled)))).length).toBe(50_000);
+  }, 60_000);
+
+  test("know their node, and count their attempts on all nodes", async () => {
+    const { node, ...rest } = await pool.run(assigned.report.with({ resources: { gpu: 1 } }), 3);
+    expect(node).toBe(hostname());
+    expect(rest).toEqual({ attempt: 3, resources: { gpu: [0] } });
+    await using actor = await assigned.Reporter.create();
+    expect((await actor.report()).node).toBe("n0");
   }, 60_000);
 
   test("created by `map` use the workers of all nodes, even if one busy node holds all items", async () => {

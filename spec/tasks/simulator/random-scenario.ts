@@ -103,7 +103,7 @@ export function scenarioOf(random: Random): Scenario {
       slots,
       minWorkers: isInline || !oneIn(3) ? slots : random(slots),
       idleMs: pick(50, 2000),
-      resources: { gpu: 1, licence: 1 },
+      resources: { gpu: lastId % 2 === 0 ? 1 : 2.5, licence: 1 },
       maxTasksPerWorker: isInline || !oneIn(3) ? Infinity : 1 + random(isBurst ? 12 : 3),
       maxMemory: isInline ? Infinity : 50,
       importMs: 3000,

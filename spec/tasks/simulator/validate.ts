@@ -1,4 +1,4 @@
-import { TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
+import { MAX_UNITS, TOLERANCE } from "../../../src/tasks/state-machine/budgets.ts";
 import {
   holdsBytes,
   isAway,
@@ -33,6 +33,7 @@ export function validate(state: State): void {
   );
   check(state.workers.size <= state.config.slots + MAX_EXTRA_WORKERS, "the number of workers");
   validateResources(state, jobs);
+  validateUnits(state, jobs);
   validateBytes(state, jobs);
 }
 
@@ -88,6 +89,28 @@ function validateResources({ resources }: State, all: readonly Job[]): void {
     const held = all.reduce((sum, job) => sum + ((job.worker && job.call.options.resources?.[name]) || 0), 0);
     const total = resources.totalOf(name);
     check(Math.abs(used - held) <= total * TOLERANCE && held <= total * (1 + 2 * TOLERANCE), `the use of "${name}"`);
+  }
+}
+
+function validateUnits({ resources }: State, all: readonly Job[]): void {
+  const isHolder = (job: Job) => job.worker !== 0 && job.call.options.resources !== undefined;
+  const holders = all.filter(isHolder);
+  check(resources.shares.size === holders.length, "the holders of units");
+  for (const job of all) check((job.units !== undefined) === isHolder(job), "the units of a job");
+  for (const [name, free] of resources.free) {
+    const total = resources.totalOf(name);
+    if (total > MAX_UNITS) continue;
+    const isClose = (a: number, b: number) => Math.abs(a - b) <= 2 * Math.max(1, total) * TOLERANCE;
+    const left = free.map((_, unit) => Math.min(1, total - unit));
+    for (const job of holders) {
+      const shares = resources.shares.get(job)?.get(name) ?? new Map<number, number>();
+      check(String(job.units![name] ?? []) === String([...shares.keys()]), `a job's units of "${name}"`);
+      for (const [unit, share] of shares) left[unit]! -= share;
+      const held = shares.values().reduce((sum, share) => sum + share, 0);
+      check(isClose(held, job.call.options.resources![name] ?? 0), `a job's share of "${name}"`);
+    }
+    for (const [unit, room] of left.entries())
+      check(isClose(room, free[unit]!) && (room > 0 || isClose(room, 0)), `the use of a unit of "${name}"`);
   }
 }
 

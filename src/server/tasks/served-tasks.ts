@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { hostname } from "node:os";
 import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
@@ -69,7 +70,7 @@ export class ServedTasks {
       workers,
       directory: directoryOf({ directory }),
       served: this.#code,
-      isNode: cluster !== undefined,
+      node: cluster === undefined ? undefined : (settings.nodeName ?? hostname()),
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
       maxMemory: workerMemory,

@@ -1,6 +1,8 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
+import { thisNode } from "../protocol/failure.ts";
+import type { Assignment } from "../protocol/messages.ts";
 
 /**
  * Information about the running task, available inside its function.
@@ -17,12 +19,24 @@ export interface TaskContext {
   readonly task: string;
   /** Aborted when the task is cancelled. */
   readonly signal: AbortSignal;
+  /** The name of the node that runs the task. Undefined outside a cluster. */
+  readonly node: string | undefined;
+  /** 1 for the first attempt, and one more for each retry, on whichever node. */
+  readonly attempt: number;
+  /**
+   * The indexes of the units that the task holds of each of its `resources`, such as `{ gpu: [1] }`. The list is empty
+   * for a resource of which the pool has more than 256.
+   */
+  readonly resources: Readonly<Record<string, readonly number[]>>;
 }
 
 /** A `TaskContext` plus the job number that the host assigned. */
 export interface JobContext extends TaskContext {
   readonly job: number | undefined;
+  attempt: number;
 }
+
+const FIRST_ATTEMPT: Assignment = { attempt: 1, resources: Object.freeze({}) };
 
 const running = keptAcrossReloads("context", () => new AsyncLocalStorage<JobContext>());
 
@@ -43,7 +57,12 @@ export function currentJob(): number | undefined {
  * Creates the context of a call. This is a separate function so that the context's closures cannot capture the call's
  * arguments or result. Timers and promises started by the call may retain the context indefinitely.
  */
-export function contextOf(task: string, job: number | undefined, cancellation: Cancellation): JobContext {
+export function contextOf(
+  task: string,
+  job: number | undefined,
+  cancellation: Cancellation,
+  { attempt, resources }: Assignment = FIRST_ATTEMPT,
+): JobContext {
   return {
     get task() {
       return withoutFingerprints(task);
@@ -51,6 +70,9 @@ export function contextOf(task: string, job: number | undefined, cancellation: C
     get signal() {
       return cancellation.signal;
     },
+    node: thisNode.name,
+    attempt,
+    resources,
     job,
   };
 }

@@ -50,8 +50,8 @@ export interface HostOptions extends SchedulerOptions {
   readonly onOutput?: OutputListener;
   /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
   readonly ownsResults?: boolean;
-  /** Whether the host is a cluster node. Default: false. */
-  readonly isNode?: boolean;
+  /** The host's name, if it is a cluster node. */
+  readonly node?: string | undefined;
   /** Whether arguments and results may contain serialized functions. Default: false. */
   readonly code?: boolean | undefined;
 }
@@ -147,11 +147,11 @@ export class TaskHost {
   #draining: WaitGroup | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
-    const { workers, directory, inlineStore, served, isNode = false, code = false, forwardsLines = false } = options;
+    const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
     this.#store = store;
     this.#gate = gateOf(store);
     this.#served = served;
-    this.welcome = { workers, isNode };
+    this.welcome = { workers, isNode: node !== undefined };
     const settings: ActorProcesses = {
       open: {
         store: store.name,
@@ -163,6 +163,7 @@ export class TaskHost {
         polling: attachmentOf(store).waits.pollingOption,
         forwardsLines,
         takesBack: true,
+        node,
         ...this.welcome,
       },
       inlineStore,

@@ -29,6 +29,9 @@ import {
   WorkerDiedError,
 } from "./errors.ts";
 
+/** The cluster node of this process, if it is a node's server, worker or actor. */
+export const thisNode: { name: string | undefined } = { name: undefined };
+
 const KINDS = {
   task: TaskError,
   died: WorkerDiedError,

@@ -89,6 +89,15 @@ export interface NamedTask {
   readonly relocation?: Relocation | undefined;
 }
 
+/** The indexes of the units that a job holds, by resource. */
+export type Units = Readonly<Record<string, readonly number[]>>;
+
+/** The part of a `TaskContext` that the scheduler decides. */
+export interface Assignment {
+  readonly attempt: number;
+  readonly resources: Units;
+}
+
 /** A path, and its `stampOf` at some time. */
 export type Stamp = readonly [path: string, stamp: string, ...rest: string[]];
 
@@ -121,6 +130,8 @@ export interface OpenMessage extends Welcome {
   readonly polling?: boolean;
   /** Set if the host handles `returnsQueue`. Earlier releases neither send nor read it. */
   readonly takesBack?: boolean;
+  /** The name of the host's node, in a cluster. Earlier releases neither send nor read it. */
+  readonly node?: string | undefined;
 }
 
 /** Host state that a worker cannot get from its command line or environment. Earlier releases ignore it. */
@@ -256,6 +267,8 @@ export interface WorkerCommands extends ActorCommands, Pick<HostEvents, "taken">
     /** From a server, the files that the worker must find once it has imported these modules. See `stale`. */
     stamps?: Readonly<Record<string, readonly Stamp[]>>;
     more?: readonly (readonly [job: number, results: readonly RefWords[]])[];
+    /** By job number, for retries and jobs with resources. Earlier releases neither send nor read it. */
+    assignments?: Readonly<Record<number, Assignment>>;
   };
 }
 

@@ -1,5 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
-import type { JobOptions, NamedTask } from "./messages.ts";
+import type { JobOptions, NamedTask, Units } from "./messages.ts";
 
 /** A submitted call, as a pool passes it to its host. */
 export interface TaskCall extends NamedTask {
@@ -22,6 +22,8 @@ export interface TaskCall extends NamedTask {
   readonly isGuest?: boolean;
   /** For a guest, the number of retries that were used before it came. `options.retries` counts only the rest. */
   readonly usedRetries?: number;
+  /** In a pool without workers, the units of the resources that the call uses without reserving them. */
+  readonly sharedUnits?: Units;
   /** On a server, the version of the module that the call runs. */
   version?: string | undefined;
   /** No other version will do. Otherwise `version` follows the edits that happen before the call starts. */

@@ -128,7 +128,7 @@ export class InlineWorker implements Executor {
   }
 
   async #call(job: Job, attempt: Attempt): Promise<Outcome> {
-    const { module, task, code, each, args, results } = job.call;
+    const { module, task, code, each, args, results, sharedUnits } = job.call;
     const defined = code ? undefined : (definedTasks.find(module, task) ?? (await importTask(job.call)));
     if (defined === undefined && !code) {
       const message = `the module ${module} ${definedTasks.conflictOf(module, task) ?? `does not define task "${task}"`}`;
@@ -141,8 +141,16 @@ export class InlineWorker implements Executor {
       return true;
     };
     const mayRetry = job.hasRetriesLeft;
+    const assignment = sharedUnits
+      ? { attempt: job.attempt, resources: { ...sharedUnits, ...job.units } }
+      : job.assignment;
     try {
-      return await runCall(this.#store, { task, each, args, results, mayStart, mayRetry }, defined, attempt);
+      return await runCall(
+        this.#store,
+        { task, each, args, results, mayStart, mayRetry, assignment },
+        defined,
+        attempt,
+      );
     } catch (error) {
       // Ignore errors caused by the pool closing in the meantime.
       if (this.#store.closed) return "failed";
@@ -195,11 +203,15 @@ export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, pa
   const reserves = !call.stream && (!isNested || parent !== undefined);
   const amounts = Object.entries(reserves ? resources : {})
     .map(([name, amount]): [string, number] => [name, Math.min(amount, state.resources.totalOf(name))])
-    .filter(([name, amount]) => amount > 0 && !holds(state, parent, name));
+    .filter(([name, amount]) => amount > 0 && holderOf(state, parent, name) === undefined);
+  const unitsOf = (name: string, amount: number) =>
+    holderOf(state, parent, name)?.units?.[name]?.slice(0, Math.ceil(amount)) ??
+    (state.resources.free.get(name) ?? []).slice(0, Math.ceil(amount)).map((_, unit) => unit);
   // Other calls keep their place in the order, and wait for their arguments when it is their turn.
   const mayBeOvertaken = isLight || amounts.length > 0 || options.priority !== undefined;
   return {
     ...rest,
+    sharedUnits: Object.fromEntries(Object.entries(resources).map(([name, amount]) => [name, unitsOf(name, amount)])),
     ...(needs !== undefined && mayBeOvertaken && { needs }),
     options: {
       ...options,
@@ -209,9 +221,9 @@ export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, pa
   };
 }
 
-// Whether a job or one of its ancestors has some of a resource.
-function holds({ jobs }: State, first: Job | undefined, name: string): boolean {
+// The job, or its nearest ancestor, that has some of a resource.
+function holderOf({ jobs }: State, first: Job | undefined, name: string): Job | undefined {
   for (let job = first; job !== undefined; job = jobs.get(job.parent ?? 0))
-    if (Object.hasOwn(job.call.options.resources ?? {}, name)) return true;
-  return false;
+    if (Object.hasOwn(job.call.options.resources ?? {}, name)) return job;
+  return undefined;
 }

@@ -58,7 +58,7 @@ export class TaskJournal {
     const record = this.#recordOf(job);
     const { log } = record;
     record.pid = pid;
-    record.attempts = attemptsOf(job);
+    record.attempts = job.attempt;
     const isCut = printed.length > MAX_LOG_LENGTH;
     // Copy the slice, which would otherwise retain the whole string.
     log.push({ printed: isCut ? Buffer.from(printed.slice(-MAX_LOG_LENGTH)).toString() : printed, isError });
@@ -84,7 +84,7 @@ export class TaskJournal {
     const record = this.#recordOf(job);
     this.#open.delete(job);
     record.state = job.state as TaskRecord["state"];
-    record.attempts = attemptsOf(job);
+    record.attempts = job.attempt;
     record.endMs ??= Date.now();
     if (failure !== undefined) {
       record.pid ||= failure.data.pid;
@@ -118,8 +118,4 @@ function newRecord({ number, call }: Job): TaskRecord {
     log: [],
     isLogTruncated: false,
   };
-}
-
-function attemptsOf({ call, retries }: Job): number {
-  return (call.usedRetries ?? 0) + retries + 1;
 }

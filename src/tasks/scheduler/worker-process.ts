@@ -6,6 +6,7 @@ import type { Child } from "../process/child.ts";
 import type { SpawnedWorker } from "../process/spawn-worker.ts";
 import { isPending, isSpent, isStored } from "../protocol/arguments.ts";
 import {
+  type Assignment,
   type FromClient,
   type NamedTask,
   type OpenMessage,
@@ -89,9 +90,10 @@ export class WorkerProcess implements Executor {
     const jobs = versions === undefined ? assigned : this.#withoutOutdated(assigned, versions);
     const run: number[] = [];
     const more: [number, RefWords[]][] = [];
+    let assignments: Record<number, Assignment> | undefined;
     const knownCount = this.#tasks.length;
     for (const job of jobs) {
-      const { number, call } = job;
+      const { number, call, assignment } = job;
       const ticket = this.#state.add();
       this.#sent.set(number, { job, ticket });
       const { args, results } = call;
@@ -100,10 +102,17 @@ export class WorkerProcess implements Executor {
       writeRef(run, run.length, results[0]!);
       run.push(flagsOf(job), ticket);
       if (results.length > 1) more.push([number, results.slice(1).map(wordsOf)]);
+      if (assignment === undefined) continue;
+      assignments ??= {};
+      assignments[number] = assignment;
     }
     const tasks = this.#tasks.slice(knownCount);
     const message = more.length > 0 ? { run, tasks, more } : { run, tasks };
-    this.#child.send(stamps === undefined ? message : { ...message, stamps });
+    this.#child.send(
+      (stamps ?? assignments)
+        ? { ...message, ...(stamps && { stamps }), ...(assignments && { assignments }) }
+        : message,
+    );
     if (this.#sent.size === 1 && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
   }
 

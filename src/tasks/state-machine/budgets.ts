@@ -1,3 +1,4 @@
+import type { Units } from "../protocol/messages.ts";
 import type { Job } from "./job.ts";
 
 /** Relative tolerance for rounding errors, which accumulate as fractional amounts are acquired and released. */
@@ -5,13 +6,36 @@ export const TOLERANCE = 1e-9;
 
 export type Amounts = Readonly<Record<string, number>>;
 
+/** A resource with a larger total is a quantity, such as bytes, and has no numbered units. */
+export const MAX_UNITS = 256;
+
+/** The part of each unit that a job holds, by index, largest first. */
+type Shares = Map<number, number>;
+
+interface Holder {
+  readonly call: Pick<Job["call"], "options">;
+  units?: Units | undefined;
+}
+
 /** The named resources of a pool. */
 export class Resources {
   readonly #totals: ReadonlyMap<string, number>;
   readonly used = new Map<string, number>();
+  /** The free part of each unit, by resource. */
+  readonly free = new Map<string, number[]>();
+  readonly shares = new Map<Holder, ReadonlyMap<string, Shares>>();
+  readonly #assignsUnits: boolean;
 
-  constructor(totals: Amounts) {
+  constructor(totals: Amounts, assignsUnits = false) {
     this.#totals = new Map(Object.entries(totals));
+    this.#assignsUnits = assignsUnits;
+    for (const [name, total] of this.#totals) {
+      const length = total > MAX_UNITS ? 0 : Math.ceil(total);
+      this.free.set(
+        name,
+        Array.from({ length }, (_, unit) => Math.min(1, total - unit)),
+      );
+    }
   }
 
   totalOf(name: string): number {
@@ -30,11 +54,40 @@ export class Resources {
     return Object.entries(options.resources).every(fits);
   }
 
-  /** Acquires a job's resources if `sign` is 1, and releases them if it is -1. */
-  charge({ call: { options } }: { readonly call: Pick<Job["call"], "options"> }, sign: number): void {
-    if (options.resources === undefined) return;
-    for (const [name, amount] of Object.entries(options.resources))
-      this.used.set(name, (this.used.get(name) ?? 0) + sign * amount);
+  /** Acquires a job's resources if `sign` is 1, and releases them if it is -1. Sets and clears its `units`. */
+  charge(job: Holder, sign: number): void {
+    if (job.call.options.resources === undefined) return;
+    const amounts = Object.entries(job.call.options.resources);
+    for (const [name, amount] of amounts) this.used.set(name, (this.used.get(name) ?? 0) + sign * amount);
+    if (!this.#assignsUnits) return;
+    if (sign > 0) this.shares.set(job, new Map(amounts.map(([name, amount]) => [name, this.#choose(name, amount)])));
+    const held = [...this.shares.get(job)!];
+    for (const [name, shares] of held) for (const [unit, share] of shares) this.free.get(name)![unit]! -= sign * share;
+    job.units = sign > 0 ? Object.fromEntries(held.map(([name, shares]) => [name, [...shares.keys()]])) : undefined;
+    if (sign < 0) this.shares.delete(job);
+  }
+
+  /** Picks the units for an amount: the fullest that has room for a whole unit or the rest, or else the emptiest. */
+  #choose(name: string, amount: number): Shares {
+    const free = this.free.get(name) ?? [];
+    const shares: Shares = new Map();
+    for (let rest = amount; rest > amount * TOLERANCE; ) {
+      const wanted = Math.min(1, rest);
+      let best = -1;
+      for (const [unit, room] of free.entries()) {
+        if (room <= TOLERANCE || shares.has(unit)) continue;
+        const other = free[best] ?? 0;
+        const isBetter =
+          other < wanted - TOLERANCE ? room > other : room >= wanted - TOLERANCE && room < other - TOLERANCE;
+        if (best < 0 || isBetter) best = unit;
+      }
+      if (best < 0) break;
+      // A share that fits but for a rounding error is not split.
+      const share = free[best]! < wanted - TOLERANCE ? free[best]! : wanted;
+      shares.set(best, share);
+      rest -= share;
+    }
+    return shares;
   }
 }
 

@@ -1,4 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
+import type { Assignment, Units } from "../protocol/messages.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 
 /**
@@ -96,6 +97,8 @@ class TaskJob {
   /** How many workers have died while importing the job's module. */
   failedImports = 0;
   inputs = NO_INPUTS;
+  /** Set while the job is charged for named resources. */
+  units: Units | undefined;
   cancelReason: CancelReason = "request";
   /** Its cancellation ends in force if it is ignored, and so does that of its subtasks. */
   isEnforced = false;
@@ -136,6 +139,17 @@ class TaskJob {
     this.priority = call.options.priority ?? parentJob?.priority ?? 0;
     this.cpus = call.options.cpus ?? 1;
     this.scope = parentJob === undefined ? 0 : isKillable(parentJob) ? parentJob.number : parentJob.scope;
+  }
+
+  /** The number of the current or next attempt, from 1, including those on other nodes. */
+  get attempt(): number {
+    return (this.call.usedRetries ?? 0) + this.retries + 1;
+  }
+
+  /** Undefined for a first attempt without resources. */
+  get assignment(): Assignment | undefined {
+    const { attempt, units } = this;
+    return attempt === 1 && units === undefined ? undefined : { attempt, resources: units ?? {} };
   }
 
   get retriesLeft(): number {

@@ -84,7 +84,7 @@ export class State {
   constructor(config: Config) {
     this.config = config;
     this.minWorkers = config.minWorkers;
-    this.resources = new Resources(config.resources);
+    this.resources = new Resources(config.resources, true);
     // Inline, a job that overtook an earlier one and then waited for its result would never finish.
     this.ready = new JobQueue(config.isInline ? () => true : job => isPlain(job.call));
   }

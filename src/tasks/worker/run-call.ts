@@ -4,13 +4,14 @@ import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { type Cancellation, contextOf, runInContext } from "../client/context.ts";
+import { type Cancellation, contextOf, type JobContext, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
 import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
+import type { Assignment } from "../protocol/messages.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
 import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
@@ -21,6 +22,8 @@ export interface RunnableCall {
   readonly task: string;
   /** The job number assigned by the host. */
   readonly job?: number;
+  /** Default: the first attempt, without resources. */
+  readonly assignment?: Assignment | undefined;
   /** See `NamedTask`. */
   readonly each?: boolean | undefined;
   readonly args: ObjectRef;
@@ -126,14 +129,12 @@ async function callFunction(
     if (typeof outcome === "string") onStored?.(outcome);
     return { outcome };
   };
+  const running = contextOf(task, job, cancellation, runnable.assignment);
   const call = () =>
     each
-      ? runEach(store, found, { args, list, mayRetry, isOnNode, errors }, cancellation.signal, deliver)
+      ? runEach(store, found, { args, list, mayRetry, isOnNode, errors }, running, deliver)
       : whenReturned(() => run(...values), deliver);
-  const delivery = runInContext(
-    contextOf(task, job, cancellation),
-    context ? () => restoreContext(context, call, errors!) : call,
-  );
+  const delivery = runInContext(running, context ? () => restoreContext(context, call, errors!) : call);
   return delivery instanceof Promise ? await delivery : delivery;
 }
 
@@ -146,9 +147,10 @@ async function runEach(
   store: Store,
   { run, options }: TaskFunction,
   { args, list: items, mayRetry, isOnNode, errors }: Chunk,
-  signal: AbortSignal,
+  running: JobContext,
   deliver: (results: unknown[]) => Delivery,
 ): Promise<Delivery> {
+  const { signal, attempt } = running;
   const results: Preserved[] = [];
   // Undoes an item's `enterWith`, which would otherwise reach the later ones.
   const inChunkContext = AsyncLocalStorage.snapshot();
@@ -160,6 +162,7 @@ async function runEach(
   };
   for (let retries = 0; ; ) {
     signal.throwIfAborted();
+    running.attempt = attempt + retries;
     const item = items[results.length];
     const value = item instanceof ObjectRef ? await store.get(item, { signal }) : item;
     const turn = ownTurn();

@@ -19,6 +19,7 @@ import { proxyCounts } from "../client/actor-proxy.ts";
 import { enterPool } from "../client/current.ts";
 import { hasStopHooks, runStopHooks, whenStopHookExists } from "../client/stop-hooks.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
+import { thisNode } from "../protocol/failure.ts";
 import { MessageLink } from "../protocol/message-link.ts";
 import {
   type FromWorker,
@@ -117,6 +118,7 @@ function ignoreSignals(): void {
 
 async function start(open: OpenMessage, inherited: Inherited | undefined): Promise<void> {
   settings = open;
+  thisNode.name = open.node;
   early = [];
   // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);

@@ -141,7 +141,7 @@ export class Runner {
     });
   }
 
-  add({ run, tasks, more, stamps }: WorkerCommands["run"]): void {
+  add({ run, tasks, more, stamps, assignments }: WorkerCommands["run"]): void {
     if (this.#running.size === 0) this.#since = now();
     this.#wasLone = run.length === Run.size && this.#running.size === 0;
     this.#batchBytes = 0;
@@ -165,6 +165,7 @@ export class Runner {
         number,
         args: refsOf(this.#store).borrowAt(run, at + Run.args),
         results,
+        assignment: assignments?.[job],
         mayRetry: (flags & RunFlag.RETRY) !== 0,
         isOnNode: this.#open.isNode,
         retriesOnCrash: (flags & RunFlag.OUTLIVES) !== 0,

@@ -88,7 +88,10 @@ export class Economy extends Property {
     const { state, roster, scenario } = this.world;
     const wrong = (what: string) => () => `wrong statistics: ${what}`;
     check(state.usedSlots === scenario.config.slots - roster.freeSlots, wrong("used slots"));
-    check(state.resources.totalOf("gpu") === 1 && state.resources.totalOf("unknown") === 0, wrong("resources"));
+    check(
+      state.resources.totalOf("gpu") === state.config.resources.gpu && state.resources.totalOf("unknown") === 0,
+      wrong("resources"),
+    );
     for (const worker of roster.members.keys()) {
       const { count = 0, rss = 0 } = this.#reports.get(worker) ?? {};
       check(worker.finishedCount === count && worker.rss === rss, wrong("a worker's tasks and memory"));
