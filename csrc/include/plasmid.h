@@ -536,8 +536,8 @@ PLASMID_API double plasmid_clock_ms(void);
 /* Returns the milliseconds since the machine booted, including any time for which it was suspended. */
 PLASMID_API double plasmid_uptime_ms(void);
 
-/* Deletes an object for all processes. Its bytes remain until the last lease is released. Errors: NOT_SEALED, FREED,
- * LOST. */
+/* Deletes an object for all processes. Its bytes remain until the last lease is released. An object of another
+ * node keeps its slot until the server has told that node. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 
 /* Frees an object unless it is pinned or contained in another. First ends the pin `pin, first, second`, as given to
@@ -1231,7 +1231,8 @@ PLASMID_API int32_t plasmid_changes(plasmid_store *store, uint32_t *cursor, plas
 enum plasmid_peer_pin {
 	PLASMID_PEER_PIN_UNCHANGED = 0,
 	PLASMID_PEER_PIN_SET = 1,
-	PLASMID_PEER_PIN_CLEAR = 2
+	PLASMID_PEER_PIN_CLEAR = 2,
+	PLASMID_PEER_FREE_DELIVERED = 3 /* the home of a freed object has been told; see plasmid_free */
 };
 
 /* For the server: makes plasmid_changes report the removal of an object, and sets or clears its peer pin, which retains

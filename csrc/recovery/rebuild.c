@@ -43,6 +43,7 @@
  *   FREED or GONE, leased, fields valid            unchanged, with its extent
  *   FREED or GONE, leased, oversize                unchanged, without an extent; its file is retained
  *   FREED or GONE, with a handle or a restore      unchanged, without an extent
+ *   FREED, and its home has yet to be told         unchanged, without an extent
  *   FREED or GONE, otherwise                       ABSENT
  *   a pin, unowned or with a live owner, on an     unchanged; see object/holders/pin.h
  *   object that can be retained
@@ -212,7 +213,7 @@ static bool rebuild_slot(pm_client *client, uint32_t slot, const uint8_t *living
 		return rebuild_promised(client, entry, leased);
 	entry->linked = 0;
 	bool keep = (state == PLASMID_FREED || state == PLASMID_GONE) &&
-	            (leased || handled ||
+	            (leased || handled || pm_remote_free_pending(client, slot) ||
 	             (pm_disk_location_restoring(client, slot) && pm_word_alive(client, client->locations[slot].restorer)));
 	if (leased && !(pm_oversize(client, entry) && pm_disk_location_reserved(client, slot)))
 		pm_store_relaxed(&entry->granules, 0);

@@ -234,7 +234,7 @@ static int32_t check_slot(const pm_client *client, uint32_t slot, totals *sums) 
 	sums->evictable += pm_evictable(entry);
 	sums->dropping += entry->in_drop;
 	if ((state == PLASMID_FREED || state == PLASMID_GONE) && !leased && !handled && !entry->in_drop &&
-	    !pm_disk_location_restoring(client, slot))
+	    !pm_disk_location_restoring(client, slot) && !pm_remote_free_pending(client, slot))
 		FAULT("slot %u: the object is gone and has no lease or handle, but its slot is not free", slot);
 	if (contained != NULL && pm_entry_retainable(entry) && entry->contained != contained[slot])
 		FAULT("slot %u: contained %u times, counted %u", slot, contained[slot], entry->contained);

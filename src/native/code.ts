@@ -98,7 +98,7 @@ export const Mine = { LEASED: 1, HANDLED: 2, MADE: 4, PINNED: 8, PINNED_BY_NAME:
 export const ScanFlag = { BY_NAME: 1, ANYWHERE: 2 } as const;
 
 /** The values of the C enum `plasmid_peer_pin`. */
-export const PeerPin = { UNCHANGED: 0, SET: 1, CLEAR: 2 } as const;
+export const PeerPin = { UNCHANGED: 0, SET: 1, CLEAR: 2, FREE_DELIVERED: 3 } as const;
 
 /** The values of the C enum `plasmid_kept`. */
 export const Kept = { LOCALLY: 1, FOR_PEERS: 2 } as const;

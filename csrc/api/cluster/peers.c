@@ -4,6 +4,7 @@
 #include "object/holders/peer_pins.h"
 #include "object/lifecycle/changes.h"
 #include "object/lifecycle/promise.h"
+#include "object/lifecycle/remote_frees.h"
 #include "object/table/lookup.h"
 
 PLASMID_API int32_t plasmid_track(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d,
@@ -16,11 +17,13 @@ PLASMID_API int32_t plasmid_track(plasmid_store *store, uint32_t slot, uint32_t 
 	uint32_t found = pm_locate(client, slot, id, &r);
 	if (found != 0 && pm_entry_takes_peer_pin(pm_entry_at(client, found))) {
 		pm_entry_at(client, found)->watched = 1;
-		if (pin != PLASMID_PEER_PIN_UNCHANGED)
+		if (pin == PLASMID_PEER_PIN_SET || pin == PLASMID_PEER_PIN_CLEAR)
 			pm_peer_pin_set(client, found, pin == PLASMID_PEER_PIN_SET);
 		r = (int32_t)found;
 	} else if (found != 0) {
 		r = pm_state_of(pm_entry_at(client, found)) == PLASMID_FREED ? PLASMID_E_FREED : PLASMID_E_LOST;
+		if (pin == PLASMID_PEER_FREE_DELIVERED)
+			pm_remote_free_end(client, found);
 	}
 	pm_exit_call(store);
 	return r;
@@ -41,6 +44,8 @@ static void describe_slot(const pm_client *client, uint32_t slot, plasmid_remote
 		return;
 	if (pm_promise_is_copy(client, slot))
 		pm_promise_describe(client, slot, row);
+	if (pm_remote_free_pending(client, slot))
+		client->promises[slot].priority = PM_FREE_READ;
 	if (pm_entry_takes_peer_pin(entry) && (entry->pins & PM_PEER_PIN) != 0) {
 		pm_ref_of(client, slot, &row->ref);
 		row->kept = PLASMID_KEPT_LOCALLY | PLASMID_KEPT_FOR_PEERS;

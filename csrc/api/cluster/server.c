@@ -7,6 +7,7 @@
 
 #include "api/store.h"
 #include "object/lifecycle/changes.h"
+#include "object/lifecycle/remote_frees.h"
 #include "platform/time/clock.h"
 #include "platform/sockets/datagram.h"
 #include "process/attach.h"
@@ -94,6 +95,7 @@ PLASMID_API int32_t plasmid_server(plasmid_store *store, uint32_t change) {
 	}
 	if (change == PLASMID_SERVER_JOIN && may_change) {
 		pm_store(&client->super->node, PM_NODE);
+		pm_remote_frees_accept(client);
 		set_server(client, PM_SERVES_NODE);
 		pm_changes_mark_all(client);
 	}

@@ -2,6 +2,7 @@
 #include "base/error.h"
 #include "object/lanes/lane.h"
 #include "object/lifecycle/lifecycle.h"
+#include "object/lifecycle/remote_frees.h"
 #include "object/holders/holder_bits.h"
 #include "object/holders/inherited_pins.h"
 #include "segment/lock/lock.h"
@@ -136,8 +137,10 @@ PLASMID_API int32_t plasmid_free(plasmid_store *store, uint32_t slot, uint32_t a
 	if (r != 0)
 		return r;
 	r = pm_locate_retainable(client, slot, id, &found);
-	if (r == 0)
+	if (r == 0) {
+		pm_remote_free_request(client, found);
 		pm_free_object(client, found);
+	}
 	pm_exit_call(store);
 	return r;
 }

@@ -140,6 +140,8 @@ void pm_update_retention(pm_client *client, uint32_t slot) {
 		pm_space_released(client);
 	}
 	if (!leased && !entry->in_drop && !pm_handled(client, slot) && !pm_disk_location_restoring(client, slot)) {
+		if (entry->promised && pm_remote_free_pending(client, slot))
+			return;
 		if (entry->promised)
 			pm_promise_end(client, slot);
 		pm_slot_release(client, slot);

@@ -272,7 +272,7 @@ void pm_promises_clear(pm_client *client) {
 void pm_promise_relink(pm_client *client, uint32_t slot) {
 	pm_promise *promise = &client->promises[slot];
 	promise->list = PM_PROMISE_UNLISTED;
-	promise->priority = 0;
+	promise->priority = pm_remote_free_pending(client, slot) ? PM_FREE_UNREAD : 0;
 	promise->failure = 0;
 	add_to_index(client, slot);
 	if (pm_state_of(pm_entry_at(client, slot)) == PLASMID_SEALED && promise->node != 0)

@@ -41,6 +41,18 @@ uint32_t pm_promise_checksum(const pm_entry *entry, const pm_promise *promise);
 /* Returns true if the slot's row is in use and belongs to the object in that slot. Safe on corrupt tables. */
 bool pm_promise_intact(const pm_client *client, uint32_t slot);
 
+/* The states of a request in object/lifecycle/remote_frees.h. */
+enum pm_remote_free {
+	PM_FREE_UNREAD = 0x46,
+	PM_FREE_READ = 0x72 /* the server also has it in its own memory */
+};
+
+/* Returns true if the slot holds such a request. Safe on corrupt tables. */
+static inline bool pm_remote_free_pending(const pm_client *client, uint32_t slot) {
+	return pm_state_of(pm_entry_at(client, slot)) == PLASMID_FREED && pm_promise_intact(client, slot) &&
+	       (client->promises[slot].priority == PM_FREE_UNREAD || client->promises[slot].priority == PM_FREE_READ);
+}
+
 /* Returns the row of a promised object. */
 pm_promise *pm_promise_at(const pm_client *client, uint32_t slot);
 

@@ -11,6 +11,7 @@
 #include "object/lifecycle/lifecycle.h"
 #include "object/table/payload_sum.h"
 #include "object/lifecycle/promise.h"
+#include "object/lifecycle/remote_frees.h"
 #include "segment/layout/entry.h"
 #include "segment/lock/lock.h"
 #include "platform/cpu/atomic.h"
@@ -290,8 +291,9 @@ static int32_t ensure_slot(pm_client *client, bool *locked) {
 		}
 		if (!*locked)
 			return r;
-		if (!free_any(client))
-			return r != 0 ? r : table_is_full(client);
+		const int32_t freed = free_any(client) ? 1 : pm_remote_frees_reclaim(client, locked);
+		if (freed <= 0)
+			return freed < 0 ? freed : r != 0 ? r : table_is_full(client);
 	}
 	return 0;
 }
@@ -363,7 +365,9 @@ static int32_t over_quota(pm_client *client, uint64_t granules) {
 }
 
 int32_t pm_space_admit(pm_client *client, const pm_demand *demand, bool *locked) {
-	int32_t r = pm_room_lack(client, demand, locked);
+	int32_t r = pm_room_lack(client, demand, locked), freed;
+	while (r == PM_LACKS_SLOTS && (freed = pm_remote_frees_reclaim(client, locked)) != 0)
+		r = freed < 0 ? freed : pm_room_lack(client, demand, locked);
 	if (r == PM_LACKS_SLOTS) {
 		client->shortage.wanted = PM_WANTED_SLOT;
 		return table_is_full(client);

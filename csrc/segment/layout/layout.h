@@ -558,6 +558,8 @@ typedef struct pm_superblock {
 	uint32_t promise_changes; /* counts the changes in `changed`; see plasmid_remote_changes */
 	uint32_t promised;        /* number of promised objects; a rebuild recomputes this and promise_lists */
 	pm_promise_ends promise_lists[PM_PROMISE_LISTS];
+	uint32_t has_remote_frees; /* hint; see object/lifecycle/remote_frees.h */
+	uint64_t free_confirmer;   /* the last server that confirms them: (its record + 1) << 32 | its epoch */
 
 	uint8_t lane_tombstones[PM_LANES] __attribute__((aligned(64))); /* PM_LANE_TOMBSTONES or 0 */
 	uint32_t tombstones[PM_TOMBSTONES][4];
@@ -572,6 +574,7 @@ typedef struct pm_superblock {
 
 _Static_assert(sizeof(pm_plan) == 272, "plan");
 _Static_assert(offsetof(pm_superblock, entries_used) - offsetof(pm_superblock, free_slot) == 64, "one cache line");
+_Static_assert(offsetof(pm_superblock, lane_tombstones) - offsetof(pm_superblock, promises) == 64, "one cache line");
 _Static_assert(sizeof(pm_client_record) == 192, "client record");
 _Static_assert(sizeof(pm_lane) == 1024, "lane");
 _Static_assert(sizeof(pm_lane_tombstones) % PM_PAGE == 0, "tombstones");

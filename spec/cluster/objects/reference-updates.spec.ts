@@ -32,7 +32,8 @@ async function startNode() {
     const lists = Object.entries(message).filter(([, value]) => value.length > 0 || value === true);
     sent.push([path, Object.fromEntries(lists.map(([key, value]) => [key, value === true || value.length / 5]))]);
   };
-  const peers = { isAlive: () => true, send } as never;
+  const peer = { isAlive: true, isGone: false };
+  const peers = { isAlive: () => peer.isAlive, isGone: () => peer.isGone, send } as never;
   const directory = {
     addCopies() {},
     dropCopies: (ids: string[]) => sent.push(["copies", ...ids]),
@@ -61,7 +62,7 @@ async function startNode() {
     const lookups = states.mock.calls.reduce((sum, [refs]) => sum + refs.length, 0);
     return { sent: sent.splice(0), work: Math.max(slots.mock.calls.length, lookups, pins.mock.calls.length) };
   }
-  return { store, access, update, ...parts };
+  return { store, access, peer, update, ...parts };
 }
 
 test("a holder reads and sends only the refs that have changed", async () => {
@@ -78,6 +79,23 @@ test("a holder reads and sends only the refs that have changed", async () => {
   expect(await update()).toEqual({ sent: [["/v1/cluster/references", { free: 1 }]], work: RUN });
   refs[2000]![Symbol.dispose]();
   expect((await update()).sent).toEqual([]);
+});
+
+test("a free waits in the store for its home, until that node is gone", async () => {
+  const { store, access, peer, update } = await startNode();
+  function free(i: number) {
+    using ref = store.parse(`plasmid:${idOf(i)}@${i + 1}/${PEER}`);
+    access.free(ref);
+  }
+  peer.isAlive = false;
+  for (let i = 0; i < COUNT; i++) free(i);
+  expect([(await update()).sent, store.stats().objects]).toEqual([[], COUNT]);
+  peer.isAlive = true;
+  expect((await update()).sent).toEqual([["/v1/cluster/references", { whole: true, free: COUNT }]]);
+  expect([(await update()).sent, store.stats().objects]).toEqual([[], 0]);
+  Object.assign(peer, { isAlive: false, isGone: true });
+  free(COUNT);
+  expect([(await update()).sent, store.stats().objects]).toEqual([[], 0]);
 });
 
 test("a home checks only the objects and names that have changed", async () => {

@@ -123,7 +123,8 @@ function remove(call: ServerCall): Promise<void> | undefined {
   const text = checkedTargetOf(call, store);
   let freed: boolean;
   try {
-    freed = store.free(parseTarget(refsOf(store), text));
+    // Only a ref string that the store parses itself can name an object that this node has never seen.
+    freed = store.free(call.context.node === undefined ? parseTarget(refsOf(store), text) : text);
   } catch (error) {
     if (!(error instanceof FreedError)) throw error;
     freed = false;

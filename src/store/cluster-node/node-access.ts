@@ -49,7 +49,7 @@ interface NodeParts {
 export type LockFreeNodeAccess = Pick<
   NodeAccess,
   | ("number" | "uptimeMs" | "leaveForRestart" | "renewPeerPins" | "collectAll" | "reportMissing" | "free")
-  | ("requests" | "fetch" | "copy" | "fill" | "download" | "upload" | "memory" | "checksum")
+  | ("requests" | "fetch" | "copy" | "fill" | "download" | "upload" | "memory" | "checksum" | "confirmFree")
 >;
 
 /** Store operations used only by the server of a cluster node. */
@@ -365,6 +365,11 @@ export class NodeAccess {
   /** Frees the local copy of an object. */
   free(ref: RefId): void {
     this.#whenUnlocked(() => this.#segment.byRef.free(ref));
+  }
+
+  /** Gives up the slot that a freed object of another node keeps until its home has been told. */
+  confirmFree(ref: RefId): void {
+    this.#whenUnlocked(() => this.#segment.byRef.track(ref, PeerPin.FREE_DELIVERED));
   }
 
   // Makes a call whose result does not matter, but which must not be skipped because the lock is stuck.

@@ -36,6 +36,8 @@ interface Home {
   readonly refs: Map<string, Held>;
   /** The refs whose use may differ from what was reported. */
   readonly changed: Set<Held>;
+  /** The objects that were freed here, until the node has acknowledged that. */
+  readonly frees: Map<string, ObjectRef>;
   /** Whether the next update must list all refs instead of only the changes. */
   needsFullList: boolean;
   /** Sequence number of the last update that may have released refs. */
@@ -50,6 +52,7 @@ interface Home {
 
 /** Reports to other nodes which of their objects this node needs, and which it only caches. */
 export class HeldReferences {
+  readonly #store: GatedStore;
   readonly #peers: Peers;
   readonly #node: string | undefined;
   readonly #homes = new Map<string, Home>();
@@ -58,6 +61,7 @@ export class HeldReferences {
 
   constructor(store: GatedStore, peers: Peers) {
     const access = nodeAccessOf(store);
+    this.#store = store;
     this.#peers = peers;
     this.#node = access.number;
     // Start at the uptime in µs, which exceeds the sequence numbers that any previous server of this store used.
@@ -142,6 +146,7 @@ export class HeldReferences {
     if (held === undefined) return void this.#bySlot.delete(slot);
     this.#bySlot.set(slot, held);
     held.slot = slot;
+    if (use === "freed" && held.use !== use) held.home.frees.set(held.key, held.ref);
     held.use = use;
     if (held.ref.slot !== remote.slot) {
       // The home node has created the object again, and knows nothing of refs to the earlier one.
@@ -157,10 +162,12 @@ export class HeldReferences {
    */
   update(store: Store, at: number): void {
     for (const home of this.#homes.values()) {
-      if (home.isBusy || (home.changed.size === 0 && !home.needsFullList) || now() < home.retryAt) continue;
+      if (home.isBusy || (home.changed.size + home.frees.size === 0 && !home.needsFullList) || now() < home.retryAt)
+        continue;
       if (this.#peers.isAlive(home.node)) this.#updateHome(store, home, at);
+      else if (home.frees.size > 0 && this.#peers.isGone(home.node, 0)) this.#endFrees(home, [...home.frees]);
       // Nothing is lost by this: if the node joins again, it gets a full list.
-      else if (home.refs.size === 0) this.#homes.delete(home.node);
+      else if (home.refs.size + home.frees.size === 0) this.#homes.delete(home.node);
     }
   }
 
@@ -179,10 +186,11 @@ export class HeldReferences {
       if (held.reported !== "freed") lists[states[i] === Code.FREED ? "freed" : "dropped"].push(held);
     // Record releases before sending, so that no code relies on a reference that the peer is about to release.
     for (const use of ["cached", "freed"] as const) for (const held of lists[use]) held.reported = use;
+    for (const { key, ref } of lists.freed) home.frees.set(key, ref);
     for (const { key } of gone) home.refs.delete(key);
     for (const held of home.changed) if (held.at < at) home.changed.delete(held);
     home.needsFullList = false;
-    const releases = whole || lists.cached.length + lists.freed.length + lists.dropped.length > 0;
+    const releases = whole || lists.cached.length + home.frees.size + lists.dropped.length > 0;
     if (releases) home.releasedAt = at;
     if (releases || lists.kept.length > 0) void this.#sendUpdate(home, at, whole, lists);
   }
@@ -191,12 +199,14 @@ export class HeldReferences {
     home: Home,
     at: number,
     whole: boolean,
-    { kept, cached, freed, dropped }: Record<RemoteUse | "dropped", Held[]>,
+    { kept, cached, dropped }: Record<RemoteUse | "dropped", Held[]>,
   ): Promise<void> {
     home.isBusy = true;
     try {
-      const changes = { add: listOf(kept), cache: listOf(cached), free: listOf(freed), drop: listOf(dropped) };
-      await this.#send(home.node, at, { whole, ...changes });
+      const frees = [...home.frees];
+      const free = toRefList(frees.map(([, ref]) => ref));
+      await this.#send(home.node, at, { whole, add: listOf(kept), cache: listOf(cached), free, drop: listOf(dropped) });
+      this.#endFrees(home, frees);
       for (const { ref } of kept) {
         const held = this.#heldOf(home, ref);
         held.reported = "kept";
@@ -204,12 +214,18 @@ export class HeldReferences {
       }
       home.failures = 0;
     } catch {
-      // The request may not have arrived, so send a full list next. Re-add the freed objects, which it must include.
-      for (const { ref } of freed) this.#heldOf(home, ref).reported = "unknown";
+      // The request may not have arrived, so send a full list next.
       home.needsFullList = true;
       home.retryAt = now() + backoffDelay(REFERENCE_BACKOFF_MS, home.failures++);
     } finally {
       home.isBusy = false;
+    }
+  }
+
+  #endFrees(home: Home, frees: readonly [key: string, ref: ObjectRef][]): void {
+    for (const [key, ref] of frees) {
+      home.frees.delete(key);
+      if (!this.#store.closed) nodeAccessOf(this.#store).confirmFree(ref);
     }
   }
 
@@ -253,6 +269,7 @@ export class HeldReferences {
       node,
       refs: new Map(),
       changed: new Set(),
+      frees: new Map(),
       needsFullList: true,
       releasedAt: 0,
       isBusy: false,
