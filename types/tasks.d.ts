@@ -498,6 +498,11 @@ export interface PoolOptions extends OpenOptions {
    * `Store.shared`.
    */
   workers?: number | WorkerRange;
+  /**
+   * Limits the worker processes, including the extra ones that start while tasks wait. At the limit, tasks share workers.
+   * It is exceeded only to avoid a deadlock, as when all workers block in `getSync`. Default: `workers` plus 128.
+   */
+  maxProcesses?: number;
   /** Maximum number of unfinished tasks, not counting those submitted by other tasks. Default: 100,000. */
   queue?: number;
   /** The available amounts of named resources that tasks can reserve. Default: none. */

@@ -7,6 +7,7 @@ import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import { pidOf } from "../tasks/defined.ts";
+import { pidsOfTree } from "../tasks/tree-tasks.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
 const CAPACITY = ["--capacity", "16MiB"];
@@ -25,6 +26,14 @@ test("--worker-tasks replaces a worker after that number of tasks", async () => 
     const pids = [await pid(), await pid(), await pid(), await pid()];
     expect(pids.map(one => pids.indexOf(one))).toEqual([0, 0, 2, 2]);
   });
+}, 60_000);
+
+test("--max-processes makes a subtask share the worker of its parent", async () => {
+  using folder = new TestFolder();
+  const workers = ["--workers", "1", "--max-processes", "1", "--modules", join(root, "spec", "tasks")];
+  await using _server = await ServeProcess.start(folder.path, [...CAPACITY, ...workers]);
+  await using pool = await Pool.connect("main", { directory: folder.path });
+  expect(new Set(await pool.run(pidsOfTree, 3)).size).toBe(1);
 }, 60_000);
 
 test("--worker-memory replaces only a worker that exceeds the limit", async () => {

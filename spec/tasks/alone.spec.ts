@@ -15,10 +15,10 @@ const open = (options: PoolOptions = {}) =>
   Pool.open(freshName(), { workers: 1, capacity: "16MiB", lifetime: "last-close", directory, ...options });
 
 /** Opens a pool whose worker is sent many tasks at once. `starts` counts the calls of `waitFor` that have started. */
-async function openWarm() {
+async function openWarm(options?: PoolOptions) {
   const stack = new AsyncDisposableStack();
   const log = join(stack.use(temporaryFolder("alone")).path, "log");
-  const pool = stack.use(await open());
+  const pool = stack.use(await open(options));
   await pool.store.get(Array.from({ length: 500 }, () => add.submit(1, 1)));
   const starts = () => (existsSync(log) ? readFileSync(log, "utf8").split("\n").length - 1 : 0);
   return { pool, log, starts, [Symbol.asyncDispose]: () => stack.disposeAsync() };
@@ -67,7 +67,7 @@ test("tasks that wait for their arguments need no extra worker", async () => {
 });
 
 test("an extra worker retires, and getSync does without one, because its thread could not start it", async () => {
-  await using warm = await openWarm();
+  await using warm = await openWarm({ workers: { min: 1, max: 1, idleMs: 200 } });
   const { pool, log } = warm;
   const waiting = tasks.waitFor.submit("go", log);
   const extra = await pool.run(pidOf);

@@ -139,7 +139,7 @@ describe("the simulator finds the fault if", () => {
     const world = firstFailure({ hidesCacheWaits: true }, /^hang/)!;
     expect(world.stalls).toHaveLength(1);
     const [{ holders, queued }] = world.stalls as [World["stalls"][number]];
-    expect(holders.some(job => world.callOf(job).program.steps[0]!.type === "cache")).toBe(true);
+    expect(holders.some(job => world.callOf(job).program.steps.some(({ type }) => type === "cache"))).toBe(true);
     expect(queued.length).toBeGreaterThan(0);
   });
 });

@@ -47,15 +47,18 @@ const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, id
 
 /** Validates the option `workers`. @throws InvalidArgumentError */
 function workerRangeOf(
-  workers: number | WorkerRange = availableParallelism(),
+  given: number | WorkerRange | undefined,
   store: string,
+  maxProcesses = Infinity,
 ): { min: number; max: number; idleMs?: number } {
+  const cpus = Math.min(availableParallelism(), maxProcesses);
+  const workers = given === undefined ? cpus : given;
   if (typeof workers !== "object" || workers === null || Array.isArray(workers)) {
     checkInteger(workers as number, "workers", 0, MAX_WORKERS, { store });
     return { min: workers as number, max: workers as number };
   }
   checkOptionsStrict(workers, "{ min: 0, max: 8 }", RANGE_NAMES);
-  const { min = 0, max = Math.max(min, availableParallelism()), idleMs } = workers;
+  const { min = 0, max = Math.max(min, cpus), idleMs } = workers;
   checkInteger(min, "workers.min", 0, MAX_WORKERS, { store });
   checkInteger(max, "workers.max", Math.max(1, min), MAX_WORKERS, { store });
   if (idleMs === undefined) return { min, max };
@@ -70,6 +73,11 @@ export interface PoolOptions extends OpenOptions {
    * `Store.shared`.
    */
   workers?: number | WorkerRange;
+  /**
+   * Limits the worker processes, including the extra ones that start while tasks wait. At the limit, tasks share workers.
+   * It is exceeded only to avoid a deadlock, as when all workers block in `getSync`. Default: `workers` plus 128.
+   */
+  maxProcesses?: number;
   /** Maximum number of unfinished tasks, not counting those submitted by other tasks. Default: 100,000. */
   queue?: number;
   /** The available amounts of named resources that tasks can reserve. Default: none. */
@@ -87,6 +95,7 @@ export interface PoolOptions extends OpenOptions {
 
 const OPEN_OPTION_NAMES = STORE_OPTION_NAMES.extend<PoolOptions>("Pool.open", {
   workers: 1,
+  maxProcesses: 1,
   queue: 1,
   resources: 1,
   maxTasksPerWorker: 1,
@@ -144,7 +153,14 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.store = store;
     this.workers = workers;
     const limits = { workers, minWorkers, idleMs, resources, maxTasksPerWorker, maxMemory: maxMemoryOf(options) };
-    this.#host = new TaskHost(store, { ...limits, directory, inlineStore: store, code, spawned });
+    this.#host = new TaskHost(store, {
+      ...limits,
+      maxWorkers: options.maxProcesses,
+      directory,
+      inlineStore: store,
+      code,
+      spawned,
+    });
     this.#host.onEnd = () => this.wake(1);
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
@@ -176,11 +192,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
     checkOptionsStrict(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
-    const { workers, queue, resources, maxTasksPerWorker } = options;
+    const { workers, queue, resources, maxTasksPerWorker, maxProcesses } = options;
     const storeOptions = STORE_OPTION_NAMES.pick(options);
     if (isWorker) await stopReplay();
     checkNotWorker(name);
-    const requested = workerRangeOf(workers, name);
+    checkLimits(name, { maxProcesses });
+    const requested = workerRangeOf(workers, name, maxProcesses);
+    checkInteger(maxProcesses ?? requested.max, "maxProcesses", requested.max, Infinity, { store: name });
     const maxMemory = maxMemoryOf(options);
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });
     if (resources !== undefined) checkResources(resources);

@@ -84,8 +84,11 @@ export const COUNT_REPORT_DELAY_MS = 5;
 /** The default for how long a worker beyond the pool's minimum may be idle. */
 export const IDLE_WORKER_MS = 10_000;
 
-/** How long a worker beyond the pool's maximum, which stood in for a blocked one, may be idle. */
-export const STAND_IN_IDLE_MS = 1000;
+/** The longest that a worker beyond the pool's slots, which stood in for a blocked one, may be idle. */
+export const STAND_IN_IDLE_MS = 60_000;
+
+/** At `maxWorkers`, how long a job that has a slot but no worker waits for a running task, which may never end. */
+export const WORKER_LIMIT_WAIT_MS = 10_000;
 
 // Stalls
 

@@ -1,3 +1,4 @@
+import { BUSY_WORKER_MS } from "../../../src/tasks/timeouts.ts";
 import type { Random } from "../../support/random.ts";
 import { INCIDENTS, type Incident, OBJECT_BYTES, type Program, type Scenario, type Step } from "./scenario.ts";
 
@@ -98,7 +99,7 @@ export function scenarioOf(random: Random): Scenario {
   });
   if (isNode && oneIn(4)) incidents.push({ at: random(80), type: "reclaim", target: 0 });
   if (isTight) incidents.push({ at: random(60), type: "fill", target: random(100) });
-  return {
+  const scenario: Scenario = {
     config: {
       slots,
       minWorkers: isInline || !oneIn(3) ? slots : random(slots),
@@ -118,4 +119,8 @@ export function scenarioOf(random: Random): Scenario {
     isUrgent: !isInline && oneIn(4),
     storeBytes: 10 * (lastId + 1),
   };
+  if (isInline || !oneIn(3)) return scenario;
+  // A timed-out function that keeps computing in a shared worker may hold up the others for `BUSY_WORKER_MS`.
+  const limitMs = BUSY_WORKER_MS + 60_000;
+  return { ...scenario, limitMs, config: { ...scenario.config, maxWorkers: slots + pick(0, 0, 1, 2, 5) } };
 }

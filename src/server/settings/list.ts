@@ -131,6 +131,12 @@ const DEFINITIONS = {
     about: "in a cluster, how long a task that no node can run waits for an autoscaler to start one",
     defaultValue: "0",
   },
+  "max-processes": {
+    kind: "text",
+    value: "COUNT",
+    about: "limit on worker processes per store, including the extra ones for tasks that wait; 0: 128 beyond --workers",
+    defaultValue: "0",
+  },
   "worker-tasks": {
     kind: "text",
     value: "COUNT",

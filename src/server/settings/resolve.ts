@@ -14,6 +14,7 @@ import { SettingsError } from "./settings-error.ts";
 type Validated = {
   log: "text" | "json";
   workers: number;
+  maxProcesses: number;
   workerTasks: number;
   maxConnections: number;
   maxExpansion: number;
@@ -140,6 +141,9 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
   settings.minWorkers = Number(min ?? settings.workers);
   if (!isIntegerIn(settings.workers, settings.minWorkers, 1000) || settings.workers < 0)
     fail(`${from("workers")} must be an integer from 0 to 1000, or a range of those such as 0-8`);
+  settings.maxProcesses = Number(settings.maxProcesses);
+  if (settings.maxProcesses !== 0 && !isIntegerIn(settings.maxProcesses, settings.workers))
+    fail(`${from("max-processes")} must be 0, or an integer of at least ${settings.workers}, the number of workers`);
   settings.workerTasks = Number(settings.workerTasks);
   if (!isIntegerIn(settings.workerTasks, 0)) fail(`${from("worker-tasks")} must be a non-negative integer`);
   for (const resource of settings.resources)

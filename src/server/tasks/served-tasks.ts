@@ -73,6 +73,7 @@ export class ServedTasks {
       node: cluster === undefined ? undefined : (settings.nodeName ?? hostname()),
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
+      maxWorkers: settings.maxProcesses || undefined,
       maxMemory: workerMemory,
       code: allowCode,
       forwardsLines: true,

@@ -38,6 +38,8 @@ const DISPATCH: Event = { type: "dispatch" };
 export interface SchedulerOptions {
   /** The number of workers that stay when the pool is idle. Default: all. */
   readonly minWorkers?: number | undefined;
+  /** See `Config`. */
+  readonly maxWorkers?: number | undefined;
   /** How long any further worker may be idle, in milliseconds. */
   readonly idleMs?: number | undefined;
   /** The amounts of named resources. */
@@ -100,6 +102,7 @@ export class Scheduler {
     this.state = new State({
       slots,
       minWorkers: limits.minWorkers ?? slots,
+      maxWorkers: limits.maxWorkers,
       idleMs: limits.idleMs ?? IDLE_WORKER_MS,
       maxTasksPerWorker: limits.maxTasksPerWorker ?? Number.POSITIVE_INFINITY,
       maxMemory: limits.maxMemory ?? Number.POSITIVE_INFINITY,

@@ -2,7 +2,7 @@
 
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
-import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
+import { failsToStart, isAtMaxWorkers, isAtProcessLimit, scale } from "./scale.ts";
 import type { State } from "./state.ts";
 import type { Worker } from "./worker.ts";
 
@@ -83,7 +83,7 @@ class Round {
 
   constructor(state: State, canWait = true) {
     this.#state = state;
-    const { slots, isInline } = state.config;
+    const { slots, isInline, maxWorkers = Number.POSITIVE_INFINITY } = state.config;
     // If no more processes can start, workers serve beyond their retirement. Their tasks may be waiting for subtasks.
     const usesRetiring = isAtProcessLimit(state);
     let occupied = 0;
@@ -97,8 +97,10 @@ class Round {
       if (isOpen && !worker.isThreadBlocked) this.#workers.push(worker);
     }
     if (this.#workers.length > 1) this.#workers.sort(byLoad);
-    this.#mayIsolate = !isInline && !failsToStart(state) && occupied < slots + MAX_ISOLATION_WORKERS;
-    this.#mayGrow = canWait && !isInline && !failsToStart(state) && !usesRetiring;
+    // Even if every job that can start now is isolated, a worker must be left for their subtasks to share.
+    const leavesWorker = occupied + state.light.size + slots < maxWorkers;
+    this.#mayIsolate = !isInline && !failsToStart(state) && occupied < slots + MAX_ISOLATION_WORKERS && leavesWorker;
+    this.#mayGrow = canWait && !isInline && !failsToStart(state) && !usesRetiring && !isAtMaxWorkers(state);
     this.#isCrowded = light > MAX_SOLITARY_JOBS;
   }
 

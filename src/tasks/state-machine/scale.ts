@@ -1,6 +1,6 @@
 /** Starts and stops workers. Slots limit how many compute, so a pool can have more workers than slots. */
 
-import { STAND_IN_IDLE_MS } from "../timeouts.ts";
+import { STAND_IN_IDLE_MS, WORKER_LIMIT_WAIT_MS } from "../timeouts.ts";
 import type { State } from "./state.ts";
 import { Worker } from "./worker.ts";
 
@@ -19,6 +19,23 @@ export function isAtProcessLimit({ workers, config }: State): boolean {
   return workers.size >= config.slots + MAX_EXTRA_WORKERS;
 }
 
+export function isAtMaxWorkers({ workers, config }: State): boolean {
+  return workers.size >= (config.maxWorkers ?? Number.POSITIVE_INFINITY);
+}
+
+// Returns whether a job that no worker can take may soon find one. If not, waiting at `maxWorkers` could be a deadlock: the
+// workers may all be blocking their threads, or be due for replacement once their subtasks have run.
+function makesRoom(state: State): boolean {
+  const workers = [...state.workers.values()];
+  if (workers.some(({ phase }) => phase === "starting" || phase === "stopping")) return true;
+  // An idle worker has been passed over because it has loaded other code.
+  const idle = workers.find(({ phase, jobs, file }) => phase === "ready" && jobs.size === 0 && file !== null);
+  if (idle !== undefined) stop(state, idle);
+  return (
+    idle !== undefined || workers.some(({ slots, since }) => slots > 0 && state.now - since < WORKER_LIMIT_WAIT_MS)
+  );
+}
+
 /** Stops retired workers, and starts new ones up to the minimum, or until `wanted` of them are starting. */
 export function scale(state: State, wanted: number): void {
   let inService = 0;
@@ -31,6 +48,7 @@ export function scale(state: State, wanted: number): void {
   if (state.now < state.spawnAt) return;
   const missing = Math.max(state.minWorkers - inService, state.config.isInline ? 0 : wanted - starting);
   for (let i = 0; i < missing && !isAtProcessLimit(state); i++) {
+    if (isAtMaxWorkers(state) && (wanted === 0 || makesRoom(state))) return;
     const worker = new Worker(++state.lastWorker, state.config.maxTasksPerWorker, state.now);
     state.workers.set(worker.id, worker);
     state.effects.push({ type: "spawn", worker });
@@ -39,12 +57,12 @@ export function scale(state: State, wanted: number): void {
 
 /** Stops the workers beyond the minimum that have been idle for long enough, the newest first. */
 export function stopIdle(state: State): void {
-  const { slots, idleMs } = state.config;
+  const { slots, idleMs, maxWorkers = Number.POSITIVE_INFINITY } = state.config;
   const workers = [...state.workers.values()].filter(({ isInService }) => isInService);
   let count = workers.length;
   for (const worker of workers.reverse()) {
     if (count <= state.minWorkers) return;
-    const limit = count > slots ? Math.min(idleMs, STAND_IN_IDLE_MS) : idleMs;
+    const limit = count > maxWorkers ? 0 : count > slots ? Math.min(idleMs, STAND_IN_IDLE_MS) : idleMs;
     if (worker.phase !== "ready" || worker.jobs.size > 0 || state.now - worker.since < limit) continue;
     stop(state, worker);
     count--;

@@ -21,6 +21,8 @@ export interface Config {
   readonly slots: number;
   /** The number of workers that stay when the pool is idle. */
   readonly minWorkers: number;
+  /** With this many workers, tasks share them. It is exceeded only to avoid a deadlock. At least `slots`. */
+  readonly maxWorkers?: number | undefined;
   /** How long a worker beyond `minWorkers` may be idle, in milliseconds. */
   readonly idleMs: number;
   readonly resources: Amounts;

@@ -13,6 +13,7 @@ export const LIMITS = {
   consumers: 4,
   starts: 3,
   deaths: 10,
+  limitWaitMs: 10_000,
 };
 
 /** What a worker has reported, and what it has been told. */
@@ -113,8 +114,19 @@ export class Roster extends Property {
     return this.members.size >= this.world.scenario.config.slots + LIMITS.extraWorkers;
   }
 
+  get maxWorkers(): number {
+    return this.world.scenario.config.maxWorkers ?? Infinity;
+  }
+
+  /** At the pool's own limit, a worker starts only if none of the others can be expected to make room. */
+  get mustWaitForRoom(): boolean {
+    if (this.members.size < this.maxWorkers) return false;
+    const mayFinish = ({ load, since }: Member) => load > 0 && this.world.now - since < LIMITS.limitWaitMs;
+    return this.all.some(one => (!one.isReady && one.isInService) || one.stoppedBy !== undefined || mayFinish(one));
+  }
+
   get mayStartWorkers(): boolean {
-    return !this.isAtLimit && !this.isClosed && this.world.now >= this.backoffUntil;
+    return !this.isAtLimit && !this.mustWaitForRoom && !this.isClosed && this.world.now >= this.backoffUntil;
   }
 
   get failsToStart(): boolean {

@@ -36,6 +36,7 @@ export class Scaling extends Property {
       check(roster.mayStartWorkers && !roster.hasGivenUp, () => "needless worker: none may start now");
       const isNeeded = this.#inService < roster.minWorkers || (!scenario.config.isInline && this.#isInDemand());
       check(isNeeded, () => "needless worker: no job could use it");
+      check(roster.members.size < roster.maxWorkers || this.#isInDemand(), () => "needless worker: beyond the limit");
     }
     if (effect.type !== "stop" && effect.type !== "kill") return;
     const member = roster.members.get(effect.worker)!;
@@ -43,7 +44,9 @@ export class Scaling extends Property {
     if (effect.type === "kill" || event.type === "close") return;
     const isCleared = event.type === "clear" && member.received > 0 && member.since === this.world.now;
     const isDone = member.isRetired && !member.isDoomed && member.isEmpty;
-    const isJustified = isCleared || isDone || this.#isSurplus(member);
+    const isInTheWay =
+      member.isEmpty && roster.members.size >= roster.maxWorkers && roster.runnable.some(job => !member.canLoad(job));
+    const isJustified = isCleared || isDone || isInTheWay || this.#isSurplus(member);
     check(isJustified && !scenario.config.isInline, () => "a worker is stopped too early");
   }
 
@@ -55,7 +58,7 @@ export class Scaling extends Property {
     }
     if (roster.isClosed || roster.hasGivenUp) return;
     const surplus = this.#inService - roster.minWorkers;
-    check(surplus >= 0 || !roster.mayStartWorkers, () => "too few workers");
+    check(surplus >= 0 || !roster.mayStartWorkers || roster.members.size >= roster.maxWorkers, () => "too few workers");
     const pollMs = Math.max(WORKER_POLL_MS, Math.min(POOL_POLL_MS, surplus > 0 ? scenario.config.idleMs : Infinity));
     const isWatched = surplus === 0 || this.world.nextTickAt <= this.world.now + pollMs + EPSILON;
     check(isWatched || roster.members.size === roster.minWorkers, () => "the number of workers is not watched");
@@ -76,6 +79,7 @@ export class Scaling extends Property {
   #isSurplus(member: Member, margin = -EPSILON): boolean {
     const { roster, scenario, now } = this.world;
     if (!member.isInService || !member.isReady || !member.isEmpty || this.#inService <= roster.minWorkers) return false;
+    if (this.#inService > roster.maxWorkers) return true;
     const { slots, idleMs } = scenario.config;
     return now - member.since >= (this.#inService > slots ? Math.min(idleMs, STAND_IN_IDLE_MS) : idleMs) + margin;
   }

@@ -18,6 +18,8 @@ export class Sharing extends Property {
   readonly #suspects = new WeakSet<Job>();
   /** As of the start of the dispatch. */
   #hasExtraWorkers = true;
+  /** The workers that would be left if every job that can start were isolated. */
+  #spare = Infinity;
   #canGrow = true;
   #isCrowded = false;
 
@@ -32,13 +34,18 @@ export class Sharing extends Property {
     if (event.type !== "dispatch") return;
     const occupied = sum(roster.members.values(), ({ hasIdleJobs }) => hasIdleJobs);
     this.#hasExtraWorkers = !roster.failsToStart && occupied < scenario.config.slots + LIMITS.isolationWorkers;
-    this.#canGrow = !roster.failsToStart && !roster.isAtLimit && !scenario.isUrgent;
+    const light = sum(this.world.jobsIn("ready"), ({ cpus }) => cpus === 0);
+    this.#spare = roster.maxWorkers - occupied - light - scenario.config.slots;
+    this.#hasExtraWorkers &&= this.#spare > 0;
+    this.#canGrow =
+      !roster.failsToStart && !roster.isAtLimit && roster.members.size < roster.maxWorkers && !scenario.isUrgent;
     const isSolitary = (job: Job) =>
       job.cpus === 0 && (job.worker === 0 ? job.state === "ready" : this.#isolated.has(job));
     this.#isCrowded = sum(this.world.state.jobs.values(), isSolitary) > LIMITS.solitaryJobs;
   }
 
   override onTransition(job: Job, to: JobState): void {
+    if (job.state === "throttled" && to === "ready" && job.cpus === 0) this.#hasExtraWorkers &&= --this.#spare > 0;
     if (job.state !== "ready" || to !== "assigned" || this.world.scenario.config.isInline) return;
     const member = this.world.roster.of(job);
     const meets = job.cpus === 0 ? !member.isEmpty : member.hasWaitingTasks;

@@ -41,7 +41,7 @@ export function times<T>(count: number, create: (index: number) => T): T[] {
 export function scenarioFor(programs: readonly Submission[], setup: Setup): Scenario {
   const { slots = 1, minWorkers = slots, idleMs = 100, maxTasksPerWorker = Infinity, isInline = false, isNode } = setup;
   const limits = { maxTasksPerWorker, maxMemory: Infinity, importMs: 3000, resources: { gpu: 1 } };
-  const config = { slots, minWorkers, idleMs, isInline, isNode, ...limits };
+  const config = { slots, minWorkers, maxWorkers: setup.maxWorkers, idleMs, isInline, isNode, ...limits };
   const calls = programs.map(program => ({ at: program.at ?? 0, owner: program.owner ?? 0, program }));
   return { incidents: [], failedStarts: 0, ...setup, importMs: { a: 0, b: 90 }, config, calls };
 }

@@ -1,6 +1,14 @@
 import { describe, expect, test } from "bun:test";
 import { LIMITS } from "../properties/roster.ts";
+import type { Program } from "../scenario.ts";
+import type { World } from "../world.ts";
 import { children, effectsOf, incident, loadsOf, outcomesOf, run, sleep, task, times, waitFor } from "./build.ts";
+
+/** The most workers that were in service at once. */
+function peakOf({ log }: World): number {
+  let count = 0;
+  return Math.max(...log.map(({ effect: { type } }) => (count += Number(type === "spawn") - Number(type === "stop"))));
+}
 
 describe("workers", () => {
   test.each([1, Infinity])(
@@ -15,6 +23,46 @@ describe("workers", () => {
     },
     60_000,
   );
+
+  test.each([{}, { timeoutMs: 60_000 }, { cpus: 0 }, { cpus: 0, hasSignal: true }, { cpus: 2 }])(
+    "stay within the pool's limit for nested tasks with %j",
+    options => {
+      const tree = (depth: number): Program =>
+        task(depth === 0 ? [sleep(20)] : [children(tree(depth - 1), tree(depth - 1))], options, { name: `at${depth}` });
+      for (const maxWorkers of [2, 3, 6]) {
+        const world = run(
+          times(4, () => tree(3)),
+          { slots: 2, maxWorkers, idleMs: 5000 },
+        );
+        expect(outcomesOf(world)).toEqual(times(4, () => "done"));
+        expect(effectsOf(world, "spawn").length).toBeLessThanOrEqual(maxWorkers);
+      }
+    },
+  );
+
+  test("exceed the pool's limit only as far as blocked threads require", () => {
+    const parent = () => task([{ type: "children", programs: [task([sleep(20)])], isSync: true, catches: true }]);
+    const world = run(times(12, parent), { slots: 2, maxWorkers: 2, idleMs: 5000 });
+    expect(outcomesOf(world)).toEqual(times(12, () => "done"));
+    expect(peakOf(world)).toBeLessThanOrEqual(4);
+  });
+
+  test("exceed the pool's limit rather than wait for a task that does not end", () => {
+    const parent = task([{ type: "children", programs: [task([])], isSync: true, catches: true }]);
+    const world = run([task([sleep(25_000)]), parent], { slots: 2, maxWorkers: 2, limitMs: 60_000 });
+    expect(effectsOf(world, "spawn")[2]!.at).toBeWithin(LIMITS.limitWaitMs, LIMITS.limitWaitMs + 2000);
+  });
+
+  test("are replaced within the pool's limit, also for another version", () => {
+    const tasks = times(6, i => task([sleep(5)], {}, { file: i < 3 ? "v1" : "v2" }));
+    const world = run(tasks, { maxWorkers: 1, maxTasksPerWorker: 2 });
+    expect([loadsOf(world), peakOf(world)]).toEqual([[2, 2, 1, 1], 1]);
+  });
+
+  test("beyond the slots serve an occasional subtask without starting again", () => {
+    const parents = times(3, i => task([children(task([]))], {}, { at: 5000 * i }));
+    expect(effectsOf(run(parents, { idleMs: 10_000, limitMs: 60_000 }), "spawn")).toHaveLength(2);
+  });
 
   test.each([1, 2])("are shared by blocked calls of a task only beyond %d and 16 extra ones", slots => {
     const world = run([task([sleep(2000)], { cpus: 0 }, { name: "maker" }), ...times(30, () => task([waitFor(0)]))], {
