@@ -17,6 +17,12 @@ export const BUSY_WORKER_MS = 600_000;
 /** How long the pending calls of a stopping actor may take to finish. */
 export const ACTOR_STOP_GRACE_MS = 1000;
 
+/** The same for an actor that leaves a draining node. */
+export const ACTOR_MOVE_GRACE_MS = 30_000;
+
+/** How long a host waits for another node to stop an actor, in addition to the time for its dispose method and hooks. */
+export const REMOTE_ACTOR_STOP_MS = 3000;
+
 /** How long a stopping worker may take to exit before it is killed, in addition to the time for its stop hooks. */
 export const WORKER_STOP_GRACE_MS = 1000;
 
@@ -146,6 +152,9 @@ export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 
 /** How often a busy actor checks for messages between calls, because a message may cancel the next call. */
 export const ACTOR_MESSAGE_POLL_MS = 2;
+
+/** More calls are sent ahead to an actor on another node while each is answered within this time. */
+export const ACTOR_WINDOW_MS = 50;
 
 /** Delay before `getOrCreate` retries the lookup of an actor that another caller is creating. */
 export const ACTOR_LOOKUP_BACKOFF_MS = { initial: 2, max: 100 };

@@ -45,7 +45,7 @@ export function demandOf({ state }: Scheduler): Demand {
     return resources.getOrInsert(isListed ? label : OTHERS, { queued: 0, running: 0, capacity: 0 });
   };
   for (const job of state.jobs.values()) {
-    const use = isOnWorker(job.state) ? "running" : isQueued(job) ? "queued" : undefined;
+    const use = isOnWorker(job.state) || job.state === "hosting" ? "running" : isQueued(job) ? "queued" : undefined;
     if (use === undefined) continue;
     if (use === "queued") {
       oldest = Math.min(oldest, job.queuedAt!);

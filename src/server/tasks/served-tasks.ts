@@ -107,7 +107,7 @@ export class ServedTasks {
     this.#taskNode = new TaskNode(node, log);
     const host = this.hosts.get(store);
     if (host === undefined) return;
-    node.fetcher.receiver.expectsSpace = () => host.scheduler.state.usedSlots > 0;
+    node.fetcher.receiver.expectsSpace = () => host.scheduler.state.usedSlots > host.scheduler.state.heldSlots;
     const parts = { node, store: this.nodeStore, host, code: this.#code!, log };
     this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode);
     host.join(this.#cluster);

@@ -1,4 +1,4 @@
-import { StoreDestroyedError } from "../../base/errors.ts";
+import { LockTimeoutError, StoreDestroyedError } from "../../base/errors.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf } from "../../store/access.ts";
@@ -23,6 +23,21 @@ export async function resolveArguments(
 /** Whether an object has not been created yet, or is only on another node. */
 export function isPending(store: GatedStore, ref: ObjectRef): boolean {
   return !store.closed && pendingOf(store).isPending(ref);
+}
+
+/** Reads a result. One that is pending is undefined, or is waited for if there is a `timeoutMs`. @throws TimedOutError */
+export function outcomeOf<T>(
+  store: Store,
+  ref: ObjectRef<T>,
+  timeoutMs = 0,
+): { readonly value: T } | { readonly error: unknown } | undefined {
+  if (timeoutMs === 0 && isPending(store, ref)) return undefined;
+  try {
+    return { value: store.getSync(ref, timeoutMs === 0 ? undefined : { timeoutMs }) };
+  } catch (error) {
+    if (error instanceof LockTimeoutError || isPending(store, ref)) throw error;
+    return { error };
+  }
 }
 
 /** Whether a call cannot run again: its argument list is gone (see `UsedArguments`), or it has yielded a value. */

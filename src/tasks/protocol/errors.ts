@@ -46,16 +46,16 @@ export class WorkerDiedError extends PlasmidError implements TaskPlace {
 }
 
 /**
- * An actor's process exited before the call returned. The call may have partly run. Create the actor again, or give it
- * `restarts`.
+ * An actor's process or node was lost before the call returned. The call may have partly run. Create the actor again, or
+ * give it `restarts`. If a restart has failed, `cause` is what the constructor threw.
  */
 export class ActorDiedError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_ACTOR_DIED";
   readonly task: string;
   readonly pid: number;
 
-  constructor(what: string, { task, pid }: TaskPlace) {
-    super("ERR_PLASMID_ACTOR_DIED", what);
+  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown) {
+    super("ERR_PLASMID_ACTOR_DIED", what, { cause });
     this.task = task;
     this.pid = pid;
     storedError(this);
@@ -80,11 +80,12 @@ export class ActorNameTakenError extends InvalidArgumentError {}
 export class TaskQueueFullError extends PlasmidError {
   declare readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
 
-  constructor(limit: number) {
-    const advice = "Use submitAsync, which waits, or open the pool with a larger queue.";
+  constructor(limit: number, areActorCalls = false) {
     super(
       "ERR_PLASMID_TASK_QUEUE_FULL",
-      `The pool has ${limit} unfinished tasks, which is the limit that its option queue sets. ${advice}`,
+      areActorCalls
+        ? `This process has ${limit} unfinished actor calls, whose refs take half of the store's object table. Call the methods without \`call\` or \`with\`, which waits, or create the store with a larger maxObjects.`
+        : `The pool has ${limit} unfinished tasks, which is the limit that its option queue sets. Use submitAsync, which waits, or open the pool with a larger queue.`,
     );
   }
 }

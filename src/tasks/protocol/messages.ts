@@ -4,6 +4,7 @@
  */
 
 import { REF_WORDS, type RefId } from "../../native/ref-id.ts";
+import type { ObjectRef } from "../../object/ref.ts";
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import protocol from "../protocol.json" with { type: "json" };
@@ -96,6 +97,9 @@ export type Units = Readonly<Record<string, readonly number[]>>;
 export interface Assignment {
   readonly attempt: number;
   readonly resources: Units;
+  /** In an actor: its number, and that of the call. */
+  readonly actor?: number | undefined;
+  readonly call?: number;
 }
 
 /** A path, and its `stampOf` at some time. */
@@ -165,7 +169,29 @@ export interface ActorMessage extends ActorSource {
   readonly made: RefWords;
   readonly concurrency: number;
   readonly isRestart: boolean;
+  // Earlier releases neither send nor read the rest.
+  /** The actor's number on its host. */
+  readonly number?: number;
+  readonly assignment?: Assignment;
+  readonly relocation?: Relocation | undefined;
+  /** The callers are on other nodes, and so learn of results only through `called`. */
+  readonly reportsAtOnce?: boolean;
 }
+
+/** How an actor runs. It travels with the actor's job. */
+export type ActorPlan = is.Shape<typeof isActorPlan>;
+export const isActorPlan = is.object({
+  restarts: is.count,
+  concurrency: is.where(is.count, count => count > 0),
+  detached: is.boolean,
+  usedRestarts: is.count,
+  /** An earlier instance has been constructed. */
+  isRestart: is.boolean,
+});
+
+/** What a node reports when the process of another node's actor has died, or has been constructed: see `hasWith`. */
+export type ActorStatus = is.Shape<typeof isActorStatus>;
+export const isActorStatus = is.object({ pid: is.count, restarts: is.count, hasWith: is.optional(is.boolean) });
 
 /** What an actor's process writes into `made`. Earlier releases write `true`. */
 export interface ActorTraits {
@@ -199,11 +225,16 @@ export interface ActorInfo {
   readonly pid: number;
   /** The number of pending calls. */
   readonly calls: number;
-  /** How often it has restarted after a crash. */
+  /** The name of the node that it runs on, if that is not the one that created it. */
+  readonly node?: string;
+  /** How often it has restarted. */
   readonly restarts: number;
   /** Whether it is detached, and its module or anything that the module imports has changed since it started. */
   readonly isOutdated: boolean;
 }
+
+/** Stands for an actor's constructor among the numbers of its calls. */
+export const CONSTRUCTOR_CALL = 0;
 
 export interface CallMessage {
   readonly job: number;
@@ -219,6 +250,8 @@ export interface Welcome {
   readonly isNode: boolean;
   /** Set if the host is starting, and has not joined its cluster yet. */
   readonly isJoining?: boolean;
+  /** Set if the host knows `ActorRequest.placement`. Earlier releases would ignore that. */
+  readonly placesActors?: boolean;
 }
 
 /** Lines that a task or an actor has written to the console. */
@@ -310,13 +343,14 @@ export function receivedOptions(options: JobOptions): JobOptions {
 /** A client's call of a task. See `NamedTask` and `TaskCall` for the fields. */
 export type SubmitMessage = Omit<
   is.Shape<typeof isSubmit>,
-  "file" | "isGuest" | "sizes" | "isExact" | "lacksCode" | "version" | "relocation"
+  "file" | "isGuest" | "actor" | "sizes" | "isExact" | "lacksCode" | "version" | "relocation"
 > &
   NamedTask;
 const isSubmit = is.object({
   // Reject these fields from clients: only the server may set them.
   file: is.absent,
   isGuest: is.absent,
+  actor: is.absent,
   sizes: is.absent,
   version: is.absent,
   isExact: is.absent,
@@ -336,11 +370,25 @@ const isSubmit = is.object({
   near: is.optional(isRefWords),
   /** The job that submitted this call. */
   parent: is.optional(is.count),
+  /** From an actor, the number of the call that submitted it. */
+  actorCall: is.optional(is.count),
 });
 
 /** An actor's number on its host, and the host's node if it is in a cluster. */
 export type ActorAddress = is.Shape<typeof isActorAddress>;
 const isActorAddress = is.object({ number: is.count, node: is.optional(is.string) });
+
+/** Identifies an actor in messages. */
+export interface ActorId extends ActorAddress {
+  /** The name of the store that the actor's pool uses. */
+  readonly store?: string;
+  /** An object that every proxy of an unnamed actor holds a ref to. The actor stops when no such ref is left. */
+  readonly token?: ObjectRef;
+  /** True if the actor has a method named `with`, which then takes precedence over the proxy's own. */
+  readonly hasWith?: boolean;
+  /** Default: 1. */
+  readonly concurrency?: number;
+}
 
 /** A request to create an actor. */
 export type ActorRequest = is.Shape<typeof isActorRequest>;
@@ -353,7 +401,21 @@ const isActorRequest = is.object({
   args: isRefWords,
   /** The number of the job whose task is creating the actor, if any. */
   parent: is.optional(is.count),
+  /** Set if the actor is placed like a task. See `TaskCall` for the fields. */
+  placement: is.optional(
+    is.object({ options: isJobOptions, needs: is.optional(is.array(isRefWords)), near: is.optional(isRefWords) }),
+  ),
   answer: isRefWords,
+});
+
+/** See `MethodCall`. Earlier releases neither send nor read `caller` and `needs`. */
+const isActorCall = is.object({
+  actor: isActorAddress,
+  method: is.string,
+  args: isRefWords,
+  result: isRefWords,
+  caller: is.optional(is.count),
+  needs: is.optional(is.array(isRefWords)),
 });
 
 export interface Unhurried {
@@ -382,7 +444,7 @@ export interface ClientRequests {
   hasTasks: { hasTasks: true; findActor: ""; answer: RefWords };
   /** The reply is a list of `TraceEvent`s. */
   trace: { trace: true; answer: RefWords };
-  callActor: Unhurried & { callActor: Omit<CallMessage, "job"> & { actor: ActorAddress } };
+  callActor: Unhurried & { callActor: Omit<is.Shape<typeof isActorCall>, "actor"> & { actor: ActorAddress } };
   endActor: { endActor: ActorAddress; answer: RefWords };
 }
 
@@ -400,7 +462,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
   hasTasks: is.object({ hasTasks: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
   trace: is.object({ trace: is.oneOf(true), answer: isRefWords }),
   callActor: is.object({
-    callActor: is.object({ actor: isActorAddress, method: is.string, args: isRefWords, result: isRefWords }),
+    callActor: isActorCall,
     isUnhurried,
   }),
   endActor: is.object({ endActor: isActorAddress, answer: isRefWords }),

@@ -1,5 +1,5 @@
 import type { ObjectRef } from "../../object/ref.ts";
-import type { JobOptions, NamedTask, Units } from "./messages.ts";
+import type { ActorPlan, ActorStatus, JobOptions, NamedTask, Units } from "./messages.ts";
 
 /** A submitted call, as a pool passes it to its host. */
 export interface TaskCall extends NamedTask {
@@ -32,6 +32,8 @@ export interface TaskCall extends NamedTask {
   lacksCode?: boolean;
   /** Called instead of rejecting the results, if no node has that version. */
   readonly onNoCode?: (reason: string) => void;
+  /** Set if the job only finds a place for an actor, and holds it. `task` is then the actor's class. */
+  readonly actor?: ActorJob;
   /** The task is a generator. */
   readonly stream?: boolean | undefined;
   /**
@@ -48,4 +50,37 @@ export interface TaskCall extends NamedTask {
    * because the worker's report wakes that process anyway, and a wait in the store would wake it once more.
    */
   readonly onEnd?: (() => void) | undefined;
+}
+
+/** An application, a task or an actor. Its calls of an actor start in order. */
+export type Caller = number | string;
+
+/** A call of an actor's method. */
+export interface MethodCall {
+  readonly method: string;
+  readonly args: ObjectRef;
+  readonly result: ObjectRef;
+  readonly caller: Caller;
+  /** The arguments that were pending when the call was made. The actor gets the call once they are ready. */
+  readonly needs?: readonly ObjectRef[] | undefined;
+  /** For a call from another node, replaces the freeing of its refs. With `isReturned`, it has not started. */
+  readonly onEnd?: (isReturned: boolean) => void;
+}
+
+/** The options of an actor that is placed like a task. */
+export type ActorPlacement = Pick<TaskCall, "options" | "needs" | "near">;
+
+/** From an actor's own node to the one that runs it. Calls are numbered by the former. */
+export type ActorCommand = { call: number; request: MethodCall } | { cancel: number } | { abandon: true };
+
+/** Connects a job to the actor that it places. */
+export interface ActorJob {
+  readonly plan: ActorPlan;
+  /** The job has got its slots and resources on this node. */
+  host(): void;
+  /** The job has been cancelled since then. */
+  evict(): void;
+  /** Reports of the node that has been granted the job. `collect` stores the call's result. */
+  onStatus?(status: ActorStatus): void;
+  onCalled?(number: number, collect: (call: MethodCall) => void): void;
 }

@@ -46,13 +46,17 @@ export function failureFor({ call, cancelledBy }: Job, cause: Cause, involved?: 
 }
 
 /** The error for a call that needs more than the pool has in total. */
-export function shortageError(state: State, { task, options: { cpus, resources } }: TaskCall): InvalidArgumentError {
+export function shortageError(
+  state: State,
+  { task, actor, options: { cpus, resources } }: TaskCall,
+): InvalidArgumentError {
+  const who = `${actor === undefined ? "task" : "actor"} "${task}"`;
   const name = state.resources.lacking(resources);
   if (name === undefined || !state.canRun({ cpus })) {
-    const what = `task "${task}" needs ${cpus} workers, and the pool has ${state.config.slots}`;
+    const what = `${who} needs ${cpus} workers, and the pool has ${state.config.slots}`;
     return new InvalidArgumentError(what, {}, "open the pool with more workers");
   }
-  const what = `task "${task}" needs ${resources![name]} of "${name}", and the pool has ${state.resources.totalOf(name)}`;
+  const what = `${who} needs ${resources![name]} of "${name}", and the pool has ${state.resources.totalOf(name)}`;
   return new InvalidArgumentError(what, {}, "open the pool with more resources");
 }
 

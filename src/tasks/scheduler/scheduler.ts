@@ -120,9 +120,9 @@ export class Scheduler {
     this.dispatch();
   }
 
-  /** The number of unfinished jobs, including packed ones. */
+  /** The number of unfinished jobs, including packed ones, but not those of actors. */
   get count(): number {
-    return this.state.jobs.size + this.state.packedCount;
+    return this.state.jobs.size + this.state.packedCount - this.state.actorJobs.size;
   }
 
   /** See `State.jobs`. */
@@ -189,9 +189,9 @@ export class Scheduler {
   }
 
   /** Cancels the job with this result; a second call stops it by force. Returns false if there is no such job. */
-  cancel(store: Store, result: ObjectRef): boolean {
+  cancel(store: Store, result: ObjectRef, isEnforced = false): boolean {
     const job = this.#jobOf(store, result);
-    if (job !== undefined) this.emit({ type: "cancel", job, isEnforced: false });
+    if (job !== undefined) this.emit({ type: "cancel", job, isEnforced });
     return job !== undefined;
   }
 
@@ -208,15 +208,16 @@ export class Scheduler {
     return job;
   }
 
-  /** Cancels the jobs of a disconnected client. */
+  /** Cancels the tasks of a disconnected client. */
   cancelAll(owner: number): void {
-    for (const job of this.jobs.values()) if (job.owner === owner) this.emit({ type: "cancel", job, isEnforced: true });
+    for (const job of this.jobs.values())
+      if (job.owner === owner && job.call.actor === undefined) this.emit({ type: "cancel", job, isEnforced: true });
   }
 
   /** Cancels the jobs that are not assigned to a worker, except those that a running task or its client relies on. */
   cancelWaiting(): void {
     for (const job of this.jobs.values()) {
-      const isRunning = isOnWorker(job.state) || job.node !== undefined;
+      const isRunning = isOnWorker(job.state) || job.node !== undefined || job.call.actor !== undefined;
       if (!isRunning && !this.jobs.has(job.parent ?? 0)) this.emit({ type: "cancel", job, isEnforced: false });
     }
   }
@@ -263,6 +264,11 @@ export class Scheduler {
       this.#warned.add(call.task);
       const text = shortageError(this.state, call).message.replace(call.task, withoutFingerprints);
       process.emitWarning(`${text} It runs anyway, because the pool has no workers.`, "PlasmidWarning");
+    }
+    if (call.actor !== undefined) {
+      const { options } = inlineCallOf(this.state, call, false, undefined);
+      this.submit({ ...call, options: { ...options, cpus: 0 } }, owner, 0);
+      return;
     }
     const parent = isFromActor ? undefined : this.#inline!.caller;
     const isNested = isFromActor || taskContext() !== undefined;
@@ -348,6 +354,12 @@ export class Scheduler {
         break;
       case "spawn":
         this.#spawn(effect.worker);
+        break;
+      case "host":
+        effect.job.call.actor!.host();
+        break;
+      case "evict":
+        effect.job.call.actor!.evict();
         break;
       case "resolve":
         this.#inputs.resolve(effect.job);
@@ -447,8 +459,8 @@ export class Scheduler {
     this.#timers.set(job, startUserTimeout(fire, Math.min(ms, MAX_TIMER_MS)));
   }
 
-  #dropArguments({ args, isGuest }: TaskCall, isLeftToOwner: boolean): void {
-    if (!isGuest && !isLeftToOwner) freeArguments(this.#store, args);
+  #dropArguments({ args, isGuest, actor }: TaskCall, isLeftToOwner: boolean): void {
+    if (!isGuest && !isLeftToOwner && actor === undefined) freeArguments(this.#store, args);
     if (args instanceof BareRef && !this.#store.closed) refsOf(this.#store).forget(args.token);
   }
 
@@ -466,7 +478,7 @@ export class Scheduler {
     if (onNoCode !== undefined && typeof cause === "object" && cause.kind === "version") onNoCode(cause.message);
     else if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
     // Each node counts the tasks that it ran.
-    if (cause !== undefined || !isAway(from)) this.history.count(job, failure);
+    if (job.call.actor === undefined && (cause !== undefined || !isAway(from))) this.history.count(job, failure);
     else this.history.journal?.forget(job);
     this.#inputs.onLeftQueue(job);
     this.#planner?.onEnd(job, isAway(from));

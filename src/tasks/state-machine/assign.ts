@@ -55,7 +55,7 @@ function admitFirst(state: State): void {
 
 // Whether any admitted job can finish by itself. If none can, they may all be waiting for a throttled one.
 function canReleaseBytes(state: State): boolean {
-  const isBusy = state.usedSlots > 0;
+  const isBusy = state.usedSlots > state.heldSlots;
   return state.bytes.holders.values().some(job => {
     if (job.state === "ready") return isBusy;
     if (job.state === "fetching") return true;
@@ -88,7 +88,7 @@ class Round {
     const usesRetiring = isAtProcessLimit(state);
     let occupied = 0;
     let light = state.light.size;
-    this.#freeSlots = slots;
+    this.#freeSlots = slots - state.heldSlots;
     for (const worker of state.workers.values()) {
       this.#freeSlots -= worker.slots;
       if (worker.hasIdleJobs) occupied++;
@@ -123,6 +123,7 @@ class Round {
   #assignLight(queue: ClientQueue): void {
     const batches = new Map<Worker, Job[]>();
     for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
+      if (this.#hosts(job)) continue;
       const open = this.#workers.sort(byLoad).filter(worker => this.#accepts(worker, job));
       // Each worker that these jobs take must be replaced for the others, so they spread only as far as the slots.
       const used = open.filter(({ light }) => light > 0);
@@ -206,8 +207,10 @@ class Round {
   // which no other job may then take.
   #assignSpecial(queue: ClientQueue): boolean {
     for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
-      if (job.cpus > this.#freeSlots) return false;
+      // The slots of actors may never become free, so none is reserved for a job that needs those.
+      if (job.cpus > this.#freeSlots) return job.cpus > this.#state.config.slots - this.#state.heldSlots;
       this.#freeSlots -= job.cpus;
+      if (this.#hosts(job)) continue;
       const worker = this.#workers.find(worker => isIdle(worker) && this.#accepts(worker, job));
       if (worker === undefined) {
         this.#wanted++;
@@ -215,6 +218,14 @@ class Round {
       }
       this.#state.effects.push({ type: "run", worker, jobs: [this.#assign(job, worker)] });
     }
+    return true;
+  }
+
+  // Starts the job if it is that of an actor, which needs no worker.
+  #hosts(job: Job): boolean {
+    if (job.call.actor === undefined) return false;
+    this.#state.transition(job, "hosting");
+    this.#state.effects.push({ type: "host", job });
     return true;
   }
 

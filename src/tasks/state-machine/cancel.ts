@@ -16,6 +16,9 @@ export function cancel(state: State, job: Job, isEnforced: boolean): void {
   if (isAway(from)) {
     if (from === "away") state.transition(job, "withdrawing");
     state.effects.push({ type: "withdraw", job });
+  } else if (from === "hosting") {
+    state.effects.push({ type: "evict", job });
+    return;
   } else if (!isOnWorker(from)) {
     settleCancelled(state, job);
     return;

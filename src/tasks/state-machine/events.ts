@@ -48,6 +48,8 @@ export type Event =
    * `isUrgent`, the host is about to block its thread, so jobs cannot wait for new workers.
    */
   | { type: "dispatch"; isUrgent?: boolean }
+  /** The actor of a "hosting" job has stopped. */
+  | { type: "vacate"; job: Job }
   // From the store. `byteLimit` is the current budget for the inputs of all admitted jobs.
   | { type: "resolved"; job: Job; inputs: readonly Input[]; byteLimit: number }
   | { type: "fetched"; job: Job }
@@ -103,6 +105,8 @@ export type Effect =
   | { type: "inspect"; worker: Worker; jobs: readonly Job[] }
   | { type: "abort"; worker: Worker; job: Job }
   | { type: "probe" | "stop" | "kill"; worker: Worker }
+  /** Starts or stops the actor of a job. Answered by "vacate" once it has stopped. */
+  | { type: "host" | "evict"; job: Job }
   /** Waits for pending arguments, or fetches remote ones. Answered by "resolved" or "fetched". */
   | { type: "resolve" | "fetch"; job: Job }
   /** Cancels a job that is away. Answered by "returned", "finishedAway" or "lost". */

@@ -16,6 +16,7 @@ import type { TaskCall } from "../protocol/task-call.ts";
  * - `running`: its function has started.
  * - `cancelling`: its signal is aborted. What it returns still counts.
  * - `killing`: it is being stopped by force.
+ * - `hosting`: it holds slots and resources for an actor, which has a process of its own.
  * - `away`: handed to the cluster's task queue, which has states of its own.
  * - `withdrawing`: cancelled while away.
  */
@@ -24,13 +25,14 @@ export const TRANSITIONS = {
   waiting: ["throttled", "ready", "away", "failed", "cancelled"],
   throttled: ["waiting", "fetching", "ready", "away", "failed", "cancelled"],
   fetching: ["waiting", "ready", "away", "failed", "cancelled"],
-  ready: ["waiting", "assigned", "away", "failed", "cancelled"],
+  ready: ["waiting", "assigned", "hosting", "away", "failed", "cancelled"],
   delayed: ["waiting", "ready", "away", "failed", "cancelled"],
   assigned: ["importing", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
   importing: ["assigned", "running", "cancelling", "ready", "delayed", "done", "failed", "cancelled"],
   running: ["cancelling", "delayed", "done", "failed", "cancelled"],
   cancelling: ["killing", "done", "failed", "cancelled"],
   killing: ["done", "failed", "cancelled"],
+  hosting: ["done"],
   away: ["away", "withdrawing", "waiting", "ready", "delayed", "done", "failed", "cancelled"],
   withdrawing: ["done", "failed", "cancelled"],
   done: [],
@@ -188,8 +190,8 @@ export function isAway(state: JobState): boolean {
 }
 
 /** Whether a call needs just one slot, and any worker will do. */
-export function isPlain({ options, file }: TaskCall): boolean {
-  return options.cpus === undefined && options.resources === undefined && file === undefined;
+export function isPlain({ options, file, actor }: TaskCall): boolean {
+  return options.cpus === undefined && options.resources === undefined && file === undefined && actor === undefined;
 }
 
 /** Whether a job's caller has prepared for stopping it by force. */

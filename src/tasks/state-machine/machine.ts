@@ -36,6 +36,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
     dispatch(state, isUrgent);
     scheduleTick(state);
   },
+  vacate: (state, { job }) => job.state === "hosting" && state.settle(job, "done"),
   resolved: onResolved,
   fetched: (state, { job }) => job.state === "fetching" && state.transition(job, "ready"),
   inputLost: onInputLost,
@@ -128,7 +129,9 @@ function onReplace(state: State, { rests }: EventOf<"replace">): void {
 
 function onClear(state: State): void {
   const busy = [...state.workers.values()].filter(({ jobs, phase }) => jobs.size > 0 && phase !== "stopping");
-  for (const job of state.jobs.values()) state.settle(job, "cancelled", "closed");
+  // The host stops its actors, and that ends their jobs.
+  const hasActor = (job: Job) => job.state === "hosting" || (job.call.actor !== undefined && !job.call.isGuest);
+  for (const job of state.jobs.values()) if (!hasActor(job)) state.settle(job, "cancelled", "closed");
   if (state.config.isInline) return;
   state.minWorkers = 0;
   for (const worker of busy) stop(state, worker);
@@ -306,7 +309,7 @@ function giveUp(state: State, cause: Cause, worker?: Worker): void {
 }
 
 function isQueuedHere({ state }: Job): boolean {
-  return !isOnWorker(state) && !isAway(state);
+  return !isOnWorker(state) && !isAway(state) && state !== "hosting";
 }
 
 function onRecall(state: State, { jobs }: EventOf<"recall">): void {

@@ -60,6 +60,9 @@ export class State {
   readonly bytes = new ByteBudget();
   /** The number of unfinished top-level jobs, including packed ones. */
   topLevelCount = 0;
+  /** The unfinished jobs that place an actor, and the slots of those that are "hosting". */
+  readonly actorJobs = new Set<Job>();
+  heldSlots = 0;
   /** The number of delayed jobs that will need a slot. */
   delayedCount = 0;
   /** The number of jobs that have ended on a worker where they had a slot. */
@@ -93,7 +96,7 @@ export class State {
 
   /** The number of slots in use. It exceeds `Config.slots` for a while when blocked tasks resume. */
   get usedSlots(): number {
-    let slots = 0;
+    let slots = this.heldSlots;
     for (const worker of this.workers.values()) slots += worker.slots;
     return slots;
   }
@@ -119,6 +122,7 @@ export class State {
     this.#queueOf(job, to)?.add(job, place);
     if (job.cpus > 0) this.delayedCount += Number(to === "delayed") - Number(from === "delayed");
     if (job.worker !== 0) this.#updateWorker(job, from, to);
+    else if (job.call.actor !== undefined) this.#updateActors(job, from, to);
     if (job.inputs.length > 0) this.#updateBytes(job, from, to);
     if (from === "new") this.#register(job);
     else if (isFinal(to)) this.#unregister(job);
@@ -205,6 +209,14 @@ export class State {
       job.worker = 0;
       job.isIsolated = false;
     }
+  }
+
+  #updateActors(job: Job, from: JobState, to: JobState): void {
+    this.actorJobs[isFinal(to) ? "delete" : "add"](job);
+    const sign = Number(to === "hosting") - Number(from === "hosting");
+    if (sign === 0) return;
+    this.resources.charge(job, sign);
+    this.heldSlots += sign * job.cpus;
   }
 
   #updateBytes(job: Job, from: JobState, to: JobState): void {

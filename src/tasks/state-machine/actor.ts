@@ -1,0 +1,188 @@
+/** Decides when an actor's calls are sent, and what a restart does to them. It does no I/O and reads no clock. */
+
+import { retryDelay } from "../protocol/pacing.ts";
+import type { Caller } from "../protocol/task-call.ts";
+import { ACTOR_WINDOW_MS, MAX_RETRY_DELAY_MS } from "../timeouts.ts";
+
+/** The most calls of one caller that go to another node ahead of those that can run. */
+const MAX_AHEAD = 1024;
+
+export interface QueuedCall {
+  /** Grows with each call of the actor. */
+  readonly number: number;
+  readonly caller: Caller;
+  /** "waiting": it is its turn, but an argument is pending. */
+  state: "queued" | "waiting" | "sent" | "ended";
+  /** Its place in the order of sending, and the time of that. */
+  sequence: number;
+  sentAt: number;
+  isCancelled: boolean;
+}
+
+/** Where calls go: to a process of this host, or to the host on another node, which waits for their arguments. */
+export type Target = "process" | "node";
+
+export interface ActorLimits {
+  readonly concurrency: number;
+  readonly restarts: number;
+}
+
+/** The unfinished calls of one caller. */
+class Lane<Call> {
+  /** The queued calls in order, mixed with some that have ended. */
+  readonly queue: Call[] = [];
+  queued = 0;
+  waiting = 0;
+  sent = 0;
+}
+
+export class ActorState<Call extends QueuedCall> {
+  /** The unfinished calls by number, oldest first. */
+  readonly calls = new Map<number, Call>();
+  /** Undefined while no instance takes calls. */
+  target: Target | undefined;
+  /** The number of restarts used. */
+  restarts: number;
+  readonly #limits: ActorLimits;
+  readonly #lanes = new Map<Caller, Lane<Call>>();
+  /** The lanes that may have calls to send. */
+  readonly #changed = new Set<Lane<Call>>();
+  /** The waiting calls whose arguments have become ready. */
+  #resolved: Call[] = [];
+  /** Calls on another node fail if that node dies, so only enough go in advance to cover a round trip. */
+  #ahead = 0;
+  #lastSequence = 0;
+  /** The number of consecutive instances that have neither finished a call nor lasted. */
+  #failures = 0;
+  #openedAt = Number.POSITIVE_INFINITY;
+
+  constructor(limits: ActorLimits, restarts = 0) {
+    this.#limits = limits;
+    this.restarts = restarts;
+  }
+
+  get hasRestartsLeft(): boolean {
+    return this.restarts < this.#limits.restarts;
+  }
+
+  /** Whether the instance has any call. */
+  get isBusy(): boolean {
+    return this.#lanes.values().some(({ sent }) => sent > 0);
+  }
+
+  add(call: Call): void {
+    const lane = this.#lanes.get(call.caller) ?? this.#lanes.getOrInsert(call.caller, new Lane());
+    call.state = "queued";
+    this.calls.set(call.number, call);
+    lane.queue.push(call);
+    lane.queued++;
+    this.#changed.add(lane);
+  }
+
+  /** The arguments of a call are ready. */
+  resolve(call: Call): void {
+    if (call.state === "waiting") this.#resolved.push(call);
+    else if (call.state === "queued") this.#changed.add(this.#lanes.get(call.caller)!);
+  }
+
+  /** Removes a call that the instance has finished. */
+  finish(call: Call, now: number): void {
+    this.#failures = 0;
+    if (this.target === "node") {
+      if (now - call.sentAt > ACTOR_WINDOW_MS) this.#ahead >>= 1;
+      else if (this.#lanes.get(call.caller)!.queued > 0) this.#ahead = Math.min(MAX_AHEAD, this.#ahead + 1);
+    }
+    this.remove(call);
+  }
+
+  remove(call: Call): void {
+    if (call.state === "ended") return;
+    const lane = this.#lanes.get(call.caller)!;
+    lane[call.state]--;
+    call.state = "ended";
+    this.calls.delete(call.number);
+    if (lane.queued > 0) this.#changed.add(lane);
+    else if (lane.waiting + lane.sent === 0) this.#lanes.delete(call.caller);
+  }
+
+  /** An instance has been constructed. */
+  open(target: Target, now: number): void {
+    this.target = target;
+    this.#openedAt = now;
+  }
+
+  /**
+   * Returns the calls to `send` now, in order, and those for whose arguments the host must `wait`. A waiting call holds
+   * up only later calls of its own caller, and only if that caller has `concurrency` of them.
+   */
+  take(now: number, hasPendingArguments: (call: Call) => boolean): { send: Call[]; wait: Call[] } {
+    const [send, wait]: [Call[], Call[]] = [[], []];
+    if (this.target === undefined) return { send, wait };
+    const { concurrency } = this.#limits;
+    const isLocal = this.target === "process";
+    const maxSent = isLocal ? Number.POSITIVE_INFINITY : concurrency + this.#ahead;
+    const move = (call: Call, lane: Lane<Call>, to: "waiting" | "sent") => {
+      lane[call.state as "queued" | "waiting"]--;
+      lane[to]++;
+      call.state = to;
+      (to === "sent" ? send : wait).push(call);
+    };
+    for (const call of this.#resolved.splice(0)) {
+      if (call.state !== "waiting") continue;
+      const lane = this.#lanes.get(call.caller)!;
+      move(call, lane, "sent");
+      this.#changed.add(lane);
+    }
+    const isMixed = this.#changed.size > 1 || send.length > 1;
+    for (const lane of this.#changed) {
+      let at = 0;
+      for (; at < lane.queue.length && lane.waiting < concurrency && lane.sent < maxSent; at++) {
+        const call = lane.queue[at]!;
+        if (call.state === "ended") continue;
+        const mustWait = isLocal && hasPendingArguments(call);
+        // Waiting fetches remote arguments. Those of a long queue would not fit in the store together.
+        if (mustWait && lane.sent > concurrency) break;
+        move(call, lane, mustWait ? "waiting" : "sent");
+      }
+      lane.queue.splice(0, at);
+    }
+    this.#changed.clear();
+    if (isMixed) send.sort((a, b) => a.number - b.number);
+    for (const call of send) {
+      call.sequence = ++this.#lastSequence;
+      call.sentAt = now;
+    }
+    return { send, wait };
+  }
+
+  /**
+   * The instance is gone. Removes and returns the calls that it may have started, and queues the others again. First
+   * `finish` the calls that it is known to have finished.
+   *
+   * - "died": its process has exited. It started calls in order, `concurrency` at a time.
+   * - "lost": nothing is known about it.
+   * - "left": its node has reported every call that it started.
+   */
+  close(how: "died" | "lost" | "left"): Call[] {
+    const calls = [...this.calls.values()];
+    const sent = calls.filter(({ state }) => state === "sent").sort((a, b) => a.sequence - b.sequence);
+    let places = how === "died" ? this.#limits.concurrency : how === "lost" ? sent.length : 0;
+    // The process may have dropped a cancelled call, which then took no place.
+    const started = sent.filter(({ isCancelled }) => places > 0 && (isCancelled || places-- > 0));
+    for (const call of started) call.state = "ended";
+    this.target = undefined;
+    this.#ahead = 0;
+    this.#resolved = [];
+    for (const collection of [this.calls, this.#lanes, this.#changed]) collection.clear();
+    for (const call of calls) if (call.state !== "ended") this.add(call);
+    return started;
+  }
+
+  /** Uses a restart, and returns the delay before it. `random` is from 0 to 1. */
+  restart(now: number, random: number): number {
+    if (now - this.#openedAt > MAX_RETRY_DELAY_MS) this.#failures = 0;
+    this.#openedAt = Number.POSITIVE_INFINITY;
+    this.restarts++;
+    return retryDelay({}, this.#failures++, random);
+  }
+}
