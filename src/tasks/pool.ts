@@ -13,9 +13,10 @@ import { attachmentOf } from "../store/access.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
-import type { ActorOptions, ActorPool, FoundActor } from "./client/actor.ts";
-import type { ActorId } from "./client/actor-proxy.ts";
+import type { ActorPool, FoundActor, NewActor } from "./client/actor.ts";
+import { putArguments } from "./client/actor-sender.ts";
 import { PoolClient } from "./client/client.ts";
+import { currentContext } from "./client/context.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar } from "./client/progress.ts";
 import type { CloseOptions } from "./client/shutdown.ts";
@@ -26,8 +27,8 @@ import { ConnectedPool, type ConnectOptions } from "./link/connected-pool.ts";
 import { checkCanSpawn, POOL_DEFAULTS } from "./process/child.ts";
 import { type SpawnedWorker, spawnAhead } from "./process/spawn-worker.ts";
 import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
-import type { ActorAddress, ActorInfo } from "./protocol/messages.ts";
-import type { TaskCall } from "./protocol/task-call.ts";
+import type { ActorAddress, ActorId, ActorInfo } from "./protocol/messages.ts";
+import type { MethodCall, TaskCall } from "./protocol/task-call.ts";
 import type { TraceEvent } from "./protocol/trace.ts";
 import { stopReplay } from "./worker/replay.ts";
 
@@ -164,11 +165,14 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.#host.onEnd = () => this.wake(1);
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
-    attachmentOf(store).pendingReads.beforeBlocking.push(missing => {
-      if (missing.some(ref => this.#host.scheduler.isWaiting(store, ref))) {
-        const what = "getSync would deadlock: the task cannot be assigned to a worker while this thread is blocked";
+    attachmentOf(store).pendingReads.beforeBlocking.push((missing, deadline) => {
+      const { scheduler, actorRegistry } = this.#host;
+      const refuse = (why: string) => {
+        const what = `getSync would deadlock: ${why} while this thread is blocked`;
         throw new InvalidArgumentError(what, { store: store.name }, "write await pool.get(ref)");
-      }
+      };
+      if (missing.some(ref => scheduler.isWaiting(store, ref))) refuse("the task cannot be assigned to a worker");
+      if (!actorRegistry.flushBlocking(store, missing, deadline)) refuse("the actor cannot start the call");
     });
     this.#leave = enterPool(this);
     this.#unregister = registerPool(join(directory, store.name), this.#host.scheduler);
@@ -257,7 +261,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
-    if (this.#isClosed || this.cancelDelayed(result)) return;
+    if (this.#isClosed || this.actorCalls.cancel(result)) return;
     this.#host.cancel(this.store, result);
   }
 
@@ -287,12 +291,16 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal See `Actor.create`. */
-  async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
+  async createActor({ module, type, args, rules, placement }: NewActor): Promise<ActorId> {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
-    const { args = [], ...rules } = options;
     const create = async () =>
-      this.#host.createActor(this.store, { module, type }, rules, await this.putForActor(args), SELF);
+      this.#host.createActor(
+        this.store,
+        { module, type, args: await putArguments(this.store, args), placement },
+        rules,
+        SELF,
+      );
     return await this.shutdown.track(create());
   }
 
@@ -307,12 +315,12 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal */
-  protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    this.#host.callActor(actor, method, args, result);
+  protected sendCall(actor: ActorAddress, call: MethodCall): void {
+    this.#host.callActor(actor, call);
   }
 
   /** @internal */
-  endActor(actor: ActorAddress): Promise<void> {
+  protected endActor(actor: ActorAddress): Promise<void> {
     return this.#host.endActor(actor);
   }
 
@@ -336,6 +344,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
+    this.actorCalls.release();
     this.#isClosed = true;
     this.queueLimit = Infinity;
     this.#leave();
@@ -355,6 +364,10 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal */
   protected add(call: TaskCall): void {
     this.#host.scheduler.add(call, SELF);
+    // Actors run in this process if no other can open the store.
+    const context = this.workers === 0 ? currentContext() : undefined;
+    if (context?.actor !== undefined)
+      this.#host.actorRegistry.get(context.actor)?.queue.addSubtask(this.store, context.call, call.results[0]!);
   }
 
   /** @internal */

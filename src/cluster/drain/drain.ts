@@ -9,7 +9,7 @@ import { DrainFailure } from "./placement.ts";
 /** The log names at most this many actors. */
 const MAX_LOGGED_ACTORS = 100;
 
-/** An actor that ends with its node, because actors cannot move. */
+/** An actor that ends with its node, unless it moves during the drain. */
 export interface EndingActor {
   readonly id: string;
   readonly type: string;

@@ -4,6 +4,7 @@ import { refKey } from "../../store/remote/remote-refs.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
+import type { MethodCall } from "../../tasks/protocol/task-call.ts";
 import type { TaskParts } from "./parts.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
@@ -22,7 +23,7 @@ interface Call {
   isCancelDue: boolean;
 }
 
-/** Calls actors on other nodes. An actor has a fixed place, so its calls need no queue and go there directly. */
+/** Calls the actors of other nodes. The calls go directly to the creating node, wherever that has placed the actor. */
 export class ActorCalls {
   readonly #parts: TaskParts;
   /** A random id that changes when the server restarts. */
@@ -37,10 +38,18 @@ export class ActorCalls {
     this.#parts = parts;
   }
 
-  call(address: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
+  call(address: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
     // Formatting a ref can time out on the store's lock. The host then repeats this call, so nothing is changed before.
-    const sent = { number, actor: address.number, method, args: String(args), result: String(result) };
+    const sent = {
+      number,
+      actor: address.number,
+      method,
+      args: String(args),
+      result: String(result),
+      caller: String(caller),
+      needs: needs?.map(String),
+    };
     const call = { number, node, method, args, result, end, isSent: false, cancels: 0, isCancelDue: false };
     this.#calls.set(number, call);
     this.#byResult.set(refKey(result), call);

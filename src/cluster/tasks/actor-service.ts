@@ -102,6 +102,7 @@ export class ActorService {
     const promised = promiseResult(store, ObjectRef.parse(result));
     entry.result = promised;
     const given = store.parse(args);
+    const needs = sent.needs?.map(text => store.parse(text));
     const arrived = store.wait([given], { signal: arrival.signal });
     // Suppress the unhandled rejection. `call` awaits this promise later, after the preceding calls.
     arrived.catch(ignore);
@@ -110,7 +111,10 @@ export class ActorService {
       const own = await gateOf(store).retry(store => pendingOf(store).promise(promised));
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
-      this.#parts.host.callActor({ number: actor }, method, given, own);
+      this.#parts.host.callActor(
+        { number: actor },
+        { method, args: given, result: own, caller: `${caller.node} ${sent.caller}`, needs },
+      );
     };
     const fail = (error: unknown) => {
       const failure = arrival.signal.aborted ? cancelledCall(method) : failureOf(error, { task: method, pid: 0 });
@@ -119,6 +123,7 @@ export class ActorService {
     caller.lastCall = caller.lastCall.then(call).catch(fail);
     store.wait([promised]).then(
       () => {
+        for (const ref of needs ?? []) this.#parts.host.release(ref);
         entry.end = { number, slots: [promised.slot >>> 0] };
         if (caller.outbox.push(entry.end) > 1) return;
         this.reports.add();

@@ -10,7 +10,7 @@ import { openGate } from "../../tasks/client/stream.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
-import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { ActorCommand, MethodCall, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import {
   ACTOR_NODE_BACKOFF_MS,
@@ -62,9 +62,9 @@ export class ClusterTasks implements Placement {
     this.#queue.update();
   }
 
-  /** Whether no task of another node is here, and all messages about tasks have been delivered. */
+  /** Whether no task or leaving actor of another node is here, and all messages about them have been delivered. */
   get isQuiet(): boolean {
-    return this.#queue.isQuiet;
+    return this.#queue.isQuiet && !this.#queue.guests.hasLeavingActors;
   }
 
   /** Call it after the host has closed. Sends the last reports, and lets peers request results until the time `end`. */
@@ -179,8 +179,12 @@ export class ClusterTasks implements Placement {
     return this.#parts.node.directory.releaseActor(name);
   }
 
-  callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    this.#actorCalls.call(actor, method, args, result);
+  callActor(actor: ActorAddress, call: MethodCall): void {
+    this.#actorCalls.call(actor, call);
+  }
+
+  command(job: Job, body: ActorCommand): void {
+    this.#queue.emit({ type: "command", job, body });
   }
 
   cancelCall(result: ObjectRef): void {

@@ -11,17 +11,19 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
+import { GuestActor } from "./guest-actor.ts";
 import { type CodeSource, type GuestCode, Refusal } from "./guest-code.ts";
 import type { TaskParts } from "./parts.ts";
 import { promiseResult, readInline, writeInline } from "./results.ts";
 import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./state-machine/events.ts";
 import { isAnnouncedOnYield } from "./state-machine/runner.ts";
-import type { SentCall, SentResults } from "./task-messages.ts";
+import type { ActorReport, SentCall, SentCommand, SentResults } from "./task-messages.ts";
 
 /** What a guest holds in the store. */
 interface Holdings {
   readonly guest: Guest;
   readonly call: TaskCall;
+  readonly actor: GuestActor | undefined;
   /** Like `call.results`, but for a generator this also retains its first value, until the owner has been notified. */
   readonly results: ObjectRef[];
   /** Aborts the wait for the argument list, or later for a generator's first value. */
@@ -46,6 +48,10 @@ export class Guests {
     this.#emit = emit;
   }
 
+  get hasLeavingActors(): boolean {
+    return this.#holdings.values().some(({ actor }) => actor?.isLeaving);
+  }
+
   perform(effect: Extract<Effect, { guest: Guest }>): void {
     const { guest } = effect;
     const gate = gateOf(this.#parts.store);
@@ -55,6 +61,8 @@ export class Guests {
     const holdings = this.#holdings.get(guest);
     if (holdings === undefined) return;
     if (effect.type === "start") this.#start(holdings);
+    else if (effect.type === "command") this.#command(holdings, effect.body as SentCommand);
+    else if (effect.type === "leave") void holdings.actor?.leave();
     else if (effect.type === "announced") this.#parts.held.hold(holdings.results.splice(1), guest.client.owner);
   }
 
@@ -107,6 +115,7 @@ export class Guests {
     const options = receivedOptions(sent.options);
     const { priority, usedRetries } = guest.grant;
     const results = sent.results.map(words => promiseResult(store, refAt(words)));
+    const actor = sent.actor && new GuestActor(this.#parts, guest, sent.actor, this.#report.bind(this, guest));
     const call: TaskCall = {
       module,
       task,
@@ -123,8 +132,9 @@ export class Guests {
       ...(sizes !== undefined && { sizes }),
       ...(local !== undefined && { ...local, isExact: true }),
       ...(bundle !== undefined && { file: bundle.path }),
+      ...(actor !== undefined && { actor }),
     };
-    const holdings = { guest, call, results, wait: undefined };
+    const holdings = { guest, call, actor, results, wait: undefined };
     this.#holdings.set(guest, holdings);
     return holdings;
   }
@@ -159,6 +169,18 @@ export class Guests {
     const job = this.#parts.host.scheduler.submit(call, this.#ownerFor(guest.client));
     this.#emit({ type: "scheduled", guest, job });
     if (isAnnouncedOnYield(guest.grant) && this.#holdings.has(guest)) this.#awaitValue(holdings);
+  }
+
+  #command({ guest, actor }: Holdings, command: SentCommand): void {
+    // For example, the object table is full.
+    const refuse = (error: unknown) => this.#report(guest, { called: command.call?.number, error: String(error) });
+    gateOf(this.#parts.store).run(store => actor?.perform(store, command), refuse);
+  }
+
+  #report(guest: Guest, body: ActorReport, result?: ObjectRef): void {
+    const results = result && [readInline(this.#parts.store, result) ?? result.slot >>> 0];
+    if (results !== undefined) this.#reported.set(results, [result!]);
+    this.#emit({ type: "report", guest, body, results });
   }
 
   #awaitValue(holdings: Holdings): void {

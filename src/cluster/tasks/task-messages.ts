@@ -1,7 +1,15 @@
 /** Messages about tasks between the servers of a cluster. A ref that is sent as a string includes the object's node. */
 
 import * as is from "../../rpc/schema.ts";
-import { isActorDetails, isJobOptions, isRefWords, MAX_RESULTS } from "../../tasks/protocol/messages.ts";
+import {
+  type ActorStatus,
+  isActorDetails,
+  isActorPlan,
+  isActorStatus,
+  isJobOptions,
+  isRefWords,
+  MAX_RESULTS,
+} from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
 import type { Batch, Message, Offer } from "./state-machine/events.ts";
 
@@ -72,10 +80,42 @@ const isSentCall = is.object({
   needs: is.optional(isStrings),
   sizes: is.optional(isNumbers),
   options: isJobOptions,
+  /** Only nodes with `hostsActors` are granted such a job. */
+  actor: is.optional(isActorPlan),
+});
+
+/** A `MethodCall` for an actor that the sender has placed on the receiver. */
+export type SentMethodCall = is.Shape<typeof isSentMethodCall>;
+const isSentMethodCall = is.object({
+  number: is.count,
+  method: is.string,
+  caller: is.string,
+  args: is.string,
+  /** The encoded argument list, if it is small and has no refs. */
+  list: is.optional(isBytes),
+  result: isRefWords,
+  needs: isStrings,
+});
+
+/** An `ActorCommand`. It has one of these fields. */
+export type SentCommand = is.Shape<typeof isSentCommand>;
+const isSentCommand = is.object({
+  call: is.optional(isSentMethodCall),
+  cancel: is.optional(is.count),
+  abandon: is.optional(is.boolean),
+});
+
+/** Either a `status`, or the number of a call that has ended: with its `results`, or with an `error` if it never ran. */
+export type ActorReport = is.Shape<typeof isActorReport>;
+const isActorReport = is.object({
+  status: is.optional<ActorStatus>(isActorStatus),
+  called: is.optional(is.count),
+  error: is.optional(is.string),
 });
 
 /** For each result of a task, its encoded value if that is small, and otherwise its slot on the node that ran it. */
 export type SentResults = readonly (Uint8Array | number)[];
+const isSentResults = is.array(is.union<Uint8Array | number>(isBytes, is.count));
 
 const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
   ping: is.anything,
@@ -85,8 +125,10 @@ const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
   done: is.object({
     number: is.count,
     hasFailed: is.boolean,
-    results: is.array(is.union<Uint8Array | number>(isBytes, is.count)),
+    results: isSentResults,
   }),
+  report: is.object({ number: is.count, body: isActorReport, results: is.optional(isSentResults) }),
+  command: is.object({ number: is.count, body: isSentCommand }),
   return: is.object({
     numbers: isNumbers,
     reason: is.oneOf("unstarted", "refused", "interrupted", "unfetched", "lost", "failed"),
@@ -131,6 +173,9 @@ const isActorCall = is.object({
   method: is.string,
   args: is.string,
   result: is.string,
+  /** See `MethodCall`. Release 0.4 neither sends nor reads these. */
+  caller: is.optional(is.string),
+  needs: is.optional(isStrings),
 });
 
 /** A finished actor call. `slots` locates its result in the object table of the actor's node. */

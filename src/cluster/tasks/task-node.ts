@@ -30,6 +30,8 @@ const isTaskRecord = is.object({
   since: is.count,
   workers: is.count,
   resources: is.record(is.number),
+  /** See `Member`. */
+  hostsActors: is.optional(is.boolean),
   /** The node is stopping or draining. */
   isPaused: is.optional(is.boolean),
   /** Why the node takes no tasks. */
@@ -47,7 +49,14 @@ export function codeOfNode({ tasks }: Pick<ClusterNode, "tasks">): Pick<NodeInfo
 
 /** A node's first record. It must be there when the node registers, or peers would take it for an older release. */
 export function taskRecordOf(secret: string, workers: number, resources: Amounts): TaskRecord {
-  return { version: QUEUE_VERSION, queue: queueName(secret, QUEUE_VERSION), since: Date.now(), workers, resources };
+  return {
+    version: QUEUE_VERSION,
+    queue: queueName(secret, QUEUE_VERSION),
+    since: Date.now(),
+    workers,
+    resources,
+    hostsActors: true,
+  };
 }
 
 export type CommonPath = (typeof TaskPath)["PROBE" | "BYTES" | "IDLE" | "RUN" | "ENDED"];
@@ -97,10 +106,10 @@ export class TaskNode {
     const node = { id, name, epoch, isActive: state === "active" };
     if (!isTaskRecord(tasks))
       return { ...node, workers: 0, resources: {}, problem: "it runs another release", isForeign: true };
-    const { workers, resources, isPaused, queue } = tasks;
+    const { workers, resources, isPaused, queue, hostsActors } = tasks;
     const announced = workers === 0 ? "it was started without --workers" : tasks.problem;
     const problem = queue === this.queue ? announced : "it has another secret";
-    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem };
+    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem, hostsActors };
   }
 
   readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string, store: Store], unknown> = {

@@ -3,8 +3,9 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { gateOf, nodeAccessOf } from "../../store/access.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
+import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
 import { sentOptions, wordsOf } from "../../tasks/protocol/messages.ts";
-import type { TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { MembershipEvent } from "../directory/members.ts";
@@ -19,10 +20,12 @@ import { handle, isQuiet } from "./state-machine/machine.ts";
 import { State } from "./state-machine/state.ts";
 import { Streams } from "./streams.ts";
 import {
+  type ActorReport,
   type BatchReply,
   checkBatchReply,
   checkNumbers,
   type SentCall,
+  type SentCommand,
   type SentResults,
   TaskPath,
 } from "./task-messages.ts";
@@ -240,6 +243,9 @@ export class TaskQueue implements ClusterQueue {
       case "collect":
         this.#collect(effect.job, effect.node, effect.results as SentResults | undefined);
         break;
+      case "report":
+        this.#onReport(effect.job, effect.node, effect.body as ActorReport, effect.results as SentResults | undefined);
+        break;
       case "lose":
         if (host.scheduler.retryLost(effect.job, effect.failure))
           this.emit({ type: "submit", job: effect.job, node: node.number });
@@ -255,16 +261,32 @@ export class TaskQueue implements ClusterQueue {
     }
   }
 
+  #onReport({ call: { actor } }: Job, node: string, { status, called, error }: ActorReport, sent?: SentResults): void {
+    const { host, store, peers } = this.#parts;
+    if (status !== undefined) actor?.onStatus?.(status);
+    if (called === undefined) return;
+    actor?.onCalled?.(called, ({ method: task, result }) => {
+      host.observer?.onActorCall(task, result);
+      if (sent !== undefined) return this.#store([result], node, sent);
+      const message = `node ${peers.nameOf(node)} could not take the call "${task}": ${error}`;
+      rejectResults(store, [result], new Failure({ kind: "task", message, task, pid: 0 }));
+    });
+  }
+
   #collect(job: Job, node: string, sent: SentResults = []): void {
     const { results } = job.call;
+    this.#store(results, node, sent);
+    if (job.call.stream || !sent.some(value => typeof value === "number")) return;
+    this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results));
+  }
+
+  #store(results: readonly ObjectRef[], node: string, sent: SentResults): void {
     let isStored = false;
     // Stays false if the work is postponed, so that the other node keeps the results.
     gateOf(this.#parts.store).run(store => (isStored = collectResults(store, results, node, sent)));
     this.#isStored &&= isStored;
     for (const [i, value] of sent.entries())
       if (typeof value === "number" && i < results.length) this.#remoteResults.push(results[i]!);
-    if (job.call.stream || !sent.some(value => typeof value === "number")) return;
-    this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results));
   }
 
   async #bytesOn(node: string, refs: readonly ObjectRef[]): Promise<number> {
@@ -290,12 +312,14 @@ export class TaskQueue implements ClusterQueue {
 
   #holdResults(node: string, messages: readonly Message[], isStored: boolean): void {
     for (const message of messages)
-      if (message.type === "done") this.guests.onAcknowledged(node, message.results as SentResults, isStored);
+      if ("results" in message && message.results !== undefined)
+        this.guests.onAcknowledged(node, message.results as SentResults, isStored);
   }
 
   #encode(message: Message): Message {
     if (message.type === "cancel")
       return { ...message, by: this.#parts.host.scheduler.jobs.get(message.number)?.cancelledBy };
+    if (message.type === "command") return { ...message, body: this.#sentCommand(message.body as ActorCommand) };
     if (message.type !== "grant") return message;
     // Update the code version only on the first send, because a grant that is sent again may have arrived already.
     const isNew = !this.#encoded.has(message);
@@ -326,6 +350,15 @@ export class TaskQueue implements ClusterQueue {
       needs: needs?.map(String),
       sizes: sizes && [...sizes],
       options: sentOptions(remaining, stream),
+      actor: call.actor?.plan,
     };
+  }
+
+  #sentCommand(command: ActorCommand): SentCommand {
+    if (!("call" in command)) return command;
+    const { method, caller, args, result, needs = [] } = command.request;
+    const refs = { args: String(args), result: wordsOf(result), needs: needs.map(String) };
+    const list = readInline(this.#parts.store, args);
+    return { call: { number: command.call, method, caller: String(caller), list, ...refs } };
   }
 }

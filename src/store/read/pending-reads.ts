@@ -55,7 +55,7 @@ interface PendingRead {
 /** Reads that wait for their targets, either asynchronously or by blocking this thread. */
 export class PendingReads {
   /** Called before `getSync` blocks the thread to wait for these refs. A listener may throw to prevent that. */
-  readonly beforeBlocking: ((refs: readonly ObjectRef[]) => void)[] = [];
+  readonly beforeBlocking: ((refs: readonly ObjectRef[], deadline: number) => void)[] = [];
   readonly #segment: Segment;
   readonly #resolver: Resolver;
   readonly #readiness: Readiness;
@@ -103,7 +103,7 @@ export class PendingReads {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const found = this.#resolver.resolve(target, ReadMode.LOCAL);
     if (!("absent" in found)) return found.value;
-    this.#announceBlocking([target]);
+    this.#announceBlocking([target], deadline);
     using call = new BlockingCall();
     return this.#block(targetOf(target), deadline, call);
   }
@@ -111,15 +111,18 @@ export class PendingReads {
   getSyncMany(targets: readonly Target[], options: WaitOptions | undefined): unknown[] {
     const deadline = now() + timeoutOf(options, GET_SYNC_TIMEOUT_MS);
     const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.LOCAL);
-    this.#announceBlocking(absent.map(i => targets[i]!));
+    this.#announceBlocking(
+      absent.map(i => targets[i]!),
+      deadline,
+    );
     using call = new BlockingCall();
     for (const i of absent) values[i] = this.#block(targetOf(targets[i]!), deadline, call);
     return values;
   }
 
-  #announceBlocking(targets: readonly Target[]): void {
+  #announceBlocking(targets: readonly Target[], deadline: number): void {
     const refs = targets.filter(isRef);
-    if (refs.length > 0) for (const listener of this.beforeBlocking) listener(refs);
+    if (refs.length > 0) for (const listener of this.beforeBlocking) listener(refs, deadline);
   }
 
   async wait<R extends Target>(

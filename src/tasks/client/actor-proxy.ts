@@ -1,21 +1,11 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import type { ActorAddress } from "../protocol/messages.ts";
+import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
 import type { PoolClient } from "./client.ts";
 import { findPool } from "./current.ts";
 import type { Submitted } from "./task.ts";
-
-/** Identifies an actor in messages. */
-export interface ActorId extends ActorAddress {
-  /** The name of the store that the actor's pool uses. */
-  readonly store?: string;
-  /** An object that every proxy of an unnamed actor holds a ref to. The actor stops when no such ref is left. */
-  readonly token?: ObjectRef;
-  /** True if the actor has a method named `with`, which then takes precedence over the proxy's own. */
-  readonly hasWith?: boolean;
-}
 
 type Method = (...args: never[]) => unknown;
 
@@ -50,21 +40,16 @@ export type ActorProxy<T> = BoundActor<T> &
   AsyncDisposable &
   ("with" extends Methods<T> ? unknown : { with(options: ActorCallOptions): BoundActor<T> });
 
-/** The pool operations that a proxy needs. */
-export interface ProxyPool extends PoolClient {
-  endActor(actor: ActorAddress): Promise<void>;
-}
-
-const poolOf = ({ store, token }: ActorId) => findPool(store, token) as ProxyPool;
+const poolOf = ({ store, token }: ActorId) => findPool(store, token) as PoolClient;
 
 const addressOf = ({ number, node }: ActorId): ActorAddress => ({ number, ...(node !== undefined && { node }) });
 
 /** The target of an actor proxy. It is a class because the codec recognizes values by class. */
 class Reference {
   readonly #actor: ActorId;
-  readonly #pool: ProxyPool;
+  readonly #pool: PoolClient;
 
-  constructor(actor: ActorId, pool: ProxyPool) {
+  constructor(actor: ActorId, pool: PoolClient) {
     this.#actor = actor;
     this.#pool = pool;
   }
@@ -76,7 +61,7 @@ class Reference {
 
   // A detached actor outlives the connection that found it, and a later connection can still stop it.
   [Symbol.asyncDispose] = () =>
-    (this.#pool.store.closed ? poolOf(this.#actor) : this.#pool).endActor(addressOf(this.#actor));
+    (this.#pool.store.closed ? poolOf(this.#actor) : this.#pool).disposeActor(addressOf(this.#actor));
 }
 
 // Throws a helpful error, instead of "not iterable", when `for await` is used on an actor method's result.
@@ -97,18 +82,19 @@ export function actorProxy(actor: ActorId): object {
 }
 
 /** Creates a proxy that calls the actor through `pool`. `limits` apply to each of its calls. */
-export function createProxy(actor: ActorId, pool: ProxyPool, limits?: CallLimits): object {
-  const address = addressOf(actor);
+export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimits): object {
   const refMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      if (limits === undefined) return pool.callActor(address, method, args, actor.token);
-      return callWithin(pool, method, limits, () => pool.callActor(address, method, args, actor.token));
+      const send = () => pool.callActor(actor, method, args, true) as ObjectRef;
+      return limits === undefined ? send() : callWithin(pool, method, limits, send);
     };
   const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = pool.get(refMethod(method)(...args));
+      const result = limits === undefined ? pool.callActor(actor, method, args, false) : refMethod(method)(...args);
+      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } =
+        result instanceof Promise ? result.then(ref => pool.get(ref)) : pool.get(result);
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
     };

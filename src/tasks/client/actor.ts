@@ -6,6 +6,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import {
   bundledMetaAdvice,
   Definitions,
@@ -15,11 +16,14 @@ import {
   withoutFingerprints,
 } from "../protocol/definitions.ts";
 import { ActorNameTakenError, ActorNotFoundError } from "../protocol/errors.ts";
-import type { ActorDetails, ActorInfo } from "../protocol/messages.ts";
+import type { ActorDetails, ActorId, ActorInfo, ActorRules } from "../protocol/messages.ts";
+import type { ActorPlacement } from "../protocol/task-call.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
-import { type ActorId, type ActorProxy, createProxy, type ProxyPool } from "./actor-proxy.ts";
+import { type ActorProxy, createProxy } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
 import { currentPool } from "./current.ts";
+import { jobOptionsOf } from "./submit-options.ts";
+import type { SubmitOptions } from "./task.ts";
 
 /** A class that can be used as an actor. */
 export type ActorType = new (...args: never[]) => object;
@@ -36,15 +40,46 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
-  /** Maximum restarts after a crash. Each reruns the constructor, then `onRestart` if defined. Default: 0. */
+  /**
+   * Maximum restarts after a crash or the loss of its node, or `Infinity`. Each waits as a task's retry does, and reruns
+   * the constructor, then `onRestart` if defined. Default: 0.
+   */
   restarts?: number;
   /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
   concurrency?: number;
   /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
+  /**
+   * The number of workers that it reserves for its life. With this option, `resources` or `near`, the actor is placed as
+   * a task would be, on any node. Default: 0.
+   */
+  cpus?: number;
+  /** The amounts of named resources that it holds for its life. Default: none. */
+  resources?: Readonly<Record<string, number>>;
+  /** In a cluster, starts it on the node that holds this object. Default: none. */
+  near?: ObjectRef;
 }
 
-const ACTOR_OPTIONS = { args: 1, name: 1, restarts: 1, concurrency: 1, detached: 1, pool: 1 } as const;
+/** What a pool needs to create an actor. */
+export interface NewActor {
+  readonly module: string;
+  readonly type: string;
+  readonly args: readonly unknown[];
+  readonly rules: ActorRules;
+  readonly placement: ActorPlacement | undefined;
+}
+
+const ACTOR_OPTIONS = {
+  args: 1,
+  name: 1,
+  restarts: 1,
+  concurrency: 1,
+  detached: 1,
+  cpus: 1,
+  resources: 1,
+  near: 1,
+  pool: 1,
+} as const;
 const CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("create", ACTOR_OPTIONS);
 const GET_OR_CREATE_OPTION_NAMES = new OptionNames<ActorOptions>("getOrCreate", ACTOR_OPTIONS);
 const LOOKUP_OPTION_NAMES = new OptionNames<ActorPoolOptions>("lookup", { pool: 1 });
@@ -64,8 +99,8 @@ export interface FoundActor extends ActorId {
 }
 
 /** The pool operations that actors need. */
-export interface ActorPool extends ProxyPool {
-  createActor(module: string, type: string, options: ActorOptions): Promise<ActorId>;
+export interface ActorPool extends PoolClient {
+  createActor(actor: NewActor): Promise<ActorId>;
   findActor(name: string): Promise<FoundActor | undefined>;
   listActors(): Promise<ActorInfo[]>;
 }
@@ -84,6 +119,12 @@ function checkName(name: unknown): void {
 function checkArgs({ args }: ActorOptions): void {
   if (!Array.isArray(args ?? []))
     throw new InvalidArgumentError("args is not an array", {}, "write create({ args: [first, second] })");
+}
+
+function placementOf({ args = [], cpus, resources, near }: ActorOptions): ActorPlacement | undefined {
+  if (cpus === undefined && resources === undefined && near === undefined) return undefined;
+  const options = jobOptionsOf({}, { cpus: cpus ?? 0, resources, near } as SubmitOptions);
+  return { options, needs: args.some(isRef) ? args.filter(isRef) : undefined, near };
 }
 
 /** Whether this is an actor's process that is still importing the actor's module. */
@@ -132,7 +173,7 @@ export class Actor<C extends ActorType> {
   /**
    * Starts a process that holds one instance of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; ActorNameTakenError; DirectoryUnavailableError if the
+   * @throws (rejects) TaskError if the constructor throws or no node has the resources; ActorNameTakenError; DirectoryUnavailableError if the
    * cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
@@ -197,8 +238,13 @@ export class Actor<C extends ActorType> {
     throw new ActorNotFoundError(`no actor is named ${JSON.stringify(name)}`, { store: pool.store.name }, advice);
   }
 
-  async #create(pool: ActorPool, { pool: _, ...options }: ActorOptions): Promise<ActorProxy<InstanceType<C>>> {
-    return this.#proxyOf(pool, await pool.createActor(this.module, this.identity.key, options));
+  async #create(pool: ActorPool, options: ActorOptions): Promise<ActorProxy<InstanceType<C>>> {
+    const { pool: _, args = [], cpus, resources, near, ...rules } = options;
+    // JSON has no Infinity.
+    if (rules.restarts === Infinity) rules.restarts = Number.MAX_SAFE_INTEGER;
+    const placement = placementOf(options);
+    const created = await pool.createActor({ module: this.module, type: this.identity.key, args, rules, placement });
+    return this.#proxyOf(pool, created);
   }
 
   #attach(pool: ActorPool, name: string, { details, ...actor }: FoundActor): ActorProxy<InstanceType<C>> {

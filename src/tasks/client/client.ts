@@ -3,17 +3,16 @@ import { now, sleep } from "../../base/clock.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { ignore } from "../../rpc/dispatch.ts";
 import { attachmentOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { freeArguments, type ListSource } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
-import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
-import { type ActorAddress, type JobOptions, wordsOf } from "../protocol/messages.ts";
-import type { TaskCall } from "../protocol/task-call.ts";
+import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
+import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
+import { ActorSender } from "./actor-sender.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
@@ -64,14 +63,6 @@ interface Submission {
   readonly stopped?: AbortSignal;
 }
 
-/** An actor call that is not sent yet, because it or an earlier call is waiting for store space. */
-interface DelayedCall {
-  readonly actor: ActorAddress;
-  readonly method: string;
-  readonly result: ObjectRef;
-  readonly token: ObjectRef | undefined;
-}
-
 /**
  * The pool API that is available both in applications and inside tasks.
  *
@@ -96,10 +87,13 @@ export abstract class PoolClient implements TaskPool {
   protected readonly shutdown = new Shutdown();
 
   readonly #functions = new SentFunctions();
-  /** For each actor, a promise for the sending of its last `DelayedCall`. Later calls wait for it, to stay in order. */
-  readonly #delayed = new Map<string, Promise<void>>();
-  /** All delayed calls that have not been cancelled, each with a function that ends its wait for space. */
-  readonly #unsent = new Map<DelayedCall, () => void>();
+  /** @internal */
+  protected readonly actorCalls = new ActorSender({
+    store: () => this.store,
+    limit: () => this.queueLimit,
+    send: (actor, call) => this.sendCall(actor, call),
+    track: work => this.shutdown.track(work),
+  });
   readonly #signals = new Signals(this);
   /** How many calls the queue accepts beyond its limit for now. */
   #allowance = 0;
@@ -258,63 +252,29 @@ export abstract class PoolClient implements TaskPool {
     };
   }
 
-  /** @internal Calls an actor's method. `token` keeps the actor alive until the call is sent. */
-  callActor(actor: ActorAddress, method: string, args: readonly unknown[], token?: ObjectRef): ObjectRef {
+  /** @internal See `ActorSender.call`. */
+  callActor(
+    actor: ActorId,
+    method: string,
+    args: readonly unknown[],
+    needsRef: boolean,
+  ): ObjectRef | Promise<ObjectRef> {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
-    const storedArgs = this.putForActor(withContext(args, captureContext()));
-    const result = pendingOf(this.store).promise();
-    const previous = this.#delayed.size === 0 ? undefined : this.#delayed.get(keyOf(actor));
-    if (previous === undefined && !(storedArgs instanceof Promise)) {
-      this.sendCall(actor, method, storedArgs, result);
-      return result;
-    }
-    const key = keyOf(actor);
-    const sending = this.#callLater({ actor, method, result, token }, storedArgs, previous).then(() => {
-      if (this.#delayed.get(key) === sending) this.#delayed.delete(key);
-    });
-    this.#delayed.set(key, sending);
-    void this.shutdown.track(sending);
-    return result;
+    return this.actorCalls.call(actor, method, args, needsRef);
   }
 
-  // Sends an actor call once its arguments are stored and the `previous` call is sent, which keeps calls in order.
-  async #callLater(
-    call: DelayedCall,
-    storedArgs: ObjectRef | Promise<ObjectRef>,
-    previous?: Promise<void>,
-  ): Promise<void> {
-    const { promise: stored, resolve, reject } = Promise.withResolvers<ObjectRef>();
-    Promise.resolve(storedArgs).then(resolve, reject);
-    this.#unsent.set(call, reject);
-    const [args] = await Promise.allSettled([stored, previous]);
-    const { actor, method, result } = call;
-    try {
-      if (!this.#unsent.delete(call))
-        void Promise.resolve(storedArgs).then(ref => freeArguments(this.store, ref), ignore);
-      else if (args.status === "rejected") throw args.reason;
-      else this.sendCall(actor, method, args.value, result);
-    } catch (error) {
-      rejectResults(this.store, [result], failureOf(error, { task: method, pid: process.pid }));
-    }
-  }
-
-  /** @internal Cancels the unsent actor call with this result. Returns false if there is none. */
-  protected cancelDelayed(result: ObjectRef): boolean {
-    const call = this.#unsent.keys().find(call => call.result.equals(result));
-    if (call === undefined) return false;
-    rejectResults(this.store, [call.result], cancelledCall(call.method));
-    this.#unsent.get(call)!();
-    return this.#unsent.delete(call);
-  }
-
-  /** @internal Stores the arguments of an actor's constructor or method, waiting for space if needed. */
-  protected putForActor(args: readonly unknown[]): ObjectRef | Promise<ObjectRef> {
-    return valuesOf(this.store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS });
+  /** @internal Stops an actor. The calls that are held here get the same grace period as the others. */
+  async disposeActor(actor: ActorAddress): Promise<void> {
+    this.actorCalls.release(({ number, node }) => number === actor.number && node === actor.node);
+    await this.endActor(actor);
   }
 
   /** @internal */
-  protected abstract sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
+  protected abstract endActor(actor: ActorAddress): Promise<void>;
+
+  /** @internal */
+  protected abstract sendCall(actor: ActorAddress, call: MethodCall): void;
 
   /** @internal @throws InvalidArgumentError if the pool is closed */
   protected checkOpen(): void {}
@@ -440,10 +400,6 @@ export abstract class PoolClient implements TaskPool {
     };
     return (await this.shutdown.track(runMap(pool, called.name, items, settings))) as Awaited<R>[];
   }
-}
-
-function keyOf({ number, node }: ActorAddress): string {
-  return `${number} ${node}`;
 }
 
 /** Frees a result that no other code has a ref to, and its entry in the object table. */

@@ -34,6 +34,12 @@ export interface TaskContext {
 export interface JobContext extends TaskContext {
   readonly job: number | undefined;
   attempt: number;
+  /** See `Assignment`. */
+  readonly actor: number | undefined;
+  readonly call: number | undefined;
+  /** See `currentCaller` and `beforeReturn`. */
+  caller: number | undefined;
+  hooks: Map<object, () => void> | undefined;
 }
 
 const FIRST_ATTEMPT: Assignment = { attempt: 1, resources: Object.freeze({}) };
@@ -53,6 +59,29 @@ export function currentJob(): number | undefined {
   return running.getStore()?.job;
 }
 
+export function currentContext(): JobContext | undefined {
+  return running.getStore();
+}
+
+let lastCaller = 0;
+
+/** Identifies the running task or actor as a caller of actors. It is 0 in the application. */
+export function currentCaller(): number {
+  const context = running.getStore();
+  if (context === undefined) return 0;
+  // A task in a pool without workers has no job number.
+  context.caller ??= ++lastCaller;
+  return context.caller;
+}
+
+/** Calls `hook` before the result of the running task or call is stored. It replaces an earlier one with this key. */
+export function beforeReturn(key: object, hook: () => void): void {
+  const context = running.getStore();
+  if (context === undefined) return;
+  context.hooks ??= new Map();
+  context.hooks.set(key, hook);
+}
+
 /**
  * Creates the context of a call. This is a separate function so that the context's closures cannot capture the call's
  * arguments or result. Timers and promises started by the call may retain the context indefinitely.
@@ -61,7 +90,7 @@ export function contextOf(
   task: string,
   job: number | undefined,
   cancellation: Cancellation,
-  { attempt, resources }: Assignment = FIRST_ATTEMPT,
+  { attempt, resources, actor, call }: Assignment = FIRST_ATTEMPT,
 ): JobContext {
   return {
     get task() {
@@ -74,6 +103,10 @@ export function contextOf(
     attempt,
     resources,
     job,
+    actor,
+    call,
+    caller: job ?? actor,
+    hooks: undefined,
   };
 }
 

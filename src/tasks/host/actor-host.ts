@@ -1,146 +1,132 @@
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { WaitGroup } from "../../base/wait-group.ts";
-import { isInProcess } from "../../native/backend.ts";
-import { idText, type ObjectRef } from "../../object/ref.ts";
-import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { ServedCode } from "../code/served-code.ts";
-import { Child, type WorkerSettings } from "../process/child.ts";
+import { Child } from "../process/child.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { freeArguments } from "../protocol/arguments.ts";
+import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { cancelledCall, Failure, rejectResults } from "../protocol/failure.ts";
+import { ActorDiedError, WorkerDiedError } from "../protocol/errors.ts";
+import { Failure, failureOf } from "../protocol/failure.ts";
 import {
   type ActorDetails,
   type ActorInfo,
+  type ActorPlan,
   type ActorSource,
+  type ActorStatus,
   type ActorTraits,
+  CONSTRUCTOR_CALL,
   type FromClient,
-  type FromWorker,
-  type WorkerReports,
   wordsOf,
 } from "../protocol/messages.ts";
-import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
-import { InlineActor } from "./inline-actor.ts";
-
-/** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
-const MAX_UNSENT = 256;
+import type { ActorCommand, ActorJob, ActorPlacement, MethodCall, TaskCall } from "../protocol/task-call.ts";
+import type { Scheduler } from "../scheduler/scheduler.ts";
+import { ActorState } from "../state-machine/actor.ts";
+import { isFinal, type Job } from "../state-machine/job.ts";
+import { ACTOR_STOP_GRACE_MS, REMOTE_ACTOR_STOP_MS } from "../timeouts.ts";
+import { ActorProcess, type ActorProcesses, type ProcessEvents } from "./actor-process.ts";
+import { ActorQueue, type Call } from "./actor-queue.ts";
+import type { Client } from "./clients.ts";
 
 /** What the host needs to start or restart an actor. */
-export interface ActorSettings extends ActorSource {
+export interface ActorSettings extends ActorSource, ActorPlan {
   /** The constructor's stored argument list. */
   readonly args: ObjectRef;
-  readonly restarts: number;
-  readonly concurrency: number;
-  readonly detached: boolean;
+  /** Set if the actor is placed like a task, by a job that then holds its slots and resources. */
+  readonly placement?: ActorPlacement | undefined;
+  /** Set if the actor belongs to another node, whose `job` it is. That node learns of each start. */
+  readonly guest?: { readonly job: Job; onStatus(status: ActorStatus): void; onExit(exit: ActorExit): void };
 }
 
-/** How a host starts the processes of its actors. */
-export interface ActorProcesses extends WorkerSettings {
-  readonly code: ServedCode | undefined;
+/** What actors use of their `TaskHost`. */
+export interface ActorServices {
+  readonly store: GatedStore;
+  readonly workers: ActorProcesses;
+  readonly scheduler: Scheduler;
+  /** See `TaskHost.submit`. */
+  submit(call: TaskCall, owner: number, parent: number): void;
+  /** Passes a command to the node that has been granted the job. */
+  command(job: Job, command: ActorCommand): void;
+  nameOf(node: string): string;
+  onResult(result: ObjectRef): void;
+  onRequest(message: FromClient, from: Client, actor: ActorHost): void;
 }
 
-/** An actor's process, or its in-process stand-in. */
-export type ActorProcess = Child | InlineActor;
-
-interface Call {
-  readonly number: number;
-  readonly method: string;
-  readonly args: ObjectRef;
-  readonly result: ObjectRef;
-  isCancelled: boolean;
+/** Why an instance of an actor is gone. Another node stores this as the result of the actor's job. */
+export interface ActorExit {
+  readonly why: string;
+  /** What its constructor has thrown. */
+  readonly cause?: unknown;
+  readonly mayRestart: boolean;
 }
 
-/** The unfinished calls of an actor, in order. */
-class PendingCalls {
-  readonly #byNumber = new Map<number, Call>();
-  /** Exists only from a cancellation until the actor is idle. One signal or deadline can cancel all calls at once. */
-  #byResult: Map<string, Call> | undefined;
-
-  get size(): number {
-    return this.#byNumber.size;
-  }
-
-  add(call: Call): void {
-    this.#byNumber.set(call.number, call);
-    this.#byResult?.set(idText(call.result), call);
-  }
-
-  find(result: ObjectRef): Call | undefined {
-    if (this.size === 0) return undefined;
-    this.#byResult ??= new Map(this.#byNumber.values().map(call => [idText(call.result), call]));
-    return this.#byResult.get(idText(result));
-  }
-
-  take(number: number): Call | undefined {
-    const call = this.#byNumber.get(number);
-    this.#byNumber.delete(number);
-    if (this.size === 0) this.#byResult = undefined;
-    else if (call !== undefined) this.#byResult?.delete(idText(call.result));
-    return call;
-  }
-
-  takeAll(): Call[] {
-    const calls = [...this.#byNumber.values()];
-    this.#byNumber.clear();
-    this.#byResult = undefined;
-    return calls;
-  }
+/** Details of a stopped actor, for the errors of later calls. */
+export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
+  readonly type: string;
+  readonly pid: number;
 }
 
-/** Manages one actor's process and its pending calls. */
+/** Manages one actor: places it, starts and restarts its process, and passes its calls on. */
 export class ActorHost {
-  readonly #store: GatedStore;
-  readonly #workers: ActorProcesses;
-  readonly #settings: ActorSettings;
-  readonly #onMessage: (message: FromClient, child: ActorProcess) => void;
-  readonly #calls = new PendingCalls();
-  /** Counts the pending calls while `dispose` waits for them to finish. */
+  readonly number: number;
+  readonly settings: ActorSettings;
+  /** The client that has created the actor, or 0 if it is detached. */
+  readonly owner: number;
+  readonly queue: ActorQueue;
+  /** Called when the actor has died and will not be restarted, or its job has been cancelled. */
+  onEnd: (graceMs?: number) => void = () => undefined;
+  /** Set once it takes no more calls. */
+  hasExited = false;
+  /** Resolves when the constructor has first returned. @throws (rejects) TaskError, ActorDiedError */
+  readonly constructed: Promise<void>;
+  readonly #services: ActorServices;
+  readonly #state: ActorState<Call>;
+  readonly #constructed = Promise.withResolvers<void>();
+  /** Counts the calls that `pause` and `dispose` wait for. */
   readonly #draining = new WaitGroup();
-  readonly #unsent: Call[] = [];
-  /** Called when the process has died and will not be restarted. */
-  onEnd: () => void = () => undefined;
-  /** Called when a call has finished. */
-  onResult: (result: ObjectRef) => void = () => undefined;
-  #child: ActorProcess;
-  /** Aborted when the current process exits. */
-  #exit = new AbortController();
-  /** Resolves when the current process has constructed the actor, has failed to, or has exited. */
-  #constructing: Promise<void> | undefined;
-  readonly #disposed = Promise.withResolvers<void>();
+  #process: ActorProcess | undefined;
+  /** The job of a placed actor. It outlasts restarts of the process, so that nothing else takes its resources. */
+  #job: Job | undefined;
+  /** Resolves when the end of that job has been handled. */
+  #jobEnded: Promise<void> | undefined;
+  #restartTimer: Timeout | undefined;
   /** Undefined until the actor has been constructed for the first time. */
   #traits: ActorTraits | undefined;
   /** See `ActorDetails`. */
   #version: string | undefined;
-  #lastNumber = 0;
-  #restarts: number;
-  #hasEnded = false;
+  #pid = 0;
+  /** Why the last start has failed, if the constructor threw. */
+  #startFailure: Failure | undefined;
   /** Why the actor has stopped, unless it was for one of the usual reasons. */
-  #why: string | undefined;
+  #exit: ActorExit | undefined;
+  #hasWarned = false;
+  #isPaused = false;
+  #isStopping = false;
+  #isAbandoned = false;
 
-  /** A pending object in the store that is fulfilled when the actor's constructor returns, or rejected if it throws. */
-  readonly #made: ObjectRef;
-
-  constructor(
-    store: GatedStore,
-    workers: ActorProcesses,
-    settings: ActorSettings,
-    made: ObjectRef,
-    onMessage: (message: FromClient, child: ActorProcess) => void,
-  ) {
-    this.#store = store;
-    this.#workers = workers;
-    this.#settings = settings;
-    this.#restarts = settings.restarts;
-    this.#onMessage = onMessage;
-    this.#made = made;
-    this.#child = this.#start(made, false);
+  constructor(services: ActorServices, number: number, settings: ActorSettings, owner: number) {
+    this.#services = services;
+    this.number = number;
+    this.settings = settings;
+    this.owner = owner;
+    this.#job = settings.guest?.job;
+    if (settings.isRestart) this.#traits = {};
+    this.#state = new ActorState(settings, settings.usedRestarts);
+    this.queue = new ActorQueue(services.store, settings.type, this.#state, {
+      send: calls => this.#send(calls),
+      onResult: result => services.onResult(result),
+      cancelTask: (store, result) => services.scheduler.cancel(store, result, true),
+    });
+    this.constructed = this.#constructed.promise;
+    this.constructed.catch(ignore);
   }
 
   get callCount(): number {
-    return this.#calls.size;
+    return this.#state.calls.size;
   }
 
   /** See `ActorId`. */
@@ -148,122 +134,267 @@ export class ActorHost {
     return this.#traits?.hasWith === true;
   }
 
+  get isStarting(): boolean {
+    return this.#traits === undefined;
+  }
+
+  /** Whether its calls run, or will run, in this thread. */
+  get isInline(): boolean {
+    return !(this.#process?.child instanceof Child);
+  }
+
   get details(): ActorDetails {
-    const { type, module } = this.#settings;
-    const { code } = this.#workers;
+    const { type, module } = this.settings;
+    const { code } = this.#services.workers;
     const version = this.#version;
     return {
       type: withoutFingerprints(type),
       module,
-      isStarting: this.#traits === undefined,
+      isStarting: this.isStarting,
       ...(version !== undefined && { fullVersion: version, version: versions().relativePartOf(version) }),
       isOutdated: version !== undefined && this.#versionOf(code?.rules.successorOf(module, true) ?? module) !== version,
     };
   }
 
-  #versionOf(module: string): string {
-    return this.#workers.code?.executable ?? versions().versionOf(module);
-  }
-
   get report(): Omit<ActorInfo, "name"> {
     const { type, isOutdated } = this.details;
-    const restarts = this.#settings.restarts - Math.max(0, this.#restarts);
-    return { type, pid: this.#child.pid, calls: this.#calls.size, restarts, isOutdated };
+    const node = this.#job?.node && { node: this.#services.nameOf(this.#job.node) };
+    return { type, pid: this.#pid, calls: this.callCount, restarts: this.#state.restarts, isOutdated, ...node };
   }
 
-  /** Waits for the constructor. @throws (rejects) TaskError, ActorDiedError */
-  async constructed(): Promise<void> {
-    await gateOf(this.#store).retry(store => store.get(this.#made));
-    await this.#constructing;
+  /** Why the actor is stopping. */
+  get exitReason(): ActorExit {
+    const usual = this.settings.guest
+      ? "it was disposed, or its node was drained or stopped"
+      : "it was disposed, its creator exited, or its pool closed";
+    return this.#exit ?? { why: usual, mayRestart: true };
   }
 
   get endedActor(): EndedActor {
-    const why = this.#why ?? "it was disposed, its creator exited, or its pool closed";
-    return { type: this.#settings.type, why, pid: this.#child.pid };
+    return { ...this.exitReason, type: this.settings.type, pid: this.#pid };
   }
 
-  call(method: string, args: ObjectRef, result: ObjectRef): void {
-    const call = { number: ++this.#lastNumber, method, args, result, isCancelled: false };
-    this.#calls.add(call);
-    // Send all calls made in the current tick as one message.
-    const count = this.#unsent.push(call);
-    if (count === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
-    else if (count === MAX_UNSENT && this.#child instanceof Child) this.#send(this.#unsent.splice(0));
+  start(): void {
+    const start = (store: Store) => {
+      if (this.#isStopping) return;
+      if (this.settings.placement === undefined || this.#job !== undefined) this.#spawn(store);
+      else this.#place(store);
+    };
+    gateOf(this.#services.store).run(start, error => this.#onFailedStart(error, true));
+  }
+
+  call(request: MethodCall): void {
+    this.queue.add(request, !this.isInline);
   }
 
   /** Cancels the call with this result, whether or not it has started. Returns false if there is no such call. */
-  cancel(result: ObjectRef): boolean {
-    const call = this.#calls.find(result);
+  cancel(store: Store, result: ObjectRef): boolean {
+    const call = this.queue.find(result);
     if (call === undefined) return false;
-    call.isCancelled = true;
-    // Drop an unsent call here. If it were sent, the actor could start it before reading the cancellation.
-    const at = this.#unsent.indexOf(call);
-    if (at < 0) this.#child.send({ cancel: call.number });
-    else this.#drop(this.#unsent.splice(at, 1)[0]!);
+    this.queue.cancel(store, call);
+    if (call.state !== "sent") return true;
+    if (this.#process === undefined) this.#command({ cancel: call.number });
+    else this.#process.child.send({ cancel: call.number });
     return true;
   }
 
-  #drop({ number, method, result }: Call): void {
-    rejectResults(this.#store, [result], cancelledCall(`${this.#settings.type}.${method}`));
-    this.#finish(number);
+  /** The client that created the actor has exited. All tasks that the actor has submitted will end with it. */
+  abandon(): void {
+    this.#isAbandoned = true;
+    this.#command({ abandon: true });
+  }
+
+  /** Whether that has happened. Pending calls then don't keep the actor alive, as they may never finish. */
+  get isAbandoned(): boolean {
+    return this.#isAbandoned;
+  }
+
+  /** Starts no further calls. Resolves when the others have finished, or after `timeoutMs`. */
+  async pause(timeoutMs: number): Promise<void> {
+    this.#isPaused = true;
+    this.#state.target = undefined;
+    await this.#drain(timeoutMs);
   }
 
   /** Gives pending calls a grace period, and disposes of the actor. Failed calls report `why`. Call `exit` next. */
-  async dispose(why = this.#why): Promise<void> {
-    this.#why = why;
-    const graceMs = this.#hasEnded ? 0 : ACTOR_STOP_GRACE_MS;
-    this.#hasEnded = true;
-    this.#send(this.#unsent.splice(0));
-    this.#draining.set(this.#child.hasEnded ? 0 : this.#calls.size);
+  async dispose(why?: string, graceMs = ACTOR_STOP_GRACE_MS): Promise<void> {
+    if (why !== undefined) this.#exit = { why, mayRestart: false };
+    this.#isStopping = true;
+    this.#restartTimer?.cancel();
+    this.queue.flush();
     // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
-    await Promise.all([this.#draining.wait(graceMs), race(this.#constructing, { timeoutMs: graceMs })]);
-    if (this.#traits?.isDisposable && !this.#child.hasEnded) await this.#callDisposer();
+    await Promise.all([this.#drain(graceMs), race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
+    await this.#process?.dispose();
   }
 
-  /** Stops the actor's process. */
+  /** Stops the actor's process, and ends the remaining calls. */
   async exit(): Promise<void> {
-    await this.#child.end();
-    freeArguments(this.#store, this.#settings.args);
-  }
-
-  async #callDisposer(): Promise<void> {
-    const timeoutMs = timeouts.actorDisposeMs;
-    const what = `Actor "${withoutFingerprints(this.#settings.type)}" was stopped by force`;
-    const onTimeout = () =>
-      process.emitWarning(`${what}: its dispose method did not finish within ${timeoutMs} ms.`, "PlasmidWarning");
-    this.#child.send({ dispose: true });
-    await race(this.#disposed.promise, { timeoutMs, onTimeout, signal: this.#exit.signal, onAbort: ignore });
-  }
-
-  #start(made: ObjectRef, isRestart: boolean): ActorProcess {
-    const onMessage = (message: FromWorker) => this.#receive(message, child);
-    const onExit = () => gateOf(this.#store).run(store => this.#onExit(store, child));
-    const { program, open, code, inlineStore, onOutput } = this.#workers;
-    const child: ActorProcess = isInProcess()
-      ? new InlineActor(inlineStore!, onMessage, onExit)
-      : new Child(program, { onOutput, directory: open.directory }).open(open, onMessage, onExit);
-    const { args, restarts: _, detached, ...settings } = this.#settings;
-    settings.module = code?.rules.successorOf(settings.module) ?? settings.module;
-    // A restart loads the current files. A bundle from another node has no files here to compare it with.
-    if (detached && settings.file === undefined) this.#version = this.#versionOf(settings.module) || undefined;
-    child.send({ actor: { ...settings, args: wordsOf(args), made: wordsOf(made), isRestart } });
-    this.#exit = new AbortController();
-    this.#constructing = this.#readTraits(made, this.#exit.signal);
-    return child;
-  }
-
-  async #readTraits(made: ObjectRef, signal: AbortSignal): Promise<void> {
-    try {
-      this.#traits = (await gateOf(this.#store).retry(store => store.get(made, { signal }))) as ActorTraits;
-    } catch {
-      // `constructed` reports a failed start, and the calls report a failed restart.
+    const { store, scheduler } = this.#services;
+    const { guest, type, args } = this.settings;
+    await this.#process?.child.end();
+    const job = this.#job;
+    if (job !== undefined && guest === undefined) {
+      scheduler.emit(job.state === "hosting" ? { type: "vacate", job } : { type: "cancel", job, isEnforced: false });
+      await race(this.#jobEnded, { timeoutMs: REMOTE_ACTOR_STOP_MS + timeouts.actorDisposeMs + timeouts.stopHookMs });
     }
+    // Queued behind the handling of the process's exit, in case the lock is stuck.
+    gateOf(store).run(() => {
+      this.hasExited = true;
+      for (const call of this.#state.close("lost")) this.#fail(call, this.exitReason);
+      for (const call of this.#state.calls.values()) {
+        if (guest === undefined) this.#fail(call, this.exitReason);
+        else this.queue.remove(call, true);
+      }
+      if (this.#isAbandoned) this.queue.cancelSubtasks();
+      guest?.onExit(this.exitReason);
+    });
+    const { data } = actorGone(withoutFingerprints(type), this.endedActor);
+    this.#constructed.reject(new ActorDiedError(data.message, data));
+    if (guest === undefined) freeArguments(store, args);
+  }
+
+  async #drain(timeoutMs: number): Promise<void> {
+    const hasInstance = this.#process !== undefined || this.#state.target !== undefined;
+    this.#draining.set(hasInstance ? 1 : 0);
+    this.#checkDrained();
+    await this.#draining.wait(timeoutMs);
+  }
+
+  #checkDrained(): void {
+    if (this.#draining.count > 0 && (this.#isPaused ? !this.#state.isBusy : this.callCount === 0))
+      this.#draining.set(0);
+  }
+
+  #versionOf(module: string): string {
+    return this.#services.workers.code?.executable ?? versions().versionOf(module);
+  }
+
+  // A restart loads the current files.
+  #currentModule(given: string): string {
+    const module = this.#services.workers.code?.rules.successorOf(given) ?? given;
+    // A bundle from another node has no files here to compare it with.
+    if (this.settings.detached && this.settings.file === undefined)
+      this.#version = this.#versionOf(module) || undefined;
+    return module;
+  }
+
+  #spawn(store: Store): void {
+    const { workers } = this.#services;
+    const { type, args, concurrency, guest } = this.settings;
+    const versionError = workerVersionError(workers.program);
+    if (versionError !== undefined) {
+      this.#onFailedStart(versionError, false);
+      return;
+    }
+    const { module, file } = this.#job?.call ?? this.settings;
+    const message = {
+      number: this.number,
+      module: this.#currentModule(module),
+      type,
+      ...(file !== undefined && { file }),
+      relocation: this.#job?.call.relocation,
+      args: wordsOf(args),
+      concurrency,
+      isRestart: !this.isStarting,
+      assignment: {
+        attempt: this.#state.restarts + 1,
+        resources: { ...this.#job?.call.sharedUnits, ...this.#job?.units },
+      },
+      reportsAtOnce: guest !== undefined,
+    };
+    this.#process = new ActorProcess(store, workers, message, this.#processEvents);
+    this.#pid = this.#process.child.pid;
+  }
+
+  readonly #processEvents: ProcessEvents = {
+    onConstructed: outcome => {
+      if ("error" in outcome) {
+        this.#noteFailure(outcome.error);
+        if (this.isStarting) this.#constructed.reject(outcome.error);
+        return;
+      }
+      this.queue.keepSubtasks(CONSTRUCTOR_CALL);
+      this.#open("process", outcome.value);
+    },
+    onCalled: numbers => {
+      const time = now();
+      for (const number of numbers) {
+        const call = this.#state.calls.get(number);
+        if (call?.state === "sent") this.queue.finish(call, time);
+      }
+      this.#checkDrained();
+    },
+    onRequest: (message, from) => this.#services.onRequest(message, from, this),
+    onExit: store => {
+      const time = now();
+      for (const call of this.#state.calls.values())
+        if (call.state === "sent" && !isPending(store, call.request.result)) this.queue.finish(call, time);
+      const { reason } = this.#process!.child;
+      const failure = this.#startFailure?.data;
+      this.#process = undefined;
+      this.queue.cancelSubtasks(CONSTRUCTOR_CALL);
+      if (failure === undefined) this.#onLoss("died", { why: reason, mayRestart: true });
+      else this.#onLoss("died", { why: failure.message, cause: failure.cause, mayRestart: !this.isStarting });
+    },
+  };
+
+  #open(target: "process" | "node", traits: ActorTraits): void {
+    this.#traits = traits;
+    this.#hasWarned = false;
+    this.settings.guest?.onStatus({ pid: this.#pid, restarts: this.#state.restarts, hasWith: this.hasWith });
+    this.#constructed.resolve();
+    if (this.#isPaused || this.#process?.child.hasEnded) return;
+    this.#state.open(target, now());
+    this.queue.flush();
+  }
+
+  #noteFailure(error: unknown): void {
+    this.#startFailure = failureOf(error, { task: this.settings.type, pid: 0 });
+  }
+
+  // No instance exists, because neither a process nor a node could be found for it.
+  #onFailedStart(error: unknown, mayRestart: boolean): void {
+    if (this.isStarting) this.#constructed.reject(error);
+    this.#noteFailure(error);
+    const { message: why, cause } = this.#startFailure!.data;
+    this.#onLoss("lost", { why, cause, mayRestart: mayRestart && !this.isStarting });
+  }
+
+  // Fails the calls that the last instance may have started, and keeps the others for a restart.
+  #onLoss(how: "died" | "lost" | "left", exit: ActorExit): void {
+    const hasFailedToStart = this.#startFailure !== undefined;
+    const willRestart = !this.#isStopping && exit.mayRestart && this.#state.hasRestartsLeft;
+    this.#startFailure = undefined;
+    for (const call of this.#state.close(how)) this.#fail(call, this.#exit ?? exit);
+    for (const call of this.#state.calls.values()) if (call.isCancelled) this.queue.drop(call);
+    this.#draining.set(0);
+    if (this.#isStopping) return;
+    if (!willRestart) {
+      this.#exit = { ...exit, mayRestart: false };
+      this.onEnd();
+      return;
+    }
+    // With many restarts left, callers would otherwise wait for a long time without learning why.
+    if (hasFailedToStart && !this.#hasWarned) {
+      const what = `Actor "${this.settings.type}" failed to restart, and will be tried again: ${exit.why}`;
+      process.emitWarning(withoutFingerprints(what), "PlasmidWarning");
+      this.#hasWarned = true;
+    }
+    this.#restartTimer = startTimeout(() => this.start(), this.#state.restart(now(), Math.random()));
+    this.settings.guest?.onStatus({ pid: 0, restarts: this.#state.restarts });
+  }
+
+  #fail(call: Call, exit: ActorExit): void {
+    this.queue.fail(call, actorGone(`${this.settings.type}.${call.request.method}`, { ...exit, pid: this.#pid }));
   }
 
   #send(calls: readonly Call[]): void {
-    if (calls.length === 0) return;
-    this.#child.send({
-      call: calls.map(({ number, method, args, result }) => ({
+    if (this.#process === undefined) {
+      for (const { number, request } of calls) this.#command({ call: number, request });
+      return;
+    }
+    this.#process.child.send({
+      call: calls.map(({ number, request: { method, args, result } }) => ({
         job: number,
         method,
         args: wordsOf(args),
@@ -272,71 +403,57 @@ export class ActorHost {
     });
   }
 
-  readonly #receive = dispatcher<WorkerReports, [ActorProcess], FromClient>(
-    {
-      called: ({ called }) => {
-        for (const number of called) this.#finish(number);
+  #command(command: ActorCommand): void {
+    if (this.#job?.node !== undefined) this.#services.command(this.#job, command);
+  }
+
+  // Submits the job that finds the actor a place, here or on another node.
+  #place(store: Store): void {
+    const { module, type, file, args, placement, restarts, concurrency, detached } = this.settings;
+    const result = pendingOf(store).promise() as ObjectRef<ActorExit>;
+    const ended = Promise.withResolvers<void>();
+    const actor: ActorJob = {
+      plan: { restarts, concurrency, detached, usedRestarts: this.#state.restarts, isRestart: !this.isStarting },
+      host: () => this.start(),
+      evict: () => this.onEnd(),
+      onStatus: ({ pid, restarts, hasWith }) => {
+        this.#pid = pid;
+        this.#state.restarts = restarts;
+        if (hasWith === undefined) return;
+        this.#open("node", { hasWith });
+        if (this.#isAbandoned) this.abandon();
       },
-      disposed: () => this.#disposed.resolve(),
-      ready: ignore,
-      isBlocked: ignore,
-      blocked: ignore,
-      isFull: ignore,
-      done: ignore,
-      retry: ignore,
-      answered: ignore,
-      retire: ignore,
-      hasStopHooks: ignore,
-      stale: ignore,
-    },
-    (request, child) => this.#onMessage(request, child),
-  );
-
-  #finish(number: number): void {
-    const call = this.#calls.take(number);
-    if (this.#calls.size === 0) this.#draining.set(0);
-    if (call === undefined) return;
-    freeArguments(this.#store, call.args);
-    this.onResult(call.result);
+      onCalled: (number, collect) => {
+        const call = this.#state.calls.get(number);
+        if (call?.state !== "sent") return;
+        collect(call.request);
+        this.queue.finish(call, now());
+        this.#checkDrained();
+      },
+    };
+    const source = { module: this.#currentModule(module), task: type, ...(file !== undefined && { file }) };
+    const call = { ...source, ...placement!, args, results: [result], actor, onEnd: ended.resolve };
+    // With a parent, the job counts toward no client's tasks.
+    this.#services.submit(call, this.owner, 0);
+    const job = this.#services.scheduler.producerOf(result);
+    this.#job = job;
+    this.#jobEnded = ended.promise.then(() => this.#onJobEnd(job, result));
   }
 
-  // Restarts the actor if allowed and resends its calls, except the oldest `concurrency`, which may have started.
-  #onExit(store: Store, child: ActorProcess): void {
-    this.#draining.set(0);
-    this.#exit.abort();
-    if (this.#store.closed) return;
-    this.#unsent.length = 0;
-    const isPending = ({ result }: Pick<Call, "result">) => pendingOf(store).isPending(result);
-    const isConstructed = !isPending({ result: this.#made });
-    // This needs the store's lock, so it comes before anything that cannot be repeated.
-    const made = isConstructed && !this.#hasEnded && this.#restarts > 0 ? pendingOf(store).promise() : this.#made;
-    const { pending = [], settled = [] } = Object.groupBy(this.#calls.takeAll(), call =>
-      isPending(call) ? "pending" : "settled",
-    );
-    for (const { args } of settled) freeArguments(this.#store, args);
-    const wasStopped = this.#hasEnded;
-    const mayRestart = !wasStopped && this.#restarts-- > 0;
-    const versionError = mayRestart ? workerVersionError(this.#workers.program) : undefined;
-    const why = versionError === undefined ? child.reason : `${child.reason}\n${versionError.message}`;
-    const willRestart = mayRestart && versionError === undefined;
-    if (!willRestart && !wasStopped) this.#why = why;
-    this.#hasEnded ||= !willRestart;
-    const started = willRestart ? pending.splice(0, this.#settings.concurrency) : pending.splice(0);
-    for (const call of started) this.#fail(call, this.#why ?? why);
-    if (!willRestart) {
-      if (!isConstructed) rejectResults(this.#store, [this.#made], actorGone(this.#settings.type, why, child.pid));
-      if (!wasStopped) this.onEnd();
-      return;
+  async #onJobEnd(job: Job | undefined, result: ObjectRef<ActorExit>): Promise<void> {
+    const { store } = this.#services;
+    const how = job?.state === "done" ? "left" : "lost";
+    // The store has been destroyed if the job is unfinished. Otherwise calls must stop going to its node at once.
+    if (job !== undefined && !isFinal(job.state)) return;
+    this.#state.target = undefined;
+    this.#job = undefined;
+    if (this.#isStopping) return this.#onLoss(how, this.exitReason);
+    try {
+      this.#onLoss(how, await gateOf(store).retry(store => store.get(result)));
+    } catch (error) {
+      if (error instanceof WorkerDiedError) this.#onLoss("lost", { why: error.message, mayRestart: true });
+      else this.#onFailedStart(error, job?.cancelledBy === undefined);
     }
-    this.#child = this.#start(made, isConstructed);
-    for (const call of pending) this.#calls.add(call);
-    for (const call of pending) if (call.isCancelled) this.#drop(call);
-    this.#send(pending.filter(({ isCancelled }) => !isCancelled));
-  }
-
-  #fail({ method, args, result }: Call, why: string): void {
-    rejectResults(this.#store, [result], actorGone(`${this.#settings.type}.${method}`, why, this.#child.pid));
-    freeArguments(this.#store, args);
   }
 }
 
@@ -345,14 +462,8 @@ function versions(): typeof import("../code/version.ts") {
   return require("../code/version.ts");
 }
 
-/** Details of a stopped actor, for the errors of later calls. */
-export interface EndedActor {
-  readonly type: string;
-  readonly why: string;
-  readonly pid: number;
-}
-
 /** The failure of a call whose actor has stopped or died. */
-export function actorGone(task: string, why: string, pid: number): Failure {
-  return new Failure({ kind: "actor", message: `the actor of call "${task}" is gone: ${why}`, task, pid });
+export function actorGone(task: string, { why, pid, cause }: Omit<EndedActor, "type">): Failure {
+  const message = `the actor of call "${task}" is gone: ${why}`;
+  return new Failure({ kind: "actor", message, task, pid, ...(cause !== undefined && { cause }) });
 }

@@ -2,23 +2,16 @@ import { checkInteger } from "../../base/arguments.ts";
 import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { type GatedStore, gateOf, inspectorOf, maintenanceOf, pendingOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
-import type { ActorId } from "../client/actor-proxy.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { nameTakenError, rejectResults } from "../protocol/failure.ts";
-import type { ActorInfo, ActorRules, ActorSource, FromClient } from "../protocol/messages.ts";
+import type { ActorId, ActorInfo, ActorRules } from "../protocol/messages.ts";
+import type { MethodCall } from "../protocol/task-call.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
-import {
-  ActorHost,
-  type ActorProcess,
-  type ActorProcesses,
-  type ActorSettings,
-  actorGone,
-  type EndedActor,
-} from "./actor-host.ts";
+import { ActorHost, type ActorServices, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
 import { announceName } from "./name-use.ts";
 
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
@@ -37,17 +30,18 @@ export interface ActorReport extends ActorInfo {
   readonly isDetached: boolean;
 }
 
-interface Entry {
-  readonly host: ActorHost;
-  readonly name: string | undefined;
+interface EntryOptions {
+  readonly name?: string | undefined;
   /** Undoes `announceName`. */
-  readonly withdrawName: (() => void) | undefined;
+  readonly withdrawName?: (() => void) | undefined;
   /** The client whose disconnect stops a named actor; undefined if the actor is detached. */
   readonly owner: number | undefined;
-  /** True once the owner has disconnected. Pending calls then don't keep the actor alive, as they may never finish. */
-  isOrphan: boolean;
   /** A non-owning ref to the object that all proxies hold. Undefined for a named actor, which needs no proxies. */
-  readonly token: ObjectRef | undefined;
+  readonly token?: ObjectRef | undefined;
+}
+
+interface Entry extends EntryOptions {
+  readonly host: ActorHost;
   /** The object that kept the token alive at the last check: the token itself, or one that contains it. */
   retainer: ObjectRef | undefined;
   /** How many times in a row the other nodes have reported that they no longer use this actor. */
@@ -57,18 +51,12 @@ interface Entry {
 
 /** An actor whose constructor may still be running. */
 interface Started {
-  readonly number: number;
   readonly host: ActorHost;
   readonly token: ObjectRef | undefined;
 }
 
-/** Handles an actor's request. `owner` is the client that created it (undefined if detached); `file` is its bundle. */
-type ActorListener = (
-  message: FromClient,
-  child: ActorProcess,
-  owner: number | undefined,
-  file: string | undefined,
-) => void;
+/** What a request says about a new actor, besides its rules. */
+export type ActorCode = Pick<ActorSettings, "module" | "type" | "file" | "args" | "placement">;
 
 /** The cluster operations that actor management needs. */
 export interface OtherNodes {
@@ -91,8 +79,7 @@ interface Ending {
 /** Creates and tracks a host's actors, and stops those that become unreachable. */
 export class Actors {
   readonly #store: GatedStore;
-  readonly #workers: ActorProcesses;
-  readonly #onMessage: ActorListener;
+  readonly #services: ActorServices;
   readonly #entries = new Map<number, Entry>();
   /** Names that new actors are waiting for or reserving cluster-wide, with the client that creates each actor. */
   readonly #reservations = new Map<string, { readonly owner: number | undefined; isAbandoned: boolean }>();
@@ -106,13 +93,14 @@ export class Actors {
   #isClosed = false;
   /** Undefined outside a cluster. */
   others: OtherNodes | undefined;
-  /** Called when a call has finished. */
-  onResult: (result: ObjectRef) => void = () => undefined;
 
-  constructor(store: GatedStore, workers: ActorProcesses, onMessage: ActorListener) {
-    this.#store = store;
-    this.#workers = workers;
-    this.#onMessage = onMessage;
+  constructor(services: ActorServices) {
+    this.#store = services.store;
+    this.#services = services;
+  }
+
+  get(number: number): ActorHost | undefined {
+    return this.#entries.get(number)?.host;
   }
 
   get reports(): ActorReport[] {
@@ -129,7 +117,7 @@ export class Actors {
   }
 
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
-  async create(store: Store, source: ActorSource, rules: ActorRules, args: ObjectRef, owner: number): Promise<ActorId> {
+  async create(store: Store, code: ActorCode, rules: ActorRules, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;
     if (name !== undefined && typeof name !== "string")
       throw this.#invalid("the name is not a string", "pass a string");
@@ -138,44 +126,51 @@ export class Actors {
     if (detached && name === undefined) throw this.#invalid("a detached actor needs a name", "set the name option");
     if (this.#isClosed) throw this.#invalid("the pool is closing", "create actors before closing it");
     if (name !== undefined && this.#isUsed(name)) throw nameTakenError(name, this.#store.name);
-    const versionError = workerVersionError(this.#workers.program);
+    const versionError = workerVersionError(this.#services.workers.program);
     if (versionError !== undefined) throw versionError;
     const creator = detached ? undefined : owner;
     let started: Started;
     try {
       // Reserve the name first, so the loser of a race never runs its constructor.
       if (name !== undefined) await this.#reserve(name, creator);
-      started = this.#start(store, { ...source, args, restarts, concurrency, detached }, name, creator);
+      const settings = { ...code, restarts, concurrency, detached, usedRestarts: 0, isRestart: false };
+      started = this.#start(store, settings, name, creator);
     } finally {
       if (name !== undefined) this.#reservations.delete(name);
       void this.#release(name);
     }
-    const { number, host, token } = started;
+    const { host, token } = started;
     try {
-      await host.constructed();
+      await host.constructed;
     } catch (error) {
-      await this.end(number);
+      await this.end(host.number);
       throw error;
     }
     this.#watch();
-    return { ...idOf(number, host), ...(token !== undefined && { token }) };
+    return { ...idOf(host), ...(token !== undefined && { token }) };
   }
 
-  #start(store: Store, settings: ActorSettings, name: string | undefined, creator: number | undefined): Started {
+  /** Starts an actor of another node, which decides when it stops. `owner` stands for its creator. */
+  addGuest(settings: ActorSettings, owner: number): ActorHost {
+    return this.#add(++this.#lastNumber, settings, { owner: settings.detached ? undefined : owner }, owner);
+  }
+
+  #start(store: Store, settings: ActorSettings, name: string | undefined, owner: number | undefined): Started {
     const number = ++this.#lastNumber;
-    const made = pendingOf(store).promise();
     // This can fail, so it comes before the actor's process is started.
     const token = name === undefined ? store.put({ actor: number }) : undefined;
-    const host = new ActorHost(this.#store, this.#workers, settings, made, this.#listenerFor(creator, settings.file));
-    host.onEnd = this.end.bind(this, number);
-    host.onResult = this.onResult;
-    // Use a non-owning ref, so the host can detect when the last proxy is gone.
-    const held = token && weakCopyOf(token);
-    const retention = { token: held, retainer: held, denials: 0, isAsking: false };
     const withdrawName = name === undefined ? undefined : announceName(store, name);
-    const entry = { host, name, withdrawName, owner: creator, isOrphan: false, ...retention };
-    this.#entries.set(number, entry);
-    return { number, host, token };
+    // Use a non-owning ref, so the host can detect when the last proxy is gone.
+    const entry = { name, withdrawName, owner, token: token && weakCopyOf(token) };
+    return { host: this.#add(number, settings, entry, owner ?? 0), token };
+  }
+
+  #add(number: number, settings: ActorSettings, entry: EntryOptions, client: number): ActorHost {
+    const host = new ActorHost(this.#services, number, settings, client);
+    host.onEnd = graceMs => void this.end(number, undefined, graceMs);
+    this.#entries.set(number, { ...entry, host, retainer: entry.token, denials: 0, isAsking: false });
+    host.start();
+    return host;
   }
 
   async #reserve(name: string, owner: number | undefined): Promise<void> {
@@ -205,45 +200,46 @@ export class Actors {
     await this.others?.releaseName(name);
   }
 
-  // A separate method, because a closure created in `#start` would capture `token` and keep the actor alive forever.
-  #listenerFor(
-    owner: number | undefined,
-    file: string | undefined,
-  ): (message: FromClient, child: ActorProcess) => void {
-    return (message, child) => this.#onMessage(message, child, owner, file);
-  }
-
   find(name: string): FoundActor | undefined {
-    const [number, entry] = this.#named(name) ?? [];
-    return entry && { ...idOf(number!, entry.host), details: entry.host.details };
+    const [, entry] = this.#named(name) ?? [];
+    return entry && { ...idOf(entry.host), details: entry.host.details };
   }
 
-  call(actor: number, method: string, args: ObjectRef, result: ObjectRef): void {
+  call(actor: number, call: MethodCall): void {
     const entry = this.#entries.get(actor);
     if (entry !== undefined) {
-      entry.host.call(method, args, result);
+      entry.host.call(call);
       return;
     }
-    const { type, why, pid } = this.#ended.get(actor) ?? {
-      type: "?",
-      why: "it has stopped, or its server has restarted",
-      pid: 0,
-    };
-    rejectResults(this.#store, [result], actorGone(`${type}.${method}`, why, pid));
-    freeArguments(this.#store, args);
+    const ended = this.#ended.get(actor) ?? { type: "?", why: "it has stopped, or its server has restarted", pid: 0 };
+    rejectResults(this.#store, [call.result], actorGone(`${ended.type}.${call.method}`, ended));
+    freeArguments(this.#store, call.args);
   }
 
   /** Cancels the call with this result. Returns false if no actor has it. */
-  cancel(result: ObjectRef): boolean {
-    return this.#entries.values().some(({ host }) => host.cancel(result));
+  cancel(store: Store, result: ObjectRef): boolean {
+    return this.#entries.values().some(({ host }) => host.cancel(store, result));
+  }
+
+  /** Sends calls before this thread blocks until `deadline` for these results. Returns false if one of them cannot go. */
+  flushBlocking(store: Store, results: readonly ObjectRef[], deadline: number): boolean {
+    const hosts = [...this.#entries.values()].map(({ host }) => host);
+    // The results may also be those of tasks that wait for calls.
+    for (const host of hosts) if (!host.isInline) host.queue.flush();
+    const isSent = ({ queue, isInline }: ActorHost, result: ObjectRef) => {
+      const call = queue.find(result);
+      if (call !== undefined && call.state !== "sent" && !isInline) queue.flushBlocking(store, call, deadline);
+      return call === undefined || (call.state === "sent" && !isInline);
+    };
+    return results.every(result => hosts.every(host => isSent(host, result)));
   }
 
   /** Stops an actor. `why` overrides the reason reported to later calls. */
-  async end(actor: number, why?: string): Promise<void> {
+  async end(actor: number, why?: string, graceMs?: number): Promise<void> {
     const entry = this.#entries.get(actor);
     if (entry === undefined) return await this.#ending.get(actor)?.ended;
     this.#entries.delete(actor);
-    const disposed = entry.host.dispose(why);
+    const disposed = entry.host.dispose(why, graceMs);
     const exited = disposed.then(() => entry.host.exit());
     const ended = exited.finally(() => {
       this.#ending.delete(actor);
@@ -256,12 +252,12 @@ export class Actors {
     await this.#release(entry.name);
   }
 
-  /** Stops a disconnected client's named actors. Unnamed ones stay, because other clients may hold proxies to them. */
+  /** Stops a disconnected client's named and unfinished actors. Others stay, as other clients may hold proxies to them. */
   async endAllOf(owner: number): Promise<void> {
-    for (const entry of this.#entries.values()) if (entry.owner === owner) entry.isOrphan = true;
+    for (const entry of this.#entries.values()) if (entry.owner === owner) entry.host.abandon();
     for (const reservation of this.#reservations.values())
       if (reservation.owner === owner) reservation.isAbandoned = true;
-    await this.#endWhere(entry => entry.owner === owner && entry.name !== undefined);
+    await this.#endWhere(entry => entry.owner === owner && (entry.name !== undefined || entry.host.isStarting));
   }
 
   /** Stops all actors. `onDisposed` runs while their processes exit, and is awaited too. */
@@ -354,10 +350,10 @@ export class Actors {
 }
 
 // A pending call keeps its actor alive, even after the calling proxy is dropped.
-function isRetainedByCall({ host, isOrphan }: Entry): boolean {
-  return !isOrphan && host.callCount > 0;
+function isRetainedByCall({ host }: Entry): boolean {
+  return !host.isAbandoned && host.callCount > 0;
 }
 
-function idOf(number: number, { hasWith }: ActorHost): ActorId {
-  return { number, ...(hasWith && { hasWith }) };
+function idOf({ number, hasWith, settings: { concurrency } }: ActorHost): ActorId {
+  return { number, ...(hasWith && { hasWith }), ...(concurrency > 1 && { concurrency }) };
 }

@@ -115,6 +115,11 @@ export class Clients {
       if (running !== entry.running) entry.client.send({ running });
       entry.running = running;
     }
-    if (this.#jobs().size > 0) this.watch();
+    if (
+      this.#jobs()
+        .values()
+        .some(({ call }) => call.actor === undefined)
+    )
+      this.watch();
   }
 }

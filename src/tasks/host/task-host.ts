@@ -8,7 +8,6 @@ import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { FoundActor } from "../client/actor.ts";
-import type { ActorId } from "../client/actor-proxy.ts";
 import type { Progress } from "../client/progress.ts";
 import { openGate, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
@@ -17,6 +16,7 @@ import { hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import {
   type ActorAddress,
+  type ActorId,
   type ActorInfo,
   type ActorRequest,
   type ClientRequests,
@@ -26,12 +26,13 @@ import {
   type SubmitMessage,
   type Welcome,
 } from "../protocol/messages.ts";
-import type { TaskCall } from "../protocol/task-call.ts";
+import type { ActorCommand, MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
-import type { ActorProcesses } from "./actor-host.ts";
+import type { ActorHost } from "./actor-host.ts";
+import type { ActorProcesses } from "./actor-process.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
 
@@ -100,7 +101,9 @@ export interface Placement extends OtherNodes {
   nameOf(node: string): string;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
-  callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void;
+  callActor(actor: ActorAddress, call: MethodCall): void;
+  /** Passes a command to the node that has been granted an actor's job. */
+  command(job: Job, command: ActorCommand): void;
   /** Cancels the call with this result, if it was sent to an actor on another node. */
   cancelCall(result: ObjectRef): void;
   endActor(actor: ActorAddress): Promise<void>;
@@ -120,7 +123,8 @@ export interface CallObserver {
 interface Sender {
   readonly client: Client;
   readonly owner: number;
-  readonly bundle: string | undefined;
+  /** Set if the client is an actor. */
+  readonly actor: ActorHost | undefined;
   /** The number of its calls that have been taken. It goes on from there if the store's lock was stuck. */
   taken: number;
 }
@@ -134,7 +138,7 @@ export class TaskHost {
   readonly scheduler: Scheduler;
   /** Undefined outside a cluster. */
   placement: Placement | undefined;
-  readonly #actors: Actors;
+  readonly actorRegistry: Actors;
   readonly clients = new Clients(() => this.scheduler.jobs);
   /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
   readonly #released: ObjectRef[] | undefined;
@@ -151,7 +155,7 @@ export class TaskHost {
     this.#store = store;
     this.#gate = gateOf(store);
     this.#served = served;
-    this.welcome = { workers, isNode: node !== undefined };
+    this.welcome = { workers, isNode: node !== undefined, placesActors: true };
     const settings: ActorProcesses = {
       open: {
         store: store.name,
@@ -174,13 +178,7 @@ export class TaskHost {
       },
     };
 
-    this.#actors = new Actors(store, settings, (message, child, owner = 0, file) => {
-      // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
-      if ("printed" in message) this.#onPrinted(message, owner);
-      else this.receive(message, child, "createActor" in message ? owner : 0, file);
-    });
     this.#released = options.ownsResults ? [] : undefined;
-    this.#actors.onResult = result => this.release(result);
     this.scheduler = new Scheduler(store, settings, options, {
       onRequest: (message, worker) =>
         "printed" in message ? this.#onPrinted(message) : this.receive(message, worker, 0),
@@ -197,18 +195,32 @@ export class TaskHost {
         onLacksCode: job => this.placement!.onLacksCode(job),
       },
     });
+    this.actorRegistry = new Actors({
+      store,
+      workers: settings,
+      scheduler: this.scheduler,
+      submit: (call, owner, parent) => this.submit(call, owner, parent),
+      command: (job, command) => this.placement!.command(job, command),
+      nameOf: node => this.placement!.nameOf(node),
+      onResult: result => this.release(result),
+      onRequest: (message, child, actor) => {
+        // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
+        if ("printed" in message) this.#onPrinted(message, actor.owner);
+        else this.receive(message, child, "createActor" in message ? actor.owner : 0, actor);
+      },
+    });
     served?.listeners.add(() => this.scheduler.replaceWorkers());
   }
 
   /** Routes calls through a cluster from now on. */
   join(placement: Placement) {
     this.placement = placement;
-    this.#actors.others = placement;
+    this.actorRegistry.others = placement;
     // Reserve the names of existing actors, because a server accepts clients shortly before it joins its cluster.
     const reserve = async (name: string) => {
       if (!(await placement.reserveName(name).catch(() => false))) this.loseActorName(name);
     };
-    for (const { name } of this.#actors.reports) if (name !== undefined) void reserve(name);
+    for (const { name } of this.actorRegistry.reports) if (name !== undefined) void reserve(name);
   }
 
   get progress(): Progress {
@@ -216,7 +228,8 @@ export class TaskHost {
     let running = 0;
     // Jobs sent to another node are counted in that node's report.
     let sent = 0;
-    for (const { state, node } of jobs.values()) {
+    for (const { state, node, call } of jobs.values()) {
+      if (call.actor !== undefined) continue;
       if (isOnWorker(state)) running++;
       else if (node !== undefined) sent++;
     }
@@ -224,7 +237,7 @@ export class TaskHost {
   }
 
   get actors(): ActorReport[] {
-    return this.#actors.reports;
+    return this.actorRegistry.reports;
   }
 
   /** See `Actor.list`. */
@@ -260,13 +273,14 @@ export class TaskHost {
       ...(job.node !== undefined && { node: this.placement!.nameOf(job.node) }),
     });
     const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
-    for (const job of scheduler.jobs.values()) if (isAssigned(job)) yield reportOf(job);
-    for (const job of scheduler.allJobs()) if (!isAssigned(job)) yield reportOf(job);
+    // An actor is listed here only while it waits for its place.
+    for (const job of scheduler.jobs.values()) if (isAssigned(job) && job.call.actor === undefined) yield reportOf(job);
+    for (const job of scheduler.allJobs()) if (!isAssigned(job) && job.state !== "hosting") yield reportOf(job);
   }
 
   /** Whether all tasks and actor calls have finished. */
   get isIdle(): boolean {
-    return this.scheduler.count === 0 && !this.#actors.hasCalls;
+    return this.scheduler.count === 0 && !this.actorRegistry.hasCalls;
   }
 
   /** Removes a client, cancels its tasks, and stops its named actors unless they are detached. */
@@ -275,7 +289,7 @@ export class TaskHost {
     this.#gate.run(() => {
       this.clients.delete(owner);
       this.scheduler.cancelAll(owner);
-      void this.#actors.endAllOf(owner);
+      void this.actorRegistry.endAllOf(owner);
       this.placement?.onDisconnect(owner);
     });
   }
@@ -288,12 +302,13 @@ export class TaskHost {
   }
 
   cancel(store: Store, result: ObjectRef): void {
-    if (!this.scheduler.cancel(store, result) && !this.#actors.cancel(result)) this.placement?.cancelCall(result);
+    if (!this.scheduler.cancel(store, result) && !this.actorRegistry.cancel(store, result))
+      this.placement?.cancelCall(result);
   }
 
   /** See `Actors.create`. */
   async createActor(...request: Parameters<Actors["create"]>): Promise<ActorId> {
-    return this.#withNode(await this.#actors.create(...request));
+    return this.#withNode(await this.actorRegistry.create(...request));
   }
 
   async findActor(name: string): Promise<FoundActor | undefined> {
@@ -302,35 +317,35 @@ export class TaskHost {
 
   /** Like `findActor`, but searches only this node. */
   findOwnActor(name: string): FoundActor | undefined {
-    const found = this.#actors.find(name);
+    const found = this.actorRegistry.find(name);
     return found && this.#withNode(found);
   }
 
   /** Stops the local actor whose name has been taken over by an actor on another node. */
   loseActorName(name: string): void {
-    const found = this.#actors.find(name);
+    const found = this.actorRegistry.find(name);
     const why = `another actor got the name ${JSON.stringify(name)} while its node was cut off`;
-    if (found !== undefined) void this.#actors.end(found.number, why);
+    if (found !== undefined) void this.actorRegistry.end(found.number, why);
   }
 
   /** See `Actors.isInUse`. */
   isInUse(store: Store, ref: ObjectRef): boolean {
-    return this.#actors.isInUse(store, ref);
+    return this.actorRegistry.isInUse(store, ref);
   }
 
-  callActor(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
+  callActor(actor: ActorAddress, call: MethodCall): void {
     if (this.#isRemote(actor)) {
-      this.observer?.onActorCall(method, result);
-      this.placement!.callActor(actor, method, args, result);
+      this.observer?.onActorCall(call.method, call.result);
+      this.placement!.callActor(actor, call);
     } else {
-      this.#actors.call(actor.number, method, args, result);
+      this.actorRegistry.call(actor.number, call);
     }
   }
 
   /** `why` overrides the reason that is reported to the callers of a local actor. */
   async endActor(actor: ActorAddress, why?: string): Promise<void> {
     if (this.#isRemote(actor)) await this.placement!.endActor(actor);
-    else await this.#actors.end(actor.number, why);
+    else await this.actorRegistry.end(actor.number, why);
   }
 
   /** Cancels queued tasks, waits up to `ms` for running ones, then closes the host. */
@@ -347,12 +362,12 @@ export class TaskHost {
     // The dispose methods of actors may still run tasks.
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
-    await this.#actors.endAll(() => this.scheduler.close());
+    await this.actorRegistry.endAll(() => this.scheduler.close());
   }
 
-  /** Handles a request. `owner` is the client's id (0 for workers). `bundle` is the sending actor's bundle file. */
-  receive(message: FromClient, client: Client, owner: number, bundle?: string): void {
-    const sender = { client, owner, bundle, taken: 0 };
+  /** Handles a request. `owner` is the client's id (0 for workers). */
+  receive(message: FromClient, client: Client, owner: number, actor?: ActorHost): void {
+    const sender = { client, owner, actor, taken: 0 };
     this.#gate.run(store => this.#handle(message, store, sender));
   }
 
@@ -366,10 +381,15 @@ export class TaskHost {
     },
     cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
     gate: ({ gate, goesOn }, store) => this.#openGate(store, gate, goesOn),
-    callActor: ({ callActor: { actor, method, args, result } }, store, { client }) => {
-      this.#attempt(store, method, [result], false, ([promised]) =>
-        this.callActor(actor, method, refsOf(store).bind(refAt(args)), promised!),
-      );
+    callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
+      const { method } = sent;
+      // Jobs have positive numbers.
+      const caller = actor?.number ?? sent.caller ?? -owner;
+      this.#attempt(store, method, [sent.result], false, ([result]) => {
+        const args = refsOf(store).bind(refAt(sent.args));
+        const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
+        this.callActor(sent.actor, { method, args, result: result!, caller, needs });
+      });
       client.send({ taken: 1 });
     },
     createActor: ({ createActor }, store, sender) =>
@@ -378,7 +398,9 @@ export class TaskHost {
     findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
     listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
     hasTasks: ({ answer }, store, { owner }) =>
-      this.#answer(store, answer, () => this.scheduler.jobs.values().some(job => job.owner === owner)),
+      this.#answer(store, answer, () =>
+        this.scheduler.jobs.values().some(job => job.owner === owner && job.call.actor === undefined),
+      ),
     endActor: ({ endActor, answer }, store) => this.#answer(store, answer, () => this.endActor(endActor)),
   });
 
@@ -389,8 +411,8 @@ export class TaskHost {
     this.clients.send(job?.owner ?? owner, lines);
   }
 
-  #accept(store: Store, message: SubmitMessage, { owner, bundle }: Sender): void {
-    const { args, results, options: sent, parent, needs, near, ...named } = message;
+  #accept(store: Store, message: SubmitMessage, { owner, actor }: Sender): void {
+    const { args, results, options: sent, parent, needs, near, actorCall, ...named } = message;
     const options = receivedOptions(sent);
     const isResubmitted = this.clients.resubmits(owner, options);
     const isTaken = this.#attempt(store, named.task, results, isResubmitted, promised => {
@@ -404,10 +426,11 @@ export class TaskHost {
         ...(near !== undefined && { near: bind(near) }),
       };
       // If the submitting task or actor was loaded from another node's bundle, load this task from it too.
-      const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? bundle;
+      const file = this.scheduler.jobs.get(parent ?? 0)?.call.file ?? actor?.settings.file;
       const accepted = this.#withCode(file === undefined || call.code ? call : { ...call, file }, owner);
       this.observer?.onSubmit(accepted);
       this.#route(accepted, owner, parent);
+      actor?.queue.addSubtask(store, actorCall, call.results[0]!);
     });
     if (!isTaken && parent === undefined) this.clients.countEnd(owner, true);
   }
@@ -465,13 +488,22 @@ export class TaskHost {
     else this.scheduler.add(call, owner, parent, true);
   }
 
-  async #createFor(store: Store, request: ActorRequest, { owner, bundle }: Sender): Promise<ActorId> {
-    const { module, type, rules, args, parent } = request;
+  async #createFor(store: Store, request: ActorRequest, { owner, actor }: Sender): Promise<ActorId> {
+    const { module, type, rules, args, parent, placement: sent } = request;
     const job = this.scheduler.jobs.get(parent ?? 0);
     // If the creating task or actor was loaded from another node's bundle, load this actor from it too.
-    const file = job?.call.file ?? bundle;
-    const source = file === undefined ? { module: this.#actorModule(module, owner), type } : { module, type, file };
-    return await this.createActor(store, source, rules, refsOf(store).bind(refAt(args)), job?.owner ?? owner);
+    const file = job?.call.file ?? actor?.settings.file;
+    const bind = (words: RefWords) => refsOf(store).bind(refAt(words));
+    const needs = sent?.needs?.map(words => refsOf(store).borrowAt(words));
+    const placement = sent && {
+      options: { ...sent.options, idempotent: false, retries: 0 },
+      needs,
+      near: sent.near && bind(sent.near),
+    };
+    // The job of a placed actor is checked like any other.
+    const source =
+      file !== undefined ? { module, file } : { module: placement ? module : this.#actorModule(module, owner) };
+    return await this.createActor(store, { ...source, type, args: bind(args), placement }, rules, job?.owner ?? owner);
   }
 
   #actorModule(module: string, owner: number): string {
@@ -540,9 +572,10 @@ export class TaskHost {
     this.onEnd();
     this.#draining?.set(this.scheduler.count);
     this.placement?.onEnd(job, job.hasLeftResults && !this.#willBeResubmitted(job));
-    if (!job.call.isGuest) this.observer?.onEnd(job);
+    const isOwnTask = !job.call.isGuest && job.call.actor === undefined;
+    if (isOwnTask) this.observer?.onEnd(job);
     this.clients.ended(job);
-    if (this.#released !== undefined && !job.call.isGuest) for (const result of job.call.results) this.release(result);
+    if (this.#released !== undefined && isOwnTask) for (const result of job.call.results) this.release(result);
   }
 }
 

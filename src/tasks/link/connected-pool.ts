@@ -1,27 +1,27 @@
 import { join } from "node:path";
 import { type Duration, parseWholeMs } from "../../base/duration.ts";
 import { LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
+import { race } from "../../base/race.ts";
 import { isTerminal, STDERR } from "../../base/write-all.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
-import { dispatcher } from "../../rpc/dispatch.ts";
+import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
 import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/access.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import type { ActorOptions } from "../client/actor.ts";
-import type { ActorId } from "../client/actor-proxy.ts";
+import type { NewActor } from "../client/actor.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
 import type { CloseOptions } from "../client/shutdown.ts";
 import { PendingResults } from "../client/signals.ts";
 import { freeArguments } from "../protocol/arguments.ts";
-import { type ActorAddress, type HostEvents, isResubmittable } from "../protocol/messages.ts";
-import type { TaskCall } from "../protocol/task-call.ts";
+import { type ActorAddress, type ActorId, type HostEvents, isResubmittable } from "../protocol/messages.ts";
+import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import type { TraceEvent } from "../protocol/trace.ts";
-import { RECONNECT_TIMEOUT_MS } from "../timeouts.ts";
+import { RECONNECT_TIMEOUT_MS, SERVER_CONNECT_TIMEOUT_MS } from "../timeouts.ts";
 import { LinkedPool } from "./linked-pool.ts";
 import { HeldRequests, type Request, rejectRequest, storeOf, type TaskRequest } from "./request.ts";
 import { Resubmissions } from "./resubmissions.ts";
@@ -190,7 +190,12 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    */
   close(options?: CloseOptions): Promise<void> {
     const isIdle = (signal: AbortSignal) => this.#isIdle(signal);
-    const stop = (hasDrained: boolean) => this.#stop(hasDrained);
+    const stop = (hasDrained: boolean) => {
+      if (!this.actorCalls.release() || !this.isConnected) return this.#stop(hasDrained);
+      // An actor may outlive this client. The reply to a lookup shows that the server has taken the calls before it.
+      const taken = race(this.findActor("").catch(ignore), { timeoutMs: SERVER_CONNECT_TIMEOUT_MS });
+      return taken.then(() => this.#stop(hasDrained));
+    };
     return this.shutdown.close({ store: () => this.store, isIdle, stop }, options);
   }
 
@@ -245,15 +250,15 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  override async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
+  override async createActor(actor: NewActor): Promise<ActorId> {
     this.shutdown.checkAccepts(this);
-    return await this.shutdown.track(super.createActor(module, type, options));
+    return await this.shutdown.track(super.createActor(actor));
   }
 
   /** @internal */
-  protected override sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
-    super.sendCall(actor, method, args, result);
-    this.#actorCalls.add(this.store, result);
+  protected override sendCall(actor: ActorAddress, call: MethodCall): void {
+    super.sendCall(actor, call);
+    this.#actorCalls.add(this.store, call.result);
   }
 
   /** @internal */
@@ -290,7 +295,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   // Actors exit with their server, so there is nothing to do after a disconnect.
   /** @internal */
-  override async endActor(actor: ActorAddress): Promise<void> {
+  protected override async endActor(actor: ActorAddress): Promise<void> {
     const connection = this.#connection;
     if (connection === undefined) return;
     try {

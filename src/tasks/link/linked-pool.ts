@@ -2,14 +2,15 @@ import { VersionError } from "../../base/errors.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { ActorOptions, ActorPool, FoundActor } from "../client/actor.ts";
-import type { ActorId } from "../client/actor-proxy.ts";
+import type { ActorPool, FoundActor, NewActor } from "../client/actor.ts";
+import { putArguments } from "../client/actor-sender.ts";
 import { PoolClient } from "../client/client.ts";
-import { currentJob } from "../client/context.ts";
+import { currentContext, currentJob } from "../client/context.ts";
 import { checkRef } from "../client/submit-options.ts";
 import { definedTasks } from "../client/task.ts";
 import {
   type ActorAddress,
+  type ActorId,
   type ActorInfo,
   type FromClient,
   type HostEvents,
@@ -19,7 +20,7 @@ import {
   type Welcome,
   wordsOf,
 } from "../protocol/messages.ts";
-import type { TaskCall } from "../protocol/task-call.ts";
+import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import type { Request } from "./request.ts";
 
 /** Maximum calls per message, so that a large batch does not block the host for long. */
@@ -85,7 +86,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
    */
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
-    if (this.cancelDelayed(result)) return;
+    if (this.actorCalls.cancel(result)) return;
     this.flush();
     this.#send({ cancel: wordsOf(result) });
   }
@@ -97,12 +98,22 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  async createActor(module: string, type: string, options: ActorOptions): Promise<ActorId> {
-    const { args = [], ...rules } = options;
+  async createActor({ args, placement: given, ...named }: NewActor): Promise<ActorId> {
+    if (given !== undefined && !this.#welcome.placesActors) {
+      const what = "the server's release cannot give an actor cpus, resources or near";
+      throw new VersionError(what, { store: this.store.name }, "Upgrade the server.");
+    }
     const parent = currentJob();
-    const stored = await this.putForActor(args);
-    const request = { module, type, rules, args: wordsOf(stored), ...(parent !== undefined && { parent }) };
-    return (await this.ask(answer => ({ createActor: { ...request, answer } }), [stored])) as ActorId;
+    const stored = await putArguments(this.store, args);
+    const near = given?.near;
+    const placement = given && {
+      options: given.options,
+      needs: given.needs?.map(wordsOf),
+      near: near && wordsOf(near),
+    };
+    const request = { ...named, args: wordsOf(stored), parent, placement };
+    const inputs = near === undefined ? [stored] : [stored, near];
+    return (await this.ask(answer => ({ createActor: { ...request, answer } }), inputs)) as ActorId;
   }
 
   /** @internal */
@@ -119,16 +130,17 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  protected sendCall(actor: ActorAddress, method: string, args: ObjectRef, result: ObjectRef): void {
+  protected sendCall(actor: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
+    const call = { caller: (caller as number) || undefined, needs: needs?.map(wordsOf) };
     const message = {
-      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result) },
+      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), ...call },
       isUnhurried: this.#hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });
   }
 
   /** @internal */
-  async endActor(actor: ActorAddress): Promise<void> {
+  protected async endActor(actor: ActorAddress): Promise<void> {
     await this.ask(answer => ({ endActor: actor, answer }));
   }
 
@@ -145,7 +157,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected add({ args, results, needs, near, ...named }: TaskCall): void {
-    const parent = currentJob();
+    const { job: parent, call: actorCall } = currentContext() ?? {};
     const call = {
       ...named,
       args: wordsOf(args),
@@ -153,6 +165,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
       ...(needs !== undefined && { needs: needs.map(wordsOf) }),
       ...(near !== undefined && { near: wordsOf(near) }),
       ...(parent !== undefined && { parent }),
+      ...(actorCall !== undefined && { actorCall }),
     };
     this.request({ call, results, inputs: near === undefined ? [args] : [args, near] });
   }

@@ -1,15 +1,23 @@
 import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { inEmptyContext } from "../../engine/empty-context.ts";
 import { refAt } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { actorProcess, definedActors } from "../client/actor.ts";
-import { Cancellation } from "../client/context.ts";
+import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
-import { resolveArguments } from "../protocol/arguments.ts";
-import { withoutFingerprints } from "../protocol/definitions.ts";
+import { isPending, resolveArguments } from "../protocol/arguments.ts";
+import { setRelocation, withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
-import type { ActorMessage, ActorTraits, CallMessage, FromWorker } from "../protocol/messages.ts";
+import {
+  type ActorMessage,
+  type ActorTraits,
+  type Assignment,
+  type CallMessage,
+  CONSTRUCTOR_CALL,
+  type FromWorker,
+} from "../protocol/messages.ts";
 import { ACTOR_MESSAGE_POLL_MS, ACTOR_REPORT_DELAY_MS } from "../timeouts.ts";
 import { importModule } from "./import-module.ts";
 import { outsideReplay } from "./replay.ts";
@@ -39,6 +47,8 @@ export class ActorRunner {
   /** Undefined until the actor is constructed, and again once it is stopping. */
   #object: Instance | undefined;
   readonly #running = new Map<number, Cancellation>();
+  /** Provides the signal of the constructor, and of whatever that has started. */
+  readonly #life = new Cancellation();
   /** When incoming messages were last read. */
   #polledAt = 0;
   #isPolling = false;
@@ -63,7 +73,8 @@ export class ActorRunner {
   }
 
   add(calls: readonly CallMessage[]): void {
-    this.#wasLone = this.#queue.push(...calls) === 1 && this.#running.size === 0;
+    for (const call of calls) this.#queue.push(call);
+    this.#wasLone = this.#queue.length === 1 && this.#running.size === 0;
     this.#polledAt = now();
     this.#next();
   }
@@ -84,7 +95,7 @@ export class ActorRunner {
   end(): void {
     this.#queue.length = 0;
     this.#object = undefined;
-    for (const cancellation of this.#running.values()) cancellation.abort();
+    for (const cancellation of [...this.#running.values(), this.#life]) cancellation.abort();
   }
 
   /** Ends the calls, runs the actor's dispose method, and notifies the host. */
@@ -101,8 +112,9 @@ export class ActorRunner {
   }
 
   async #construct(): Promise<void> {
-    const { module, type, file, args, made, isRestart } = this.#message;
+    const { module, type, file, args, made, isRestart, relocation } = this.#message;
     try {
+      if (relocation !== undefined) setRelocation(relocation);
       if (definedActors.find(module, type) === undefined) {
         actorProcess.isImporting = true;
         await importModule(file ?? module).finally(() => (actorProcess.isImporting = false));
@@ -113,8 +125,10 @@ export class ActorRunner {
         throw new Error(`the module ${module} ${why}`);
       }
       const values = await resolveArguments(this.#store, (await this.#store.get(refAt(args))) as unknown[]);
-      const object = new Type(...values) as Instance;
-      if (isRestart && typeof object.onRestart === "function") await object.onRestart();
+      const context = contextOf(type, undefined, this.#life, this.#assignmentOf(CONSTRUCTOR_CALL));
+      const object = runInContext(context, () => new Type(...values) as Instance);
+      const { onRestart } = isRestart ? object : ({} as Instance);
+      if (typeof onRestart === "function") await runInContext(context, () => onRestart.call(object));
       this.#object = object;
       const traits: ActorTraits = {
         hasWith: typeof object.with === "function",
@@ -126,6 +140,11 @@ export class ActorRunner {
       rejectResults(this.#store, [refAt(made)], failureOf(error, { task: type, pid: process.pid }));
       this.#onFailure();
     }
+  }
+
+  #assignmentOf(call: number): Assignment {
+    const { number: actor, assignment: { attempt = 1, resources = {} } = {} } = this.#message;
+    return { attempt, resources, actor, call };
   }
 
   #next(): void {
@@ -164,17 +183,21 @@ export class ActorRunner {
       args: refsOf(this.#store).borrowAt(args),
       results: [refsOf(this.#store).borrowAt(result)],
       mayRetry: false,
+      assignment: this.#assignmentOf(job),
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
       mayStart: () => pendingOf(this.#store).isPending(refAt(result)),
     };
     const cancellation = new Cancellation();
     this.#running.set(job, cancellation);
     const outcome = await runCall(this.#store, call, { run, options: {} }, cancellation);
-    this.#running.delete(job);
     if (outcome === "cancelled") {
       if (this.#object === undefined) return; // The host reports why the actor has stopped.
       rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
     }
+    // A failure may wait for space. After a crash, the host takes the oldest pending calls for the ones that started.
+    if (outcome !== "done" && isPending(this.#store, call.results[0]!))
+      await this.#store.wait(call.results).catch(ignore);
+    this.#running.delete(job);
     this.#report(job);
     this.#next();
     if (this.#wasLone && this.#running.size === 0) this.#onIdle?.();
@@ -182,7 +205,7 @@ export class ActorRunner {
 
   // Batches the reports of finished calls. The delay is harmless: callers read their results from the store.
   #report(job: number): void {
-    if (this.#done.push(job) === MAX_UNREPORTED) this.#flush();
+    if (this.#done.push(job) === MAX_UNREPORTED || this.#message.reportsAtOnce) this.#flush();
     else this.#timer ??= startTimeout(() => this.#flush(), ACTOR_REPORT_DELAY_MS);
   }
 

@@ -125,6 +125,7 @@ async function callFunction(
   const resultsOf = { task, results, onFailure, errors, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
+    if (running.hooks !== undefined) for (const hook of running.hooks.values()) hook();
     const outcome = storeResults(store, resultsOf, value, isList, options, mayRetry);
     if (typeof outcome === "string") onStored?.(outcome);
     return { outcome };

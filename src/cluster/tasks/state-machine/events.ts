@@ -22,6 +22,8 @@ export interface Member {
   readonly problem?: string | undefined;
   /** It runs another release, so its workers and resources are unknown. */
   readonly isForeign?: boolean;
+  /** It knows the jobs of actors. Release 0.4 would run them as tasks. */
+  readonly hostsActors?: boolean | undefined;
 }
 
 /** A stream entry, which says that one of the owner's groups has tasks. The owner picks them when a bid arrives. */
@@ -75,7 +77,11 @@ export type Message =
   | { type: "done"; number: number; hasFailed: boolean; results: unknown }
   | { type: "return"; numbers: number[]; reason: ReturnReason; detail: string }
   | { type: "print"; client: number; lines: Printed }
+  /** From the actor of a job. Like `results`, the `body` of these and of commands is opaque. */
+  | { type: "report"; number: number; body: unknown; results?: unknown }
   // From the owner.
+  /** For the actor of a job. */
+  | { type: "command"; number: number; body: unknown }
   | { type: "grant"; grants: readonly Grant[] }
   /** `by` is the job's `cancelledBy`, which the hosts add and read. Earlier releases ignore it. */
   | { type: "cancel"; number: number; by?: string | undefined }
@@ -155,7 +161,9 @@ export type Event =
   /** The scheduler has ended the job by itself, because it is closing. See the message "forget". */
   | { type: "closed"; job: Job; isKept: boolean }
   | { type: "disconnect"; client: number }
+  | { type: "command"; job: Job; body: unknown }
   // About guests.
+  | { type: "report"; guest: Guest; body: unknown; results?: unknown }
   | { type: "prepared"; guest: Guest }
   | { type: "scheduled"; guest: Guest; job: Job }
   /** A generator with `returnsOnFailure` has stored its first value. */
@@ -185,7 +193,11 @@ export type Effect =
   /** The scheduler's event "lost". If the job is still away afterwards, submit it again. */
   | { type: "lose"; job: Job; failure: JobFailure }
   | { type: "print"; client: number; lines: Printed }
+  | { type: "report"; job: Job; node: string; body: unknown; results: unknown }
   // About guests.
+  | { type: "command"; guest: Guest; body: unknown }
+  /** The node is draining, and another could host this actor. Repeated until its job has ended. */
+  | { type: "leave"; guest: Guest }
   /** Checks the module and obtains the argument list. Answered by "prepared", "finished" or "rejected". */
   | { type: "prepare"; guest: Guest }
   /** Submits the guest to the scheduler. Answered at once by "scheduled", and later by "finished" or "rejected". */

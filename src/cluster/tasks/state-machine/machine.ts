@@ -23,11 +23,12 @@ export function handle(state: State, event: Event, now: number): Effect[] {
   return state.effects;
 }
 
-/** Whether the node has no guests, and nothing to tell other nodes or to expect from them. */
+/** Whether the node has no guests but actors, and nothing to tell other nodes or to expect from them. */
 export function isQuiet({ guests, bidding, sending }: State): boolean {
-  const isNews = ({ type }: Message) => type !== "ping" && type !== "pong";
+  // Actors that stay may be called until the node stops.
+  const isNews = ({ type }: Message) => !["ping", "pong", "command", "report"].includes(type);
   const hasNews = ({ outbox, batch }: Dialog) => outbox.some(isNews) || batch?.messages.some(isNews);
-  return guests.size + bidding.size === 0 && !sending.values().some(hasNews);
+  return bidding.size === 0 && guests.values().every(runner.isHosting) && !sending.values().some(hasNews);
 }
 
 const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventOf<Type>) => void } = {
@@ -63,6 +64,14 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   retry: (state, { job }) => (job.call.isGuest ? runner.onFailed(state, job) : owner.retry(state, job)),
   closed: (state, { job, isKept }) => owner.close(state, job, isKept),
   disconnect: (state, { client }) => owner.disconnect(state, client),
+  command: (state, { job, body }) => {
+    const dialog = state.tasks.get(job)?.dialog;
+    if (dialog !== undefined) send(state, dialog, { type: "command", number: job.number, body });
+  },
+  report: (state, { guest: { client, grant, state: guestState }, body, results }) => {
+    if (guestState === "scheduled")
+      send(state, dialogWith(state, client.owner), { type: "report", number: grant.number, body, results });
+  },
   prepared: (state, { guest }) => runner.onPrepared(state, guest),
   scheduled: (state, { guest, job }) => {
     guest.job = job;
@@ -79,7 +88,10 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
 function dispatch(state: State): void {
   for (const task of state.locating.expire(state.now)) route(state, task);
   runner.start(state, state.arriving.expire(state.now));
-  if (state.isDraining) runner.giveBackSurplus(state);
+  if (state.isDraining) {
+    runner.giveBackSurplus(state);
+    runner.moveActors(state);
+  }
   runner.announceStreams(state);
   updateOverflow(state);
   updateOffers(state);
@@ -176,6 +188,14 @@ const MESSAGE_HANDLERS: {
   done: owner.onDone,
   return: owner.onReturn,
   print: (state, _, message) => state.effects.push(message),
+  report: (state, { granted, node }, { number, body, results }) => {
+    const job = granted.get(number)?.job;
+    if (job !== undefined) state.effects.push({ type: "report", job, node, body, results });
+  },
+  command: (state, { guests }, { number, body }) => {
+    const guest = guests.get(number);
+    if (guest !== undefined) state.effects.push({ type: "command", guest, body });
+  },
   grant: runner.onGrant,
   cancel: runner.onCancel,
   forget: runner.onForget,

@@ -182,7 +182,8 @@ function onUnfetched(state: State, task: Task, message: string): void {
 export function lose(state: State, task: Task, why: string): void {
   const { job } = task;
   state.transition(task, "gone");
-  const failure = { kind: "died", message: `${why} while it ran task "${job.call.task}"`, pid: 0 } as const;
+  const message = job.call.actor === undefined ? `${why} while it ran task "${job.call.task}"` : why;
+  const failure = { kind: "died", message, pid: 0 } as const;
   state.effects.push({ type: "lose", job, failure });
 }
 

@@ -40,7 +40,7 @@ export function freeAmount(state: State, name: string): number {
   for (const guest of state.guestResources.used.get(name) ? state.guests : []) {
     // A guest that has long been waiting for its arguments may depend on a task that needs the same resource.
     const isStuck = guest.job?.state === "waiting" && !state.preparing.has(guest);
-    if (!isStuck && !guest.job?.worker) needed += amountOf(guest.grant.call.options);
+    if (!isStuck && !guest.job?.worker && guest.job?.state !== "hosting") needed += amountOf(guest.grant.call.options);
   }
   return resources.totalOf(name) * (1 + TOLERANCE) - needed;
 }
@@ -74,10 +74,10 @@ export function roomFor(state: State, { offer, since }: HeldOffer): number {
 // The slots that guests don't use yet. Generators mostly wait, so they don't count. Neither do guests with fewer
 // `cpus`, which would starve a task that needs many.
 function slotsForTurn(state: State, cpus: number): number {
-  let slots = state.slots - reserved(state, slotsOf);
-  for (const { grant } of state.guests) {
+  let slots = state.slots - state.scheduler.heldSlots - reserved(state, slotsOf);
+  for (const { grant, job } of state.guests) {
     const { stream, options } = grant.call;
-    if (!stream && slotsOf(options) >= cpus) slots -= slotsOf(options);
+    if (!stream && job?.state !== "hosting" && slotsOf(options) >= cpus) slots -= slotsOf(options);
   }
   return slots;
 }

@@ -15,6 +15,7 @@ import {
 } from "./events.ts";
 import { retract } from "./offers.ts";
 import { freeAmount, freeSlots, isIdle, roomFor } from "./room.ts";
+import { fits, isAvailable } from "./routing.ts";
 import {
   ANY_STREAM,
   type Dialog,
@@ -221,18 +222,19 @@ export function recall(state: State): void {
  * whose resources another task has taken, or whose `holdMs` is over.
  */
 export function giveBackSurplus(state: State): void {
-  const { resources, usedSlots } = state.scheduler;
+  const { resources, usedSlots, heldSlots } = state.scheduler;
   // Moving is pointless if a slot is free here, or if this node's own overflow is already on offer to all others.
   const mayMove = usedSlots >= state.slots && state.overflows.get(PLAIN_OVERFLOW)?.nodes.length !== state.members.size;
   const isStale = ({ job, since, grant }: Guest, index: number) => {
     if (job?.state !== "ready") return false;
-    if (index >= state.slots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
+    const lacksSlots = job.cpus > state.slots - heldSlots;
+    if (index >= state.slots || lacksSlots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
     return mayMove && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
   for (const { node, guests, bids } of state.dialogs.values()) {
     // The tasks granted for an unanswered bid would overtake the returned ones.
     if (bids.length > 0 && !state.isDraining) continue;
-    const all = [...guests.values()];
+    const all = [...guests.values()].filter(guest => !isHosting(guest));
     // All guests after the first stale one are returned too, to keep their order.
     const first = state.isDraining ? 0 : all.findIndex(isStale);
     const surplus = first < 0 ? [] : all.slice(first).filter(({ job }) => !hasStarted(job));
@@ -242,6 +244,18 @@ export function giveBackSurplus(state: State): void {
     // Idle nodes get their chance before this one gives the tasks another turn.
     for (const held of state.held.values()) if (held.offer.owner === node) held.since = state.now;
   }
+}
+
+/** Asks the actors on a draining node to leave. One that has nowhere to go is of more use here. */
+export function moveActors(state: State): void {
+  const hosts = [...state.members.values()].filter(member => member.hostsActors && isAvailable(state, member));
+  for (const guest of state.guests)
+    if (isHosting(guest) && hosts.some(member => fits(member, guest.grant.call.options)))
+      state.effects.push({ type: "leave", guest });
+}
+
+export function isHosting({ job }: Guest): boolean {
+  return job?.state === "hosting";
 }
 
 export function onCancel(state: State, { guests }: Dialog, { number }: MessageOf<"cancel">): void {
@@ -288,7 +302,7 @@ export function drop(state: State, guest: Guest, hasFailed = false): void {
 
 // Whether the job's function may have been called.
 function hasStarted(job: Job | undefined): boolean {
-  return job !== undefined && (job.worker !== 0 || job.retries > 0 || isFinal(job.state));
+  return job !== undefined && (job.worker !== 0 || job.retries > 0 || job.state === "hosting" || isFinal(job.state));
 }
 
 function isAttached({ state }: Guest): boolean {

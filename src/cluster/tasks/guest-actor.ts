@@ -1,0 +1,114 @@
+import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { gateOf, nodeAccessOf, pendingOf } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
+import type { ActorExit, ActorHost } from "../../tasks/host/actor-host.ts";
+import { freeArguments } from "../../tasks/protocol/arguments.ts";
+import { failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
+import type { ActorPlan } from "../../tasks/protocol/messages.ts";
+import type { ActorJob } from "../../tasks/protocol/task-call.ts";
+import { ACTOR_MOVE_GRACE_MS } from "../../tasks/timeouts.ts";
+import { fulfilWhenFits } from "../../tasks/worker/fulfil.ts";
+import type { TaskParts } from "./parts.ts";
+import { promiseResult, writeInline } from "./results.ts";
+import type { Guest } from "./state-machine/events.ts";
+import type { ActorReport, SentCommand, SentMethodCall } from "./task-messages.ts";
+
+/**
+ * An actor that another node has placed here. It reports every call that it starts, so once its job has ended, that
+ * node can give the unreported ones to the next instance.
+ */
+export class GuestActor implements ActorJob {
+  readonly plan: ActorPlan;
+  readonly #parts: TaskParts;
+  readonly #guest: Guest;
+  readonly #report: (report: ActorReport, result?: ObjectRef) => void;
+  /** The results of the unfinished calls, by the owner's numbers. */
+  readonly #results = new Map<number, ObjectRef>();
+  /** Undefined until the job has its slots and resources. */
+  #actor: ActorHost | undefined;
+  isLeaving = false;
+
+  constructor(
+    parts: TaskParts,
+    guest: Guest,
+    plan: ActorPlan,
+    report: (body: ActorReport, result?: ObjectRef) => void,
+  ) {
+    this.plan = plan;
+    this.#parts = parts;
+    this.#guest = guest;
+    this.#report = report;
+  }
+
+  host(): void {
+    const job = this.#guest.job!;
+    const { module, task: type, file, args } = job.call;
+    const guest = {
+      job,
+      onStatus: (status: ActorReport["status"]) => this.#report({ status }),
+      onExit: (exit: ActorExit) => void this.#onExit(exit),
+    };
+    const settings = { ...this.plan, module, type, ...(file !== undefined && { file }), args, guest };
+    this.#actor = this.#parts.host.actorRegistry.addGuest(settings, job.owner);
+  }
+
+  // Its owner has given the calls their grace period, or has failed them.
+  evict(): void {
+    void this.#actor?.pause(0);
+    this.#actor?.onEnd(0);
+  }
+
+  /** Stops the actor once its running calls have finished, provided that it may restart elsewhere. */
+  async leave(): Promise<void> {
+    const actor = this.#actor;
+    if (this.isLeaving || !actor?.queue.state.hasRestartsLeft) return;
+    this.isLeaving = true;
+    await actor.pause(ACTOR_MOVE_GRACE_MS);
+    actor.onEnd(0);
+  }
+
+  perform(store: Store, { call, cancel, abandon }: SentCommand): void {
+    const actor = this.#actor;
+    if (actor === undefined || actor.hasExited) return;
+    if (call !== undefined) this.#call(store, actor, call);
+    else if (abandon) actor.abandon();
+    else if (this.#results.has(cancel!)) actor.cancel(store, this.#results.get(cancel!)!);
+  }
+
+  #call(store: Store, actor: ActorHost, sent: SentMethodCall): void {
+    const { number, method, caller, list } = sent;
+    const { host } = this.#parts;
+    const needs = sent.needs.map(text => store.parse(text));
+    const copy = list && pendingOf(store).promise();
+    const isCopied = copy !== undefined && writeInline(store, copy, list!);
+    const args = isCopied ? copy : store.parse(sent.args);
+    if (!isCopied) needs.push(args);
+    const result = promiseResult(store, refAt(sent.result));
+    const onEnd = (isReturned: boolean) => {
+      this.#results.delete(number);
+      // The owner frees the original.
+      if (isCopied) freeArguments(store, args);
+      for (const ref of needs) host.release(ref);
+      if (!isReturned) return this.#report({ called: number }, result);
+      const owner = { node: this.#guest.client.owner, slot: refAt(sent.result).slot };
+      gateOf(store).run(store => nodeAccessOf(store).redirect(result, owner));
+      host.release(result);
+    };
+    this.#results.set(number, result);
+    actor.call({ method, args, result, caller, needs, onEnd });
+  }
+
+  async #onExit(exit: ActorExit): Promise<void> {
+    const { store, host } = this.#parts;
+    const job = this.#guest.job!;
+    const { task, results } = job.call;
+    try {
+      // If the actor has never existed, its creator gets the error of the constructor.
+      if (!exit.mayRestart) await this.#actor!.constructed;
+      await gateOf(store).retry(store => fulfilWhenFits(store, results[0]!, exit));
+    } catch (error) {
+      rejectResults(store, results, failureOf(error, { task, pid: 0 }));
+    }
+    host.scheduler.emit({ type: "vacate", job });
+  }
+}

@@ -1,0 +1,176 @@
+import { now } from "../../base/clock.ts";
+import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { type GatedStore, gateOf } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
+import { PendingResults } from "../client/signals.ts";
+import { freeArguments, isPending, outcomeOf } from "../protocol/arguments.ts";
+import { cancelledCall, type Failure, rejectResults } from "../protocol/failure.ts";
+import { CONSTRUCTOR_CALL } from "../protocol/messages.ts";
+import type { MethodCall } from "../protocol/task-call.ts";
+import type { ActorState, QueuedCall } from "../state-machine/actor.ts";
+
+/** A batch of this many calls is sent immediately, so that the actor can work while the caller submits more. */
+const MAX_UNSENT = 256;
+
+export interface Call extends QueuedCall {
+  readonly request: MethodCall;
+  /** Ends the wait for its arguments. */
+  wait: AbortController | undefined;
+}
+
+export interface QueueEvents {
+  send(calls: readonly Call[]): void;
+  /** Called when a call has ended, unless it has an `onEnd` of its own. */
+  onResult(result: ObjectRef): void;
+  cancelTask(store: Store, result: ObjectRef): void;
+}
+
+/** An actor's unfinished calls and their subtasks. Performs what the `ActorState` decides about them. */
+export class ActorQueue {
+  readonly state: ActorState<Call>;
+  readonly #store: GatedStore;
+  readonly #type: string;
+  readonly #events: QueueEvents;
+  /** Exists only from a cancellation until the actor is idle. One signal or deadline can cancel all calls at once. */
+  #byResult: Map<string, Call> | undefined;
+  /** By the number of the unfinished call that has submitted them. */
+  readonly #subtasks = new Map<number, PendingResults>();
+  readonly #allSubtasks = new PendingResults();
+  #lastNumber = CONSTRUCTOR_CALL;
+  /** The number of changes since the last `flush`. */
+  #changes = 0;
+
+  constructor(store: GatedStore, type: string, state: ActorState<Call>, events: QueueEvents) {
+    this.#store = store;
+    this.#type = type;
+    this.state = state;
+    this.#events = events;
+  }
+
+  /** With `mayFlush`, a full batch is sent at once, instead of with all other calls of the current tick. */
+  add(request: MethodCall, mayFlush: boolean): void {
+    const call: Call = {
+      number: ++this.#lastNumber,
+      caller: request.caller,
+      state: "queued",
+      sequence: 0,
+      sentAt: 0,
+      isCancelled: false,
+      request,
+      wait: undefined,
+    };
+    this.state.add(call);
+    this.#byResult?.set(idText(request.result), call);
+    this.#flushLater();
+    if (mayFlush && this.#changes >= MAX_UNSENT) this.flush();
+  }
+
+  find(result: ObjectRef): Call | undefined {
+    const { calls } = this.state;
+    if (calls.size === 0) return undefined;
+    this.#byResult ??= new Map(calls.values().map(call => [idText(call.request.result), call]));
+    return this.#byResult.get(idText(result));
+  }
+
+  readonly flush = (): void => {
+    this.#changes = 0;
+    const { send, wait } = this.state.take(now(), this.#hasPendingArguments);
+    for (const call of wait) if (call.wait === undefined) void this.#awaitArguments(call);
+    if (send.length > 0) this.#events.send(send);
+  };
+
+  /** Sends a call in this turn if at all possible. Blocks until `deadline` for its arguments and those ahead of it. */
+  flushBlocking(store: Store, last: Call, deadline: number): void {
+    for (const call of this.state.calls.values()) {
+      if (call.number > last.number || this.state.target !== "process") return;
+      if (call.caller !== last.caller || call.state === "sent") continue;
+      for (const ref of call.request.needs ?? []) outcomeOf(store, ref, Math.max(1, deadline - now()));
+      this.state.resolve(call);
+      this.flush();
+    }
+  }
+
+  /** Marks a call as cancelled, and ends it unless it has been sent. */
+  cancel(store: Store, call: Call): void {
+    // A caller that gives up fails the result first. A call with a value is only unreported.
+    if (this.#subtasks.has(call.number) && !("value" in (outcomeOf(store, call.request.result) ?? {})))
+      this.cancelSubtasks(call.number);
+    call.isCancelled = true;
+    if (call.state !== "sent") this.drop(call);
+  }
+
+  drop(call: Call): void {
+    this.fail(call, cancelledCall(`${this.#type}.${call.request.method}`));
+  }
+
+  fail(call: Call, failure: Failure): void {
+    rejectResults(this.#store, [call.request.result], failure);
+    this.cancelSubtasks(call.number);
+    this.remove(call, false);
+  }
+
+  finish(call: Call, time: number): void {
+    this.state.finish(call, time);
+    this.keepSubtasks(call.number);
+    this.remove(call, false);
+  }
+
+  /** With `isReturned`, the call has not started, and goes back to the node that has sent it. */
+  remove(call: Call, isReturned: boolean): void {
+    const { args, result, onEnd } = call.request;
+    this.state.remove(call);
+    call.wait?.abort();
+    if (this.state.calls.size === 0) this.#byResult = undefined;
+    else this.#flushLater();
+    this.#byResult?.delete(idText(result));
+    if (onEnd !== undefined) {
+      onEnd(isReturned);
+    } else {
+      freeArguments(this.#store, args);
+      this.#events.onResult(result);
+    }
+  }
+
+  /** Records a task that the actor has submitted, in the call with this number unless that has ended. */
+  addSubtask(store: Store, number: number | undefined, result: ObjectRef): void {
+    this.#allSubtasks.add(store, result);
+    const call = this.state.calls.get(number ?? CONSTRUCTOR_CALL);
+    if (call?.isCancelled) this.#events.cancelTask(store, result);
+    else if (call !== undefined || (number === CONSTRUCTOR_CALL && this.state.target === undefined))
+      this.#subtasks.getOrInsertComputed(number!, () => new PendingResults()).add(store, result);
+  }
+
+  /** The subtasks of a call that has returned go on, because it may have returned their refs. */
+  keepSubtasks(number: number): void {
+    if (this.#subtasks.size > 0) this.#subtasks.delete(number);
+  }
+
+  /** Cancels the subtasks of one call, or all that the actor has submitted. */
+  cancelSubtasks(number?: number): void {
+    const subtasks = number === undefined ? this.#allSubtasks : this.#subtasks.get(number);
+    if (subtasks === undefined) return;
+    if (number !== undefined) this.#subtasks.delete(number);
+    const cancel = (store: Store) => {
+      // Newest first, so that none takes the place of a cancelled one.
+      for (const words of subtasks.prune(store).toReversed()) this.#events.cancelTask(store, refAt(words));
+    };
+    gateOf(this.#store).run(cancel, ignore);
+  }
+
+  #flushLater(): void {
+    if (this.#changes++ === 0) queueMicrotask(this.flush);
+  }
+
+  readonly #hasPendingArguments = ({ request: { needs } }: Call): boolean =>
+    needs?.some(ref => isPending(this.#store, ref)) === true;
+
+  async #awaitArguments(call: Call): Promise<void> {
+    call.wait = new AbortController();
+    // After an error the call goes on, and the actor reports why an argument cannot be read.
+    await this.#store.wait(call.request.needs!, { signal: call.wait.signal }).catch(ignore);
+    call.wait = undefined;
+    this.state.resolve(call);
+    this.#flushLater();
+  }
+}
