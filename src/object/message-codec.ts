@@ -6,8 +6,8 @@ import type { ObjectRef } from "./ref.ts";
 export class MessageEncoder extends Encoder {
   override encode(value: unknown): Uint8Array<ArrayBuffer> {
     const { inband, buffers, references } = value as EncodedValue;
-    this.buffers.push(...buffers);
-    this.references.push(...references);
+    for (const buffer of buffers) this.buffers.push(buffer);
+    for (const reference of references) this.references.push(reference);
     return inband as Uint8Array<ArrayBuffer>;
   }
 

@@ -109,7 +109,7 @@ function convertersOf(name: string, type: TemporalClass): Pick<Kind, "write" | "
   if (name === "Duration") {
     return {
       write: value => UNITS.map(unit => field(value, unit)).join(" "),
-      read: text => new type(...(text.split(" ").map(Number) as never[])),
+      read: text => new type(...(text.split(" ", UNITS.length).map(Number) as never[])),
     };
   }
   if (name === "ZonedDateTime") {

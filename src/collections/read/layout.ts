@@ -74,8 +74,8 @@ export function sizeOf(chunks: readonly Uint8Array[]): number {
 
 /** Returns all typed arrays of a layout. */
 export function viewsOf({ entries, index, strings, shapes, buffers, positions, removed }: f.Layout): ArrayBufferView[] {
-  const views: ArrayBufferView[] = [];
-  for (const area of [entries, strings, shapes, buffers]) if (area) views.push(area[0], area[1], ...area[2]);
+  const areas = [entries, strings, shapes, buffers];
+  const views = areas.flatMap((area): ArrayBufferView[] => (area ? [area[0], area[1], ...area[2]] : []));
   for (const list of [index, positions, removed]) if (list) views.push(list);
   return views;
 }

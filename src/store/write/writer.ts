@@ -513,7 +513,7 @@ export class Writer {
     return this.#reclaimer.reclaim(
       attempt,
       sizes.reduce((sum, bytes) => sum + bytes, 0),
-      Math.max(...sizes),
+      sizes.reduce((max, bytes) => Math.max(max, bytes), 0),
     );
   }
 

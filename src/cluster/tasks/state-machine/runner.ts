@@ -206,7 +206,8 @@ function giveBack(state: State, guests: readonly Guest[], reason: ReturnReason, 
 // Consecutive returns share a message, so that the owner can restore their order.
 function sendReturn(state: State, dialog: Dialog, numbers: number[], reason: ReturnReason, detail: string): void {
   const last = dialog.outbox.at(-1);
-  if (last?.type === "return" && last.reason === reason && last.detail === detail) last.numbers.push(...numbers);
+  if (last?.type === "return" && last.reason === reason && last.detail === detail)
+    for (const number of numbers) last.numbers.push(number);
   else send(state, dialog, { type: "return", numbers, reason, detail });
 }
 
