@@ -198,10 +198,25 @@ export class TaskQueue implements ClusterQueue {
     }
     this.#effects = effects;
     try {
-      for (const effect of effects) this.#perform(effect);
+      for (const effect of effects) {
+        try {
+          this.#perform(effect);
+        } catch (error) {
+          this.#onError(effect, error);
+        }
+      }
     } finally {
       this.#effects = undefined;
     }
+  }
+
+  // The state already reflects the effect, so nothing else would end the task that it was for.
+  #onError(effect: Effect, error: unknown): void {
+    this.#parts.log(`the task queue's step "${effect.type}" failed`, error);
+    const subject = effect.type === "schedule" ? effect.event : effect;
+    if ("guest" in subject) this.emit({ type: "rejected", guest: subject.guest, reason: "lost", detail: `${error}` });
+    else if ("job" in subject) this.#parts.host.scheduler.fail(subject.job, error);
+    else if (effect.type === "recall") this.emit({ type: "recalled" });
   }
 
   #perform(effect: Effect): void {
@@ -267,7 +282,7 @@ export class TaskQueue implements ClusterQueue {
     if (called === undefined) return;
     actor?.onCalled?.(called, ({ method: task, result }) => {
       host.observer?.onActorCall(task, result);
-      if (sent !== undefined) return this.#store([result], node, sent);
+      if (sent !== undefined) return this.#store(task, [result], node, sent);
       const message = `node ${peers.nameOf(node)} could not take the call "${task}": ${error}`;
       rejectResults(store, [result], new Failure({ kind: "task", message, task, pid: 0 }));
     });
@@ -275,22 +290,29 @@ export class TaskQueue implements ClusterQueue {
 
   #collect(job: Job, node: string, sent: SentResults = []): void {
     const { results } = job.call;
-    this.#store(results, node, sent);
+    this.#store(job.call.task, results, node, sent);
     if (job.call.stream || !sent.some(value => typeof value === "number")) return;
     this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results));
   }
 
-  #store(results: readonly ObjectRef[], node: string, sent: SentResults): void {
+  #store(task: string, results: readonly ObjectRef[], node: string, sent: SentResults): void {
     let isStored = false;
     // Stays false if the work is postponed, so that the other node keeps the results.
-    gateOf(this.#parts.store).run(store => (isStored = collectResults(store, results, node, sent)));
+    gateOf(this.#parts.store).run(
+      store => (isStored = collectResults(store, results, node, sent)),
+      error => {
+        this.#parts.log("collecting results failed", error);
+        const message = `the result from node ${this.#parts.peers.nameOf(node)} could not be recorded: ${error}`;
+        rejectResults(this.#parts.store, results, new Failure({ kind: "task", message, task, pid: 0 }));
+      },
+    );
     this.#isStored &&= isStored;
     for (const [i, value] of sent.entries())
       if (typeof value === "number" && i < results.length) this.#remoteResults.push(results[i]!);
   }
 
   async #bytesOn(node: string, refs: readonly ObjectRef[]): Promise<number> {
-    // Formatting a ref can time out on the lock. This method is async so that the error does not abort `#perform`.
+    // Formatting a ref can time out on the lock. This method is async so that the error does not fail the task.
     const texts = refs.map(String);
     return checkNumbers(await this.#parts.peers.send(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
   }

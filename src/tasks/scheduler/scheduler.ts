@@ -10,8 +10,9 @@ import { type SpawnedWorker, spawnWorker } from "../process/spawn-worker.ts";
 import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments, isPending, isSpent, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { Failure, rejectResults } from "../protocol/failure.ts";
+import { Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
+import { isCancelled } from "../state-machine/cancel.ts";
 import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
 import { isAway, isFinal, isOnWorker, Job } from "../state-machine/job.ts";
 import { handle } from "../state-machine/machine.ts";
@@ -340,10 +341,51 @@ export class Scheduler {
     } else if (effects.length > 0) {
       this.#effects = effects;
       try {
-        for (const effect of effects) this.#perform(effect);
+        for (const effect of effects) this.#attempt(effect);
       } finally {
         this.#effects = undefined;
       }
+    }
+  }
+
+  // The state already reflects all effects, so an error in one must not drop the others, nor leave its jobs waiting.
+  #attempt(effect: Effect): void {
+    try {
+      this.#perform(effect);
+    } catch (error) {
+      if (effect.type === "spawn") {
+        const { worker } = effect;
+        this.#spawnErrors.set(worker, { pid: 0, exitSummary: String(error) });
+        this.emit({ type: "exited", worker, running: [], finished: [], importing: undefined, spent: [] });
+        return;
+      }
+      this.#warn(effect.type, error);
+      if (effect.type === "run") for (const job of effect.jobs) this.fail(job, error);
+      else if (effect.type === "settle" || effect.type === "stalled" || effect.type === "setTick") return;
+      // What the worker has done is unknown, and its exit settles that.
+      else if ("worker" in effect) this.#executors.get(effect.worker)?.kill();
+      else if (!isFinal(effect.job.state)) this.fail(effect.job, error);
+    }
+  }
+
+  /** Ends a job in any state, because a step of its handling has thrown `error`. */
+  fail(job: Job, error: unknown): void {
+    rejectResults(this.#store, job.call.results, failureOf(error, { task: job.call.task, pid: 0 }));
+    // Cancelling again would repeat the step, if that was part of the cancellation.
+    if (isCancelled(job)) this.emit({ type: "returned", job, isFirst: false, failure: undefined });
+    else this.emit({ type: "cancel", job, isEnforced: true });
+  }
+
+  #warn(step: string, error: unknown): void {
+    const text = `The scheduler of pool "${this.#store.name}" failed in the step "${step}": ${error}`;
+    process.emitWarning(text, "PlasmidWarning");
+  }
+
+  #despiteErrors(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.#warn("settle", error);
     }
   }
 
@@ -428,13 +470,8 @@ export class Scheduler {
       this.emit({ type: "refused", worker, failure: { kind: "version", message: refusal.message, pid: 0 } });
       return;
     }
-    try {
-      const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, onOutput);
-      this.#executors.set(worker, new WorkerProcess(this.#store, spawned, open, worker, host));
-    } catch (error) {
-      this.#spawnErrors.set(worker, { pid: 0, exitSummary: String(error) });
-      this.emit({ type: "exited", worker, running: [], finished: [], importing: undefined, spent: [] });
-    }
+    const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, onOutput);
+    this.#executors.set(worker, new WorkerProcess(this.#store, spawned, open, worker, host));
   }
 
   #onTick(): void {
@@ -471,7 +508,7 @@ export class Scheduler {
     const isLeft = mayBeLeft && this.#events.isLeftToOwner(job);
     job.hasLeftResults = isLeft;
     // Free the arguments first, because the failure may need their space.
-    this.#dropArguments(job.call, isLeft);
+    this.#despiteErrors(() => this.#dropArguments(job.call, isLeft));
     const involved = cause && worker && (this.#executors.get(worker) ?? this.#spawnErrors.get(worker));
     const failure = cause && new Failure({ ...failureFor(job, cause, involved), task });
     const { onNoCode } = job.call;
@@ -480,9 +517,9 @@ export class Scheduler {
     // Each node counts the tasks that it ran.
     if (job.call.actor === undefined && (cause !== undefined || !isAway(from))) this.history.count(job, failure);
     else this.history.journal?.forget(job);
-    this.#inputs.onLeftQueue(job);
-    this.#planner?.onEnd(job, isAway(from));
-    this.#events.onEnd(job);
+    this.#despiteErrors(() => this.#inputs.onLeftQueue(job));
+    this.#despiteErrors(() => this.#planner?.onEnd(job, isAway(from)));
+    this.#despiteErrors(() => this.#events.onEnd(job));
     job.call.onEnd?.();
     if (this.#awaited.size === 0) return;
     for (const resolve of this.#awaited.get(job) ?? []) resolve();
