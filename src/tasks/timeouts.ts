@@ -26,6 +26,9 @@ export const REMOTE_ACTOR_STOP_MS = 3000;
 /** How long a stopping worker may take to exit before it is killed, in addition to the time for its stop hooks. */
 export const WORKER_STOP_GRACE_MS = 1000;
 
+/** How much of that the calls that it has aborted get to clean up. */
+export const ABORTED_CALL_GRACE_MS = 500;
+
 /** How long an exiting process waits for its workers to die. */
 export const WORKER_EXIT_TIMEOUT_MS = 1000;
 

@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { WaitGroup } from "../../base/wait-group.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { thisNode } from "../protocol/failure.ts";
@@ -114,10 +115,15 @@ export function runInContext<T>(context: JobContext, work: () => T): T {
   return running.run(context, work);
 }
 
+/** `unfinished` counts the aborted calls that have used their signal, and so may be cleaning up. */
+export const abortedCalls = { unfinished: new WaitGroup(), areAbandoned: false };
+
 /** A lazily created AbortController, because most tasks never use their signal. */
 export class Cancellation {
   #controller: AbortController | undefined;
   #isAborted = false;
+  #hasEnded = false;
+  #group: WaitGroup | undefined;
 
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
@@ -129,8 +135,23 @@ export class Cancellation {
     return this.#isAborted;
   }
 
+  /** Whether it was aborted by the end of this process. Its result may be left to a later attempt, so it stores none. */
+  get isAbandoned(): boolean {
+    return this.#isAborted && abortedCalls.areAbandoned;
+  }
+
   abort(): void {
+    if (this.#controller !== undefined && !this.#isAborted && !this.#hasEnded) {
+      this.#group = abortedCalls.unfinished;
+      this.#group.add();
+    }
     this.#isAborted = true;
     this.#controller?.abort();
+  }
+
+  /** Call it when the function has returned. */
+  end(): void {
+    this.#hasEnded = true;
+    this.#group?.done();
   }
 }

@@ -5,7 +5,10 @@ import { nextTurn } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { WaitGroup } from "../../base/wait-group.ts";
 import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { ABORTED_CALL_GRACE_MS } from "../timeouts.ts";
+import { abortedCalls } from "./context.ts";
 
 interface Registry {
   readonly hooks: Set<{ readonly run: () => unknown }>;
@@ -48,10 +51,14 @@ export function whenStopHookExists(listener: () => void): void {
   else registry.onFirst = listener;
 }
 
-/** Resolves when all hooks have finished, or their time is over. Never rejects. */
+/** Waits for aborted calls, then runs all hooks. Resolves when they have finished, or their time is over. Never rejects. */
 export async function runStopHooks(): Promise<void> {
   // Calls that have just been aborted may still produce something to flush.
   await nextTurn();
+  const { unfinished } = abortedCalls;
+  await unfinished.wait(ABORTED_CALL_GRACE_MS);
+  // Calls that never finish must not delay the end of every later pool in this process.
+  if (abortedCalls.unfinished === unfinished) abortedCalls.unfinished = new WaitGroup();
   // Only logged, because often nobody is waiting for the process to stop.
   const finished = [...registry.hooks].map(({ run }) =>
     Promise.try(run).catch(error => console.error("A hook of onWorkerStop failed:", error)),

@@ -3,7 +3,7 @@ import { inEmptyContext } from "../../engine/empty-context.ts";
 import { attachmentOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { watchWaitsOf } from "../../store/wait/thread-waits.ts";
-import { Cancellation, taskContext } from "../client/context.ts";
+import { abortedCalls, Cancellation, taskContext } from "../client/context.ts";
 import type { TaskFunction } from "../client/sent-functions.ts";
 import { hasStopHooks, runStopHooks } from "../client/stop-hooks.ts";
 import { definedTasks } from "../client/task.ts";
@@ -97,7 +97,7 @@ export class InlineWorker implements Executor {
   kill(): void {}
 
   async stop(): Promise<void> {
-    if (hasStopHooks()) this.#stopped ??= runStopHooks();
+    if (hasStopHooks() || abortedCalls.unfinished.count > 0) this.#stopped ??= runStopHooks();
     await this.#stopped;
   }
 

@@ -514,6 +514,8 @@ export class Scheduler {
     const { onNoCode } = job.call;
     if (onNoCode !== undefined && typeof cause === "object" && cause.kind === "version") onNoCode(cause.message);
     else if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
+    // A worker process aborts its tasks when it is stopped.
+    if (cause === "closed") this.#inline?.abort(job);
     // Each node counts the tasks that it ran.
     if (job.call.actor === undefined && (cause !== undefined || !isAway(from))) this.history.count(job, failure);
     else this.history.journal?.forget(job);

@@ -19,7 +19,7 @@ export interface UsedArguments {
 export interface PendingResults {
   readonly task: string;
   readonly results: readonly ObjectRef[];
-  readonly cancellation: { readonly signal: AbortSignal };
+  readonly cancellation: { readonly signal: AbortSignal; readonly isAbandoned: boolean };
   readonly used: UsedArguments;
   /** Collects the errors that end the call without being thrown by it. Only set if a propagator waits for them. */
   readonly errors?: unknown[] | undefined;

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/race.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Cancellation, contextOf, type JobContext, runInContext } from "../client/context.ts";
@@ -78,6 +79,10 @@ export async function runCall(
       reason = retryOnError; // `retryOn` is user code and can throw too.
     }
     return fail(store, call, reason);
+  } finally {
+    // A generator's body is still running.
+    if (delivery?.outcome instanceof Promise) delivery.outcome.then(() => cancellation.end(), ignore);
+    else cancellation.end();
   }
   return delivery?.outcome ?? "cancelled";
 }
@@ -126,6 +131,7 @@ async function callFunction(
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     if (running.hooks !== undefined) for (const hook of running.hooks.values()) hook();
+    if (cancellation.isAbandoned) return { outcome: "cancelled" };
     const outcome = storeResults(store, resultsOf, value, isList, options, mayRetry);
     if (typeof outcome === "string") onStored?.(outcome);
     return { outcome };

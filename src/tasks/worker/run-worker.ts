@@ -11,7 +11,7 @@ import { parentChannel } from "../../runtime/subprocess.ts";
 import { attachmentOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import { watchBlocking } from "../../store/wait/thread-waits.ts";
-import { currentJob } from "../client/context.ts";
+import { abortedCalls, currentJob } from "../client/context.ts";
 import { SERVER_IN_WORKER } from "../process/bundle.ts";
 import "../client/names.ts";
 import { defaultMode, watchProxies } from "../../gc/thread.ts";
@@ -99,8 +99,9 @@ function stop(): void {
   discardHeldErrors();
   // The code 1 makes the host kill the subprocesses of unfinished tasks.
   const code = runner?.hasRunningTasks ? 1 : 0;
-  if (!hasStopHooks()) process.exit(code);
+  abortedCalls.areAbandoned = true;
   (runner ?? actor)?.end();
+  if (!hasStopHooks() && abortedCalls.unfinished.count === 0) process.exit(code);
   void runStopHooks().finally(() => process.exit(code));
 }
 

@@ -6,7 +6,6 @@ import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { Cancellation } from "../client/context.ts";
 import { definedTasks, type Task } from "../client/task.ts";
-import { isPending } from "../protocol/arguments.ts";
 import { setRelocation } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, Failure, rejectResults } from "../protocol/failure.ts";
 import {
@@ -191,13 +190,11 @@ export class Runner {
     return this.#running.size > 0;
   }
 
-  /** Starts no more tasks and stores no more errors, because the stop hooks may take away what a task needs. */
+  /** Aborts the running tasks, and starts no more. */
   end(): void {
     this.#hasEnded = true;
     this.#queue.length = 0;
-    // A result that is still pending is left to a later attempt, and must not get the value of an aborted task.
-    for (const { call, cancellation } of this.#running.values())
-      if (!isPending(this.#store, call.results[0]!)) cancellation.abort();
+    for (const { cancellation } of this.#running.values()) cancellation.abort();
   }
 
   cancel(job: number): void {

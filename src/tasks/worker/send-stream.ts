@@ -75,7 +75,7 @@ export async function sendStream(
       throw error;
     }
   }
-  if (!isDone && cancellation.signal.aborted) {
+  if (cancellation.isAbandoned || (!isDone && cancellation.signal.aborted)) {
     if (count > 0) pendingOf(store).fail(cell, Code.LOST);
     return "cancelled";
   }
