@@ -7,7 +7,7 @@
 #include "segment/lock/lock.h"
 
 #define PAUSE_NS 20000000u
-#define MAX_PAUSES 100u /* ten of the server's intervals between two reads */
+#define MAX_PAUSES 250u /* the server reads every 200 ms, but a busy machine can hold it up for seconds */
 
 static uint64_t id_of(const pm_client *client, uint32_t record) {
 	return (uint64_t)(record + 1) << 32 | pm_load(&client->records[record].epoch);
