@@ -30,6 +30,14 @@ static inline uint32_t mappings_of(const char *part) {
 	return count;
 }
 
+/* Does what a node's server does once it has told other nodes of the frees of their objects. */
+static inline void deliver_frees(plasmid_store *store) {
+	plasmid_remote row;
+	for (uint32_t next = 1; next != 0;)
+		if (plasmid_remotes(store, next, &row, 1, &next) == 1 && row.state == PLASMID_FREED)
+			CHECK(plasmid_track(store, REF(row.ref), PLASMID_PEER_FREE_DELIVERED) == PLASMID_E_FREED);
+}
+
 /* Checks a store whose other clients have exited. Only pinned objects and their contents may remain. Once these are
  * freed, one object can use the whole capacity. */
 static inline void check_all_is_usable(plasmid_store *store) {
@@ -37,6 +45,7 @@ static inline void check_all_is_usable(plasmid_store *store) {
 	uint32_t next;
 	WELL(plasmid_reap(store));
 	WELL(plasmid_check(store));
+	deliver_frees(store);
 	WELL(plasmid_stats_of(store, &stats));
 	CHECK(stats.quarantined_total == 0 && stats.leases == 0 && stats.handles == 0 && stats.clients == 1);
 	plasmid_object_row *rows = malloc((stats.objects + 1) * sizeof *rows);
@@ -55,6 +64,7 @@ static inline void check_all_is_usable(plasmid_store *store) {
 			WELL(r);
 	}
 	free(rows);
+	deliver_frees(store);
 	WELL(plasmid_drain(store));
 	WELL(plasmid_compact(store));
 	WELL(plasmid_check(store));

@@ -2,6 +2,7 @@
  * Under the thread sanitizer, the test also proves that all accesses are ordered. */
 #include <pthread.h>
 
+#include "leftovers.h"
 #include "worker.h"
 
 #define THREADS 4
@@ -34,6 +35,7 @@ int main(void) {
 		pthread_join(threads[i], NULL);
 	WELL(plasmid_drain(store));
 	WELL(plasmid_check(store));
+	deliver_frees(store);
 	WELL(plasmid_stats_of(store, &stats));
 	printf("%llu sealed, %llu evicted, %u objects left\n", (unsigned long long)stats.sealed_total,
 	       (unsigned long long)stats.evicted_total, stats.objects);
