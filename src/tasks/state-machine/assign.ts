@@ -17,13 +17,16 @@ export const MAX_SOLITARY_JOBS = 8;
 
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
+  const readers = state.throttled.size + state.bytes.holders.size;
   admit(state);
   let wanted = assign(state, isUrgent);
   if (state.throttled.size > 0 && wanted === 0 && !canReleaseBytes(state)) {
     admitFirst(state);
     wanted = assign(state, isUrgent);
   }
-  scale(state, wanted);
+  // An actor that has got its place is no longer charged for its inputs.
+  if (state.throttled.size > 0 && state.throttled.size + state.bytes.holders.size < readers) dispatch(state, isUrgent);
+  else scale(state, wanted);
 }
 
 // Returns the number of additional workers that the remaining jobs need.
