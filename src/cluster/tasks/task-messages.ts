@@ -120,7 +120,7 @@ const isSentResults = is.array(is.union<Uint8Array | number>(isBytes, is.count))
 const MESSAGE_SCHEMAS: Readonly<Record<Message["type"], is.Schema<unknown>>> = {
   ping: is.anything,
   pong: is.anything,
-  claim: is.object({ lane: is.string, offer: is.count, room: is.count }),
+  claim: is.object({ lane: is.string, offer: is.count, room: is.count, isCrowdedOut: is.optional(is.boolean) }),
   streaming: is.object({ number: is.count }),
   done: is.object({
     number: is.count,

@@ -1,4 +1,4 @@
-import { type Amounts, ByteBudget, Resources } from "./budgets.ts";
+import { type Amounts, ByteBudget, Resources, TOLERANCE } from "./budgets.ts";
 import type { Cause, Effect } from "./events.ts";
 import {
   holdsBytes,
@@ -106,6 +106,18 @@ export class State {
     return (cpus <= this.config.slots || this.config.isInline) && this.resources.lacking(resources) === undefined;
   }
 
+  /** Whether actors hold so much that a call cannot start until one of them stops, which may be never. */
+  isCrowdedOut({ cpus = 1, resources = {} }: { cpus?: number | undefined; resources?: Amounts }): boolean {
+    if (this.actorJobs.size === 0) return false;
+    const lacks = ([name, amount]: [string, number]) => {
+      let needed = amount;
+      for (const { state, call } of this.actorJobs)
+        if (state === "hosting") needed += call.options.resources?.[name] ?? 0;
+      return needed > this.resources.totalOf(name) * (1 + TOLERANCE);
+    };
+    return cpus > this.config.slots - this.heldSlots || Object.entries(resources).some(lacks);
+  }
+
   /**
    * The only way to change a job's state. For "assigned", set `job.worker` first. For `place`, see `JobQueue.add`.
    *
@@ -197,14 +209,15 @@ export class State {
     if (job.isIsolated) worker.isolated += sign;
     if (sign > 0) {
       if (worker.jobs.size === 0) worker.since = this.now;
-      if (job.cpus > 1) worker.wide = job;
+      if (job.cpus > (worker.wide?.cpus ?? 1)) worker.wide = job;
       worker.jobs.set(job.number, job);
     } else {
       worker.jobs.delete(job.number);
       if (worker.jobs.size === 0) worker.since = this.now;
       // The worker's next report says so too, but a job that is assigned before it must not count as blocked.
       worker.reportedBlocked = worker.blocked;
-      if (worker.wide === job) worker.wide = undefined;
+      // At the limit on processes, wide jobs share a worker.
+      if (worker.wide === job) worker.wide = widestOf(worker);
       if (job.cpus > 0 && to !== "ready") this.endedCount++;
       job.worker = 0;
       job.isIsolated = false;
@@ -245,4 +258,8 @@ export class State {
     if (job.parent === undefined) this.topLevelCount--;
     else this.jobs.get(job.parent)?.children?.delete(job);
   }
+}
+
+function widestOf({ jobs }: Worker): Job | undefined {
+  return [...jobs.values()].filter(({ cpus }) => cpus > 1).sort((a, b) => b.cpus - a.cpus)[0];
 }

@@ -69,8 +69,11 @@ export type ReturnReason = "unstarted" | "refused" | "interrupted" | "unfetched"
 export type Message =
   | { type: "ping" | "pong" }
   // From the runner.
-  /** A bid for `room` tasks of the group `lane`. With 0, it only says that the runner is busy, and gets no answer. */
-  | { type: "claim"; lane: string; offer: number; room: number }
+  /**
+   * A bid for `room` tasks of the group `lane`. With 0, it only says that the runner is busy, and gets no answer. With
+   * `isCrowdedOut`, which earlier releases ignore, that lasts until an actor stops.
+   */
+  | { type: "claim"; lane: string; offer: number; room: number; isCrowdedOut?: boolean | undefined }
   /** A generator has started, so the owner can fetch its values. */
   | { type: "streaming"; number: number }
   /** `results` is opaque to the state machine. */

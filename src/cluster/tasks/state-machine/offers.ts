@@ -3,6 +3,7 @@
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_TTL_MS } from "../../timeouts.ts";
 import { dialogWith, ping } from "./dialogs.ts";
+import { isIdle } from "./room.ts";
 import { isAvailable } from "./routing.ts";
 import { ANY_STREAM, type Group, nodeStream, PLAIN_OVERFLOW, resourceStream, type State } from "./state.ts";
 
@@ -73,6 +74,8 @@ function sharedStreamOf(state: State, group: Group): string | undefined {
   if (!isPlain && (name === undefined || group.nodes.length <= MAX_OFFERS)) return undefined;
   // If this node has the resource, it would read and repost its own offers in a loop. Only overflows limit that rate.
   if (!state.overflows.has(group.name) && name! in state.resources) return undefined;
+  // An idle node offers only what it cannot run itself, which may wait for as long as an actor lives.
+  if (isPlain && isIdle(state)) return undefined;
   const readers = [...state.members.values()].filter(
     member => isAvailable(state, member) && (isPlain ? member.workers > 0 : name! in member.resources),
   );

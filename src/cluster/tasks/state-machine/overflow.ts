@@ -86,9 +86,11 @@ function* jobsOf(state: State, { name, busySince }: Group, backlog: Backlog): Ge
   // Forwarding a short task takes longer than running it. Only plain tasks queue up in workers.
   const hasShortTasks = workers.size > 0 && workers.values().every(({ ahead, active }) => ahead > 2 && active > 1);
   if (hasShortTasks && name === PLAIN_OVERFLOW) return;
+  // No preference for this node is worth waiting for an actor to stop.
+  const isStuck = state.scheduler.isCrowdedOut(backlog.sample.call.options);
+  const mayLeave = (job: Job) => (isStuck ? !job.call.isGuest : isMovable(state, job) && !state.failedFetches.has(job));
   for (const queue of backlog.queues)
-    for (const job of overdue(queue(), state.now - busySince))
-      if (isMovable(state, job) && !state.tasks.has(job) && !state.failedFetches.has(job)) yield job;
+    for (const job of overdue(queue(), state.now - busySince)) if (mayLeave(job) && !state.tasks.has(job)) yield job;
 }
 
 function* preferringOthers(state: State, { groups }: Backlog): Generator<Job> {

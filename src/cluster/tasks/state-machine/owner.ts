@@ -9,7 +9,7 @@ import { MAX_OFFERS, retract } from "./offers.ts";
 import { overflowJobs } from "./overflow.ts";
 import { MAX_BID } from "./room.ts";
 import { canTake, codeOf, giveToScheduler, isMovable, isUnpinned, reroute, route } from "./routing.ts";
-import { type Dialog, nodeStream, type State, type Task } from "./state.ts";
+import { type Dialog, type Group, nodeStream, type State, type Task } from "./state.ts";
 
 /** A task that cannot run on its own node fails once others have been unable to fetch its arguments this often. */
 const MAX_FAILED_FETCHES = 3;
@@ -71,7 +71,8 @@ export function disconnect(state: State, client: number): void {
     if (dialog.servedClients.delete(client)) send(state, dialog, { type: "disconnect", client });
 }
 
-export function onBid(state: State, dialog: Dialog, { lane: name, offer, room }: MessageOf<"claim">): void {
+export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): void {
+  const { lane: name, offer, room, isCrowdedOut } = bid;
   const overflow = state.overflows.get(name);
   const group = overflow ?? state.groups.get(name);
   const member = state.members.get(dialog.node);
@@ -94,6 +95,13 @@ export function onBid(state: State, dialog: Dialog, { lane: name, offer, room }:
     if (jobs.length > 0) group.jobs.levels[0]!.rotate(jobs[0]!.owner);
   }
   if (room > 0) send(state, dialog, { type: "grant", grants });
+  else if (isCrowdedOut && group?.nodes.length === 1) unpin(state, group);
+}
+
+function unpin(state: State, { jobs }: Group): void {
+  const pinned = [...jobs.jobs().filter(job => !isUnpinned(state, job))];
+  for (const job of pinned) state.unpinned.add(job);
+  if (pinned.length > 0) reroute(state);
 }
 
 function grant(state: State, dialog: Dialog, job: Job): Grant {

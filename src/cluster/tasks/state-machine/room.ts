@@ -1,7 +1,7 @@
 /** How many tasks this node may pull. */
 
 import { TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
-import { isPlain } from "../../../tasks/state-machine/job.ts";
+import { isPlain, type Job } from "../../../tasks/state-machine/job.ts";
 import { ARGUMENT_ARRIVAL_MS, BUSY_NODE_TURN_MS, OFFER_DELAY_MS } from "../../timeouts.ts";
 import type { Guest, Requirements } from "./events.ts";
 import { type HeldOffer, isOverflow, type State } from "./state.ts";
@@ -20,10 +20,11 @@ const BRIEF_TASKS_PER_WORKER = 4;
 
 /** The slots that no job here and no bid is about to use. Negative if jobs are queued. */
 export function freeSlots(state: State): number {
-  const { usedSlots, ready, resources } = state.scheduler;
+  const { usedSlots, heldSlots, ready, resources, config } = state.scheduler;
+  const isNext = (job: Job) => resources.fits(job) && job.cpus <= config.slots - heldSlots;
   let needed = ready.plainCount + reserved(state, slotsOf);
   for (const { special } of ready.levels)
-    for (const { first, size } of special.values()) if (resources.fits(first!)) needed += size * first!.cpus;
+    for (const { first, size } of special.values()) if (isNext(first!)) needed += size * first!.cpus;
   for (const guest of state.preparing) {
     if (isPreparing(guest) && state.now - guest.since < ARGUMENT_ARRIVAL_MS)
       needed += slotsOf(guest.grant.call.options);

@@ -84,7 +84,8 @@ function placeBids(state: State): void {
     if (room === 0 && (held.isReported || !isKnown || isWaiting)) continue;
     held.isReported = true;
     const dialog = dialogWith(state, owner);
-    send(state, dialog, { type: "claim", lane: group, offer: id, room });
+    const isCrowdedOut = state.scheduler.isCrowdedOut(held.offer);
+    send(state, dialog, { type: "claim", lane: group, offer: id, room, ...(isCrowdedOut && { isCrowdedOut }) });
     if (room === 0) continue;
     dialog.bids.push({ held, room, since: state.now });
     state.bidding.add(dialog);

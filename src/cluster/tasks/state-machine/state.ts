@@ -170,7 +170,7 @@ export class State {
   /** How often other nodes have failed to fetch a job's arguments. */
   readonly failedFetches = new WeakMap<Job, number>();
   readonly failures = new WeakMap<Job, Failures>();
-  /** The jobs whose option `near` names a node that lacks their `cpus` or `resources`. */
+  /** The jobs whose option `near` names a node that lacks their `cpus` or `resources`, or whose actors hold those. */
   readonly unpinned = new WeakSet<Job>();
 
   // As a runner.
