@@ -8,7 +8,9 @@
  * 6. a task runs the version of the code that its submitter has;
  * 7. between faults, no node idles while a task that it could run waits, and nothing else is late (progress.ts);
  * 8. between faults, tasks run near their arguments and in order (placement.ts);
- * 9. the numbers of messages and timers are bounded (traffic.ts), and outdated events change nothing (outdated.ts).
+ * 9. the numbers of messages and timers are bounded (traffic.ts), and outdated events change nothing (outdated.ts);
+ * 10. a call of an actor starts at most once and in its caller's order, and fails only if it may have started or the
+ *     actor is over (actor.ts).
  *
  * A failure prints its seed and a trace. `simulate(seed)` repeats it.
  */
@@ -27,12 +29,14 @@ import {
   type NodeSetup,
   type Scenario,
 } from "./simulator/scenario.ts";
-import { incident, node, type Sketch, scenarioFrom, times } from "./simulator/sketch.ts";
+import { type ActorSketch, actorFrom, incident, node, type Sketch, scenarioFrom, times } from "./simulator/sketch.ts";
 
 // All time here is virtual, and the checks bound it.
 setDefaultTimeout(1_200_000);
 
 const SCHEDULES = scaled(40, 3000);
+
+const ACTOR_SCHEDULES = scaled(25, 2000);
 
 /** Every run has the same schedules. To explore others, set `PLASMID_FUZZ_SEED` to another first seed. */
 const FIRST_SEED = fixedSeed(0);
@@ -770,6 +774,97 @@ describe("faults that the simulator has found", () => {
   });
 });
 
+describe("an actor", () => {
+  const GPUS = [node(), node(GPU), node(GPU)];
+  const ON_B = { ...GPU, near: 1 };
+  const calls = (count: number, call: Call = {}) => times<Call>(count, call);
+  type Call = NonNullable<ActorSketch["calls"]>[number];
+
+  function runActors(nodes: NodeSetup[], actors: ActorSketch[], sketches: Sketch[] = [], incidents: Incident[] = []) {
+    const change = { ...scenarioFrom(nodes, sketches, incidents), actors: actors.map(actorFrom) };
+    const cluster = simulate(1, { change, seen: covered });
+    return {
+      /** For each actor, the nodes of its processes. */
+      places: cluster.actors.map(({ places }) => places.map(({ id }) => id).join("")),
+      /** For each call of the first actor, the node that has returned its value, or else its outcome. */
+      outcomes: cluster.actors[0]!.invocations.map(({ outcome, startedBy }) =>
+        outcome === "value" ? startedBy!.server.node.id : outcome,
+      ),
+      runs: cluster.topLevel.map(({ runs }) => ({ node: runs[0]?.node.id, at: runs[0]?.at })),
+    };
+  }
+
+  test.each([
+    ["A", {}],
+    ["B", { place: ON_B }],
+  ])("on node %s serves a task while a call waits for the result of that task", (id, sketch) => {
+    const gradient: Sketch = { at: 90, steps: [100, 0].map(ms => ({ type: "call", actor: 0, ms })) };
+    const { outcomes } = runActors(GPUS, [{ ...sketch, calls: [{ tasks: [0] }, {}] }], [gradient]);
+    expect(outcomes).toEqual([id, id, id, id]);
+  });
+
+  test("loses only the running call when its process dies, and waits for a constructor that fails", () => {
+    const actor: ActorSketch = { place: ON_B, restarts: Infinity, fates: [undefined, "throws", "throws"] };
+    const { places, outcomes } = runActors(GPUS, [{ ...actor, calls: [{}, { crashes: true }, {}, {}] }]);
+    expect({ places, outcomes }).toEqual({ places: ["BBBB"], outcomes: ["B", "gone", "B", "B"] });
+  });
+
+  test.each([
+    ["dies", incident(300, "kill", 1), "gone"],
+    ["is cut off", incident(300, "partition", 0, 45_000), "gone"],
+    ["is drained", incident(300, "drain", 1, 3000), "B"],
+    ["is restarted", incident(300, "restart", 1, 20_000), "B"],
+  ])("moves when its node %s, and so do the calls that have not left", (_, loss, running) => {
+    const { places, outcomes } = runActors(
+      GPUS,
+      [{ place: ON_B, restarts: 1, calls: calls(4, { ms: 150 }) }],
+      [],
+      [loss],
+    );
+    expect({ places, outcomes }).toEqual({ places: ["BC"], outcomes: ["B", running, "C", "C"] });
+  });
+
+  test.each([
+    ["has no restarts", GPUS, 0],
+    ["has nowhere to go", [node(), node(GPU), node({ ...GPU, isOld: true })], 1],
+  ])("stays on a draining node if it %s", (_, nodes, restarts) => {
+    const actor = { place: ON_B, restarts, calls: calls(4, { ms: 1000 }) };
+    expect(runActors(nodes, [actor], [], [incident(300, "drain", 1, 100)]).outcomes).toEqual(["B", "B", "B", "B"]);
+  });
+
+  test("is not granted to a node of release 0.4, which still gets tasks with the same needs", () => {
+    const actors = times<ActorSketch>(2, { place: { cpus: 1, ...GPU }, until: 2000 });
+    const sketch = { at: 200, options: { cpus: 1, ...GPU } };
+    const { places, runs } = runActors([node(GPU), node({ ...GPU, isOld: true })], actors, [sketch]);
+    expect([...places, runs[0]!.node]).toEqual(["A", "", "B"]);
+  });
+
+  describe("does not keep waiting", () => {
+    const LONG = { until: 3000 };
+
+    test.each([0, 1])("a task whose option `near` names its node %d, if it holds what that needs", near => {
+      const nodes = [0, 1, 2].map(index => node(index === near || index === 2 ? GPU : {}));
+      const { runs } = runActors(nodes, [{ ...LONG, place: { ...GPU, near } }], [{ near, options: GPU, at: 200 }]);
+      expect(runs[0]!.node).toBe("C");
+      expect(runs[0]!.at).toBeLessThan(500);
+    });
+
+    test("the tasks of other nodes, while a task of its own node needs its slots", () => {
+      const actor = { ...LONG, owner: 1, place: { cpus: 1 } };
+      const sketches = [{ owner: 1, options: { cpus: 2 }, at: 100 }, ...times(2, { ms: 900, at: 200 })];
+      const { runs } = runActors([node(), node({ slots: 2 })], [actor], sketches);
+      expect(runs[2]!.node).toBe("B");
+      expect(runs[2]!.at).toBeLessThan(500);
+    });
+  });
+
+  test("that holds up a task for long does not make the idle owner read its own offers", () => {
+    const actor = { until: 3000, place: { cpus: 1, near: 1 } };
+    const sketch = { module: "b", version: 2, near: 1, at: 200 };
+    expect(runActors([node(), node({ version: 2 })], [actor], [sketch]).runs[0]!.at).toBeGreaterThan(3000);
+  });
+});
+
 describe("the simulator finds the fault if", () => {
   test.each<[string, RegExp, Scenario, Plant]>([
     [
@@ -877,6 +972,16 @@ test(`${SCHEDULES} schedules from seed ${FIRST_SEED} on pass all checks`, () => 
   for (let i = 0; i < SCHEDULES; i++) simulate(FIRST_SEED + i, { seen: covered });
 });
 
+test(`${ACTOR_SCHEDULES} schedules with actors from seed ${FIRST_SEED} on pass all checks`, () => {
+  for (let i = 0; i < ACTOR_SCHEDULES; i++) simulate(FIRST_SEED + i, { hasActors: true, seen: covered });
+});
+
+const EXPECTED_OF_ACTORS = [
+  ...["started", "moved", "died", "lost", "left"].map(event => `actor ${event}`),
+  ...["value", "cancelled", "gone", "waits at home", "waits away"].map(event => `call ${event}`),
+  ...["command", "report"].map(type => `message ${type}`),
+];
+
 const EXPECTED = [
   ...Object.keys(INCIDENTS),
   ...ISOLATING_DEFECTS,
@@ -894,9 +999,12 @@ const EXPECTED = [
   ...["notIdempotent", "dropped"].map(cause => `loss ${cause}`),
 ];
 
-test("the schedules cover every fault, message and transition", () => {
-  const missing = () => EXPECTED.filter(name => !covered.has(name));
+test.each([
+  ["every fault, message and transition", EXPECTED, false],
+  ["everything that can happen to an actor", EXPECTED_OF_ACTORS, true],
+])("the schedules cover %s", (_, expected, hasActors) => {
+  const missing = () => expected.filter(name => !covered.has(name));
   // This runs more of them only after a change, or if the other tests were skipped.
-  for (let seed = 0; seed < 3000 && missing().length > 0; seed++) simulate(seed, { seen: covered });
+  for (let seed = 0; seed < 3000 && missing().length > 0; seed++) simulate(seed, { hasActors, seen: covered });
   expect(missing()).toEqual([]);
 });

@@ -1,6 +1,7 @@
 import type { Guest } from "../../../src/cluster/tasks/state-machine/events.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Call, Result } from "../../tasks/simulator/pool.ts";
+import type { ActorHost } from "./actor-host.ts";
 import type { Entry, Node } from "./node.ts";
 import type { ClusterProgram } from "./scenario.ts";
 import type { Task } from "./task.ts";
@@ -27,6 +28,8 @@ export class ServerCall implements Call {
   streamsOn: Node | undefined;
   /** The node that it was last granted to. */
   runner: Node | undefined;
+  /** For the job of an actor, its host on this server. */
+  host: ActorHost | undefined;
   readonly needs: readonly Entry[];
   #entry: Entry;
 

@@ -6,6 +6,8 @@ import { STREAM_BLOCK_MS } from "../../../src/cluster/timeouts.ts";
 import { type Random, randomFrom } from "../../support/random.ts";
 import { Clock } from "../../tasks/simulator/clock.ts";
 import { check } from "../../tasks/simulator/pool.ts";
+import { Actor } from "./actor.ts";
+import { withActors } from "./actor-scenario.ts";
 import { Network } from "./network.ts";
 import { Node } from "./node.ts";
 import { Progress } from "./progress.ts";
@@ -37,6 +39,8 @@ export interface Plant {
 
 export interface Options {
   readonly plant?: Plant;
+  /** Adds random actors, with their callers and further incidents. */
+  readonly hasActors?: boolean;
   /** Replaces parts of the scenario that the seed stands for. */
   readonly change?: Partial<Scenario>;
   /** Collects the faults, messages and transitions that occur. */
@@ -69,6 +73,7 @@ export class Cluster {
   readonly plant: Plant;
   readonly seen: Set<string>;
   readonly nodes: readonly Node[];
+  readonly actors: readonly Actor[];
   /** By name, subtasks included. */
   readonly tasks = new Map<string, Task>();
   readonly topLevel: Task[] = [];
@@ -86,14 +91,17 @@ export class Cluster {
 
   constructor(
     seed: number,
-    { plant = {}, change, seen = new Set() }: Options,
+    { plant = {}, hasActors, change, seen = new Set() }: Options,
     readonly trace?: Trace,
   ) {
     this.random = randomFrom(Math.imul(seed, 0x9e3779b1));
-    this.scenario = { ...scenarioOf(this.random), ...change };
+    const scenario = scenarioOf(this.random);
+    this.scenario = { ...(hasActors ? withActors(scenario, this.random) : scenario), ...change };
     this.plant = plant;
     this.seen = seen;
     this.nodes = this.scenario.nodes.map((setup, index) => new Node(this, setup, index));
+    const { actors = [] } = this.scenario;
+    this.actors = actors.map((setup, index) => new Actor(`actor${index}`, setup, this.nodes[setup.owner]!));
   }
 
   /** Whether messages may have been lost or held up. */
@@ -110,9 +118,12 @@ export class Cluster {
       this.topLevel.push(task);
       clock.at(START_MS + at, () => this.#submit(task));
     }
+    for (const actor of this.actors) actor.run(START_MS);
     for (const incident of scenario.incidents) clock.at(START_MS + incident.at, () => this.#cause(incident));
     const lastAt = START_MS + Math.max(0, ...scenario.incidents.map(({ at, ms }) => at + ms));
-    const limit = Math.max(lastAt, scenario.calls.at(-1)?.at ?? 0) + TIME_LIMIT_MS;
+    const limit =
+      Math.max(lastAt, ...scenario.calls.map(({ at }) => at), ...this.actors.map(({ setup }) => setup.until)) +
+      TIME_LIMIT_MS;
     this.#runUntil(limit, () => this.#read());
     this.#checkPace();
     this.#runUntil(limit, () => (clock.now > lastAt ? this.#read() : "hang: an incident"));
@@ -146,13 +157,14 @@ export class Cluster {
   }
 
   describe(): string {
-    const { nodes, calls, incidents: _, ...settings } = this.scenario;
+    const { nodes, calls, incidents: _, actors: __, ...settings } = this.scenario;
     const setups = nodes.map((setup, index) => `node ${this.nodes[index]!.id} ${fieldsOf(setup)}`);
     const tasks = calls.map(({ owner, client, program: { id, file: _, inputs: __, needs, ...program } }) => {
       const names = needs.map(index => `task${calls[index]!.program.id}`);
       return `task${id}(${names}) of ${this.nodes[owner]!.id}${client} ${fieldsOf(program)}`;
     });
-    return [fieldsOf(settings), ...setups, ...tasks].join("\n");
+    const actors = this.actors.map(({ name, setup }) => `${name} ${fieldsOf(setup)}`);
+    return [fieldsOf(settings), ...setups, ...tasks, ...actors].join("\n");
   }
 
   // Runs until `complaint` returns none, which it is asked less and less often.
@@ -168,18 +180,19 @@ export class Cluster {
     }
   }
 
-  #whenServing(node: Node, work: (server: Server) => void): void {
+  whenServing(node: Node, work: (server: Server) => void): void {
     const { server } = node;
     if (server.takesRequests) server.turn(() => work(server));
-    else if (!node.isOff) this.clock.after(50, () => this.#whenServing(node, work));
+    else if (!node.isOff) this.clock.after(50, () => this.whenServing(node, work));
   }
 
   // The client submits its tasks in order, and holds them back while its server restarts.
   #submit(last: Task): void {
     const { home } = last;
-    this.#whenServing(home, server => {
-      for (const task of this.topLevel) {
-        if (task.home === home && task.hasClient && task.submittedAt === Infinity) {
+    this.whenServing(home, server => {
+      for (const [index, task] of this.topLevel.entries()) {
+        const isDue = this.scenario.calls[index]!.at <= this.clock.now - START_MS || task === last;
+        if (isDue && task.home === home && task.hasClient && task.submittedAt === Infinity) {
           home.tasks.push(task);
           server.accept(task, task.client);
         }
@@ -194,27 +207,29 @@ export class Cluster {
     for (const task of missing.some(({ submittedAt }) => submittedAt === Infinity) ? [] : missing) {
       const { server } = task.home;
       const entry = task.home.entryOf(task);
-      if (server.state.jobs.size === 0 && entry.waiters.length === 0 && entry.at !== undefined)
+      if (server.taskCount === 0 && entry.waiters.length === 0 && entry.at !== undefined)
         server.after(0, () => server.whenStored([entry], () => {}));
     }
-    if (missing.length === 0) return undefined;
+    const living = this.actors.filter(({ hasEnded }) => !hasEnded);
+    const calls = living.flatMap(({ invocations }) => invocations.filter(({ outcome }) => outcome === undefined));
+    if (missing.length + living.length === 0) return undefined;
     const jobs = this.nodes.flatMap(({ id, server }) =>
       server.isAlive ? [...server.state.jobs.values()].map(job => `${job.call.task} is ${job.state} on ${id}`) : [],
     );
-    return `hang: ${missing.map(({ name }) => name).join(", ")} (${jobs.join(", ")})`;
+    return `hang: ${[...missing, ...living, ...calls].map(({ name }) => name).join(", ")} (${jobs.join(", ")})`;
   }
 
   // Without faults, no task waits for a timeout, such as the expiry of an offer.
   #checkPace(): void {
     const { calls, incidents } = this.scenario;
-    if (incidents.length > 0 || this.calmAt > 0) return;
+    if (incidents.length + this.actors.length > 0 || this.calmAt > 0) return;
     const limit =
       START_MS + (calls.at(-1)?.at ?? 0) + [...this.tasks.values()].reduce((sum, task) => sum + task.maxMs, 0);
     check(this.endedAt <= limit, () => `slow: the last task ended at ${this.endedAt} ms, and not by ${limit} ms`);
   }
 
   #disconnect(node: Node, client: number): void {
-    this.#whenServing(node, server => node.clients.delete(client) && server.disconnect(client));
+    this.whenServing(node, server => node.clients.delete(client) && server.disconnect(client));
   }
 
   #leftover(): string | undefined {
@@ -228,6 +243,7 @@ export class Cluster {
         "a stopped server or a client": Number(!server.takesRequests || own.size > 0),
         jobs: server.state.jobs.size + state.tasks.size,
         "running functions": server.liveWorkers.filter(({ running }) => running.size > 0).length,
+        actors: server.actors.size,
         guests: state.guests.size + guests.size,
         "clients of other nodes": [...clients.keys()].some(isClient),
         "clients in dialogs": dialogs.some(
@@ -354,27 +370,30 @@ export class Cluster {
   #drain(server: Server, ms: number): void {
     const { node, queue, state } = server;
     if (queue.state.isDraining) return;
-    const hasClient = this.topLevel.some(({ home }) => home === node);
+    const hasClient = [...this.topLevel, ...this.actors].some(({ home }) => home === node);
     server.setDraining(true);
     const resume = () => server.isStopping || server.setDraining(false);
     if (hasClient) return void server.after(ms, resume);
-    server.poll(
-      () => node.reachesRedis && state.jobs.size === 0 && isQuiet(queue.state),
-      ms,
-      isDrained => {
-        if (server.isStopping || !isDrained) return void resume();
-        for (const [task, { result }] of node.store) {
-          const entry = task.home.store.get(task);
-          if (entry?.at !== node || result === undefined) continue;
-          entry.result ??= result;
-          task.home.server.after(0, () => task.home.server.put(task, result));
-        }
-        this.seen.add("drained");
-        this.excused.add(node);
-        this.redis.leases.delete(node);
-        queue.streams.close();
-        node.switchOff();
-      },
-    );
+    const isEmpty = () => {
+      if (!node.reachesRedis || server.taskCount > 0 || !isQuiet(queue.state)) return false;
+      // The actors that cannot move end with the node.
+      const isBusy = server.actors.values().some(({ isLeaving, state }) => isLeaving || state.calls.size > 0);
+      if (!isBusy) for (const host of server.actors) host.end();
+      return state.jobs.size === 0;
+    };
+    server.poll(isEmpty, ms, isDrained => {
+      if (server.isStopping || !isDrained) return void resume();
+      for (const [task, { result }] of node.store) {
+        const entry = task.home.store.get(task);
+        if (entry?.at !== node || result === undefined) continue;
+        entry.result ??= result;
+        task.home.server.after(0, () => task.home.server.put(task, result));
+      }
+      this.seen.add("drained");
+      this.excused.add(node);
+      this.redis.leases.delete(node);
+      queue.streams.close();
+      node.switchOff();
+    });
   }
 }

@@ -10,6 +10,8 @@ export const OUTDATED_MESSAGES: readonly Message[] = [
   { type: "done", number: -1, hasFailed: true, results: "failure" },
   { type: "return", numbers: [-1], reason: "lost", detail: "" },
   { type: "cancel", number: -1 },
+  { type: "command", number: -1, body: { cancel: 1 } },
+  { type: "report", number: -1, body: { restarts: 0, isOpen: true } },
   { type: "forget", number: -1, isKept: false },
   { type: "disconnect", client: -1 },
   { type: "claim", lane: "gone", offer: -1, room: 0 },
@@ -30,12 +32,14 @@ export function* outdatedEvents(state: State, { job, guest }: ServerCall): Gener
       yield { type: "retry", job };
     }
     if (task?.state !== "locating") yield { type: "located", job, node: state.config.node };
+    if (task?.state !== "granted") yield { type: "command", job, body: { cancel: 1 } };
     if (task === undefined) yield { type: "closed", job, isKept: true };
     return;
   }
   if (guest.state !== "arriving") yield { type: "prepared", guest };
   if (job !== undefined && job.state !== "delayed") yield { type: "retry", job };
   if (guest.state !== "scheduled") yield { type: "yielded", guest };
+  if (guest.state !== "scheduled") yield { type: "report", guest, body: { restarts: 0, isOpen: true } };
   if (guest.client.hasEnded) yield { type: "printed", client: guest.client, lines: { printed: "", isError: false } };
   if (guest.state !== "gone") return;
   yield { type: "finished", guest, hasFailed: true, results: "failure" };

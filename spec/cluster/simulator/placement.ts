@@ -1,5 +1,6 @@
 /** Checks where tasks run and in which order, while the cluster has no fault to recover from. */
 
+import type { Requirements } from "../../../src/cluster/tasks/state-machine/events.ts";
 import { type HeldOffer, PLAIN_OVERFLOW } from "../../../src/cluster/tasks/state-machine/state.ts";
 import {
   ARGUMENT_ARRIVAL_MS,
@@ -26,7 +27,19 @@ function candidatesFor(task: Task): readonly Node[] {
   const capable = nodes.filter(node => task.canRunOn(node) && (node === home || node.server.takesGuests));
   const near = nodes[program.near ?? -1];
   const only = near !== undefined && task.fits(near) ? [near, home].find(node => capable.includes(node)) : undefined;
-  return only === undefined ? capable : [only];
+  return only === undefined || isCrowdedOut(task, only) ? capable : [only];
+}
+
+/** Whether the actors on a node hold what a task needs. */
+export function isCrowdedOut({ program }: Task, { server, setup }: Node): boolean {
+  const actors = [...server.state.actorJobs].filter(({ state }) => state === "hosting");
+  const all = [program.options, ...actors.map(({ call }) => call.options)];
+  const exceeds = (total: number, amountOf: (options: Requirements) => number | undefined) =>
+    all.reduce((sum, options) => sum + (amountOf(options) ?? 0), 0) > total;
+  return (
+    exceeds(setup.slots, ({ cpus = 1 }) => cpus) ||
+    Object.entries(setup.resources).some(([name, total]) => exceeds(total, ({ resources }) => resources?.[name]))
+  );
 }
 
 /** Those of the candidates where the task has failed least often. */
@@ -64,7 +77,8 @@ export function checkTakenBack(server: Server, jobs: readonly Job[]): void {
 // The slots that no running task, no queued task and no recent guest needs.
 function unusedSlotsOf({ state, queue, node, now }: Server): number {
   let slots = node.setup.slots - state.usedSlots;
-  for (const job of state.ready.jobs()) if (state.resources.fits(job)) slots -= job.cpus;
+  for (const job of state.ready.jobs())
+    if (state.resources.fits(job) && job.cpus <= node.setup.slots - state.heldSlots) slots -= job.cpus;
   for (const { job, queuedAt, program, hasWaited } of queue.guests.values()) {
     const isExpected = job === undefined || (job.state === "fetching" && !hasWaited);
     if (isExpected && now - queuedAt < ARGUMENT_ARRIVAL_MS) slots -= program.options.cpus ?? 1;
@@ -75,6 +89,7 @@ function unusedSlotsOf({ state, queue, node, now }: Server): number {
 /** Call it when an owner grants a task. */
 export function checkGrant(server: Server, call: ServerCall): void {
   const { task, job, runner } = call;
+  check(!(task.actor && runner!.setup.isOld), () => `misplaced: ${runner!.id} would run ${task.actor!.name} as a task`);
   if (!task.isUndisturbed) return;
   for (const other of server.state.jobs.values()) {
     const rival = server.callOf(other);
@@ -101,6 +116,8 @@ export function checkPlace(server: Server, { task }: ServerCall): void {
   if (!task.isUndisturbed || task.resubmissions > 0) return;
   const earlier = task.runs.slice(0, -1);
   const hasWaited = server.now - (earlier.at(-1)?.at ?? Infinity) >= SPARE_RETRY_WAIT_MS;
+  // A task stays unpinned when the actors that were in its way have stopped.
+  if (task.wasCrowdedOut) return;
   const candidates = hasWaited ? candidatesFor(task) : bestFor(task, earlier);
   check(candidates.includes(node), () => `misplaced: attempt ${task.runs.length} of ${task.name} runs on ${node.id}`);
   if (earlier.length > 0) return;

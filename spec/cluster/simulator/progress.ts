@@ -1,6 +1,6 @@
 /** Checks that nothing which is due takes longer than a few messages, while the cluster has no fault to recover from. */
 
-import { ARGUMENT_ARRIVAL_MS, PREFETCH_HOLD_MS } from "../../../src/cluster/timeouts.ts";
+import { ARGUMENT_ARRIVAL_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../../src/cluster/timeouts.ts";
 import { isCancelled } from "../../../src/tasks/state-machine/cancel.ts";
 import { isOnWorker, type Job } from "../../../src/tasks/state-machine/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
@@ -9,6 +9,7 @@ import type { Cluster } from "./cluster.ts";
 import type { Node } from "./node.ts";
 import { bestFor, transferMsOf } from "./placement.ts";
 import type { Server } from "./server.ts";
+import type { Task } from "./task.ts";
 
 const INTERVAL_MS = 15;
 
@@ -16,8 +17,11 @@ const INTERVAL_MS = 15;
 const REACTION_MS = 25;
 const MAX_HOPS = 16;
 
+/** The time in which a message reaches the process of an actor, and that exits. */
+const ACTOR_EXIT_MS = 40;
+
 /** A state that must not last, and how much longer than usual it may. */
-type Delay = readonly [complaint: string, extraMs?: number];
+type Delay = readonly [complaint: string, extraMs?: number | undefined];
 
 export class Progress {
   readonly #cluster: Cluster;
@@ -59,12 +63,16 @@ function delaysOn(server: Server, servers: readonly Server[]): Delay[] {
     const call = server.callOf(job);
     if (job.node !== undefined) delays.push(...delaysOfGrant(call));
     else if (job.state === "withdrawing") delays.push([`not cancelled: ${call.task.name}`]);
-    else if (call.isVoid && !isCancelled(job)) delays.push([`not stopped: ${call.task.name} on ${node.id}`]);
+    else if (call.isVoid && !isCancelled(job))
+      delays.push([`not stopped: ${call.task.name} on ${node.id}`, call.host && ACTOR_EXIT_MS]);
     else if (queue.state.tasks.get(job)?.state === "locating" && isQueued(call) && queue.heldMsOf(call) <= 0)
       delays.push([`not routed: ${call.task.name}`]);
     else if (isQueued(call)) delays.push(...idleNodesFor(call, server, servers));
   }
   for (const call of queue.guests.values()) delays.push(...delaysOfGuest(call, server));
+  for (const { actor, guest } of server.actors)
+    for (const call of guest === undefined ? actor.dueCalls() : [])
+      delays.push([`not started: ${call}`, ACTOR_EXIT_MS]);
   if (queue.streams.posted.size > 0 && !state.jobs.values().some(job => isQueued(server.callOf(job))))
     delays.push([`left behind on ${node.id}: offers`]);
   for (const { owner, number } of queue.clients.keys()) {
@@ -73,6 +81,29 @@ function delaysOn(server: Server, servers: readonly Server[]): Delay[] {
       delays.push([`left behind on ${node.id}: client ${number} of ${owner}`]);
   }
   return delays;
+}
+
+/** Call it when no task has started or ended for seconds. Returns whether a job waits, which actors must explain. */
+export function checkStarvation({ nodes }: Cluster): boolean {
+  const servers = nodes.map(({ server }) => server).filter(({ isAlive }) => isAlive);
+  const queued = servers
+    .flatMap(server => [...server.state.jobs.values()].map(job => server.callOf(job)))
+    .filter(isQueued);
+  for (const { task, job } of queued) {
+    const fits = ({ server: { state, queue } }: Node) =>
+      state.usedSlots + job.cpus <= queue.state.slots && state.resources.fits(job);
+    const node = bestFor(task).find(fits);
+    check(node === undefined || waitsForUnknown(task), () => `starved: ${task.name} fits on ${node!.id}`);
+  }
+  return queued.length > 0;
+}
+
+// The owner may not know that the node of the option `near`, or one that a retry waits for, cannot run the task.
+function waitsForUnknown(task: Task): boolean {
+  const { nodes, excused } = task.home.cluster;
+  const awaited = nodes.filter((_, index) => index === task.program.near || task.runs.length > 0);
+  const isUnknown = (node: Node) => task.fits(node) || node.setup.defect === "noWorkers" || excused.has(node);
+  return awaited.some(node => !task.canRunOn(node) && isUnknown(node));
 }
 
 function isQueued({ job, readyAt, guest }: ServerCall): boolean {
@@ -84,17 +115,15 @@ function* idleNodesFor(call: ServerCall, server: Server, servers: readonly Serve
   const { task, job, guest } = call;
   // A task that has failed to move stays where it is, and so does a guest that is being retried.
   if (task.interruptedAt >= 0 || (guest !== undefined && job.retries > 0)) return;
-  // The owner may not know that the node of the option `near`, or one that a retry waits for, cannot run the task.
-  const awaited = server.cluster.nodes.filter((_, index) => index === task.program.near || task.runs.length > 0);
-  const isUnknown = (node: Node) =>
-    task.fits(node) || node.setup.defect === "noWorkers" || node.cluster.excused.has(node);
-  if (awaited.some(node => !task.canRunOn(node) && isUnknown(node))) return;
+  if (waitsForUnknown(task)) return;
   // A wide guest waits for the slots that are being kept free for it.
   if (guest !== undefined && job.cpus > 1) return;
   const heldMs = server.queue.heldMsOf(call);
   const holdMs = PREFETCH_HOLD_MS * 2 ** (task.grants - 1);
   // It may wait for the time of a transfer at the node with its arguments, and again at its own.
-  const extraMs = 2 * transferMsOf(task) + (guest === undefined ? 0 : PREFETCH_HOLD_MS + holdMs);
+  const transferMs = 2 * transferMsOf(task) + (guest === undefined ? 0 : PREFETCH_HOLD_MS + holdMs);
+  // A node that has said that it is busy reports its actors only with the next offer.
+  const extraMs = transferMs + (task.wasCrowdedOut ? OFFER_TTL_MS : 0);
   for (const other of heldMs > 0 ? [] : servers)
     if (hasRoomFor(other, job) && bestFor(task).includes(other.node))
       yield [
@@ -110,10 +139,10 @@ function hasRoomFor(server: Server, job: Job): boolean {
   const isNext = (other: Job) =>
     other.state === "fetching" ||
     other.state === "throttled" ||
-    (other.state === "ready" && state.resources.fits(other));
+    (other.state === "ready" && state.resources.fits(other) && other.cpus <= queue.state.slots - state.heldSlots);
   // A guest has a right to its resources, and for a while to a slot.
   const isExpected = ({ job: other, queuedAt, program }: ServerCall) =>
-    !isOnWorker(other?.state ?? "new") &&
+    !(isOnWorker(other?.state ?? "new") || other?.state === "hosting") &&
     (now - queuedAt < ARGUMENT_ARRIVAL_MS || (program.options.resources && job.call.options.resources));
   return !state.jobs.values().some(isNext) && !queue.guests.values().some(isExpected);
 }
@@ -122,7 +151,8 @@ function* delaysOfGrant({ task, job, runner, streamsOn }: ServerCall): Generator
   const attempt = `${task.name} on ${runner!.id}, grant ${task.grants}`;
   const guest = runner!.server.queue.guests.values().find(other => other.task === task);
   if (guest === undefined || !runner!.server.isAlive) yield [`not reported: ${attempt}`];
-  else if (isCancelled(job) && !(guest.job && isCancelled(guest.job))) yield [`not cancelled: ${attempt}`];
+  else if (isCancelled(job) && !(guest.job && isCancelled(guest.job)))
+    yield [`not cancelled: ${attempt}`, guest.host && ACTOR_EXIT_MS];
   else if (guest.isSpent && (streamsOn !== runner || guest.streamsOn !== runner)) yield [`not announced: ${attempt}`];
   if (task.isUndisturbed && task.unprinted.size > 0) yield [`not printed: ${[...task.unprinted]}`];
 }

@@ -18,6 +18,7 @@ import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../../src/tasks/state-machine/job.ts";
 import type { Timer } from "../../tasks/simulator/clock.ts";
 import { check, type Result } from "../../tasks/simulator/pool.ts";
+import { ActorHost, type Command, type Report } from "./actor-host.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
 import { OUTDATED_MESSAGES, outdatedEvents } from "./outdated.ts";
@@ -253,6 +254,13 @@ export class Queue {
       check(call.program.isStream, () => `not a generator: ${call.task.name}`);
       call.streamsOn = cluster.nodeOf(effect.node);
       call.task.isRead = call.task.hasYielded;
+    } else if (effect.type === "command") {
+      this.guests.get(effect.guest)?.host?.perform(effect.body as Command);
+    } else if (effect.type === "report") {
+      server.callOf(effect.job).host!.onReport(effect.body as Report);
+    } else if (effect.type === "leave") {
+      check(this.state.isDraining, () => `needlessly moved: an actor on ${server.node.id}`);
+      this.guests.get(effect.guest)?.host?.leave();
     } else if (effect.type === "announced") {
       this.#announce(effect.guest);
     }
@@ -353,7 +361,8 @@ export class Queue {
     const file = call.version === server.node.versionOf(sent.module) ? undefined : `version ${call.version}`;
     const { priority, usedRetries = 0 } = guest.grant;
     const retries = options.retries - usedRetries;
-    server.add(call, { ...sent, file, isGuest: true, options: { ...options, priority, retries } }, owner);
+    const actor = sent.actor && { actor: ActorHost.jobFor(server, call, sent.actor.plan) };
+    server.add(call, { ...sent, ...actor, file, isGuest: true, options: { ...options, priority, retries } }, owner);
     this.emit({ type: "scheduled", guest, job: call.job });
   }
 

@@ -79,6 +79,41 @@ export interface NodeSetup {
   readonly version: number;
   /** It runs other versions from bundles. */
   readonly allowsCode: boolean;
+  /** It runs release 0.4, which cannot host the actors of other nodes. */
+  readonly isOld?: boolean;
+}
+
+export interface MethodSetup {
+  readonly ms: number;
+  readonly crashes?: boolean;
+  /** The caller cancels it after this time. */
+  readonly cancelMs?: number | undefined;
+}
+
+/** A call from a client. Its arguments are the results of `tasks` and of the actor's earlier `calls`, by index. */
+export interface ClientCall extends MethodSetup {
+  readonly at: number;
+  readonly caller: number;
+  readonly tasks: readonly number[];
+  readonly calls: readonly number[];
+}
+
+export interface ActorSetup {
+  readonly at: number;
+  readonly owner: number;
+  readonly client: number;
+  /** The job that places it, if any. */
+  readonly program: ClusterProgram | undefined;
+  readonly restarts: number;
+  readonly concurrency: number;
+  /** What goes wrong in the constructor of each process. */
+  readonly fates: readonly ("throws" | "crashes" | undefined)[];
+  readonly crashesAt: readonly number[];
+  /** In the order of their times. */
+  readonly calls: readonly ClientCall[];
+  /** It is disposed of from then on, once its calls have ended. With `isCutShort`, regardless of those. */
+  readonly until: number;
+  readonly isCutShort: boolean;
 }
 
 export interface Incident {
@@ -94,6 +129,7 @@ export interface Scenario {
   readonly nodes: readonly NodeSetup[];
   /** `owner` is the index of the node that the client is connected to. */
   readonly calls: readonly { at: number; owner: number; client: number; program: ClusterProgram }[];
+  readonly actors?: readonly ActorSetup[];
   readonly incidents: readonly Incident[];
   readonly latencyMs: number;
   /** Whether messages of workers and argument lists are sometimes late. */

@@ -5,18 +5,20 @@ import type { Guest, Member } from "../../../src/cluster/tasks/state-machine/eve
 import { isQuiet } from "../../../src/cluster/tasks/state-machine/machine.ts";
 import { fits } from "../../../src/cluster/tasks/state-machine/routing.ts";
 import { LAST_REPORTS_TIMEOUT_MS, PEER_REQUEST_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
-import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
+import type { ActorJob, TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import type { Effect, Event } from "../../../src/tasks/state-machine/events.ts";
 import { isFinal, isOnWorker, Job } from "../../../src/tasks/state-machine/job.ts";
 import { handle } from "../../../src/tasks/state-machine/machine.ts";
 import type { Timer } from "../../tasks/simulator/clock.ts";
 import { check, type Future, Pool, type Result, type Settlement } from "../../tasks/simulator/pool.ts";
-import { BYTE_LIMIT, expectedOf, type Program } from "../../tasks/simulator/scenario.ts";
+import { BYTE_LIMIT, expectedOf, type Program, type Step } from "../../tasks/simulator/scenario.ts";
 import { validate } from "../../tasks/simulator/validate.ts";
+import { complete } from "./actor.ts";
+import type { ActorHost } from "./actor-host.ts";
 import { ServerCall } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Node } from "./node.ts";
-import { checkPlace } from "./placement.ts";
+import { checkPlace, isCrowdedOut } from "./placement.ts";
 import { Queue } from "./queue.ts";
 import { type Lease, RENEWAL_MS } from "./redis.ts";
 import { Results } from "./results.ts";
@@ -29,6 +31,8 @@ export class Server extends Pool<ServerCall> {
   readonly cluster: Cluster;
   readonly queue: Queue;
   readonly results: Results;
+  /** The actors that have not exited, including those of other nodes. */
+  readonly actors = new Set<ActorHost>();
   /** The other nodes, as of the last renewal. */
   readonly #peers = new Map<Node, Pick<Lease, "member" | "isRestarting">>();
   /** The callbacks that wait for the end of an own task. */
@@ -104,7 +108,7 @@ export class Server extends Pool<ServerCall> {
   get #isBusy(): boolean {
     const { workers, ready, throttled } = this.state;
     for (const { jobs } of workers.values()) if (jobs.size > 0) return true;
-    return this.queue.guests.size + throttled.size > 0 || ready.size > 1;
+    return this.queue.guests.size + throttled.size + this.state.actorJobs.size > 0 || ready.size > 1;
   }
 
   log(describe: () => string | undefined): void {
@@ -115,6 +119,10 @@ export class Server extends Pool<ServerCall> {
 
   get takesRequests(): boolean {
     return this.isAlive && this.hasJoined && !this.isStopping && this.now >= this.node.pausedUntil;
+  }
+
+  get taskCount(): number {
+    return this.state.jobs.size - this.state.actorJobs.size;
   }
 
   get takesGuests(): boolean {
@@ -152,26 +160,40 @@ export class Server extends Pool<ServerCall> {
     this.isStopping = true;
     this.setDraining(true);
     for (const job of [...jobs.values()])
-      if (!isOnWorker(job.state) && job.node === undefined && !jobs.has(job.parent ?? 0))
+      if (!isOnWorker(job.state) && job.node === undefined && !jobs.has(job.parent ?? 0) && !job.call.actor)
         this.emit({ type: "cancel", job, isEnforced: false });
     this.poll(
-      () => jobs.size === 0,
+      () => this.taskCount === 0,
       this.cluster.scenario.shutdownMs,
       () => {
         for (const job of jobs.values())
           if (this.callOf(job).hasStarted || job.node !== undefined) this.callOf(job).task.interrupt();
         this.emit({ type: "close" });
-        this.poll(
-          () => isQuiet(this.queue.state),
-          LAST_REPORTS_TIMEOUT_MS,
-          isDelivered => {
-            if (!isDelivered && this.cluster.isDisrupted) this.cluster.doubt(this.node, 0);
-            this.queue.streams.close();
-            if (this.node.reachesRedis) this.announce(true);
-            this.exit();
-            then();
-          },
-        );
+        for (const host of this.actors) {
+          if (host.guest === undefined) host.actor.isOver = true;
+          host.end();
+        }
+        if (this.actors.size === 0) this.#leave(then);
+        else
+          this.poll(
+            () => this.actors.size === 0,
+            Infinity,
+            () => this.#leave(then),
+          );
+      },
+    );
+  }
+
+  #leave(then: () => void): void {
+    this.poll(
+      () => isQuiet(this.queue.state),
+      LAST_REPORTS_TIMEOUT_MS,
+      isDelivered => {
+        if (!isDelivered && this.cluster.isDisrupted) this.cluster.doubt(this.node, 0);
+        this.queue.streams.close();
+        if (this.node.reachesRedis) this.announce(true);
+        this.exit();
+        then();
       },
     );
   }
@@ -179,6 +201,7 @@ export class Server extends Pool<ServerCall> {
   exit(): void {
     this.log(() => "exits");
     this.isAlive = false;
+    for (const { actor, guest } of this.actors) if (guest === undefined) actor.onEnd();
     this.cluster.disturb(this.openRequests > 0 ? PEER_REQUEST_TIMEOUT_MS : 0);
     this.cluster.redis.unblock(this.queue.streams);
     for (const [task, entry] of this.node.store) {
@@ -214,7 +237,7 @@ export class Server extends Pool<ServerCall> {
     const { resources } = this.state.config;
     const member: Member = isSame
       ? known
-      : { id: node.id, name: node.id, epoch, isActive, workers, resources, problem };
+      : { id: node.id, name: node.id, epoch, isActive, workers, resources, problem, hostsActors: !node.setup.isOld };
     leases.set(node, { member, isRestarting, renewedAt: this.now });
   }
 
@@ -268,11 +291,20 @@ export class Server extends Pool<ServerCall> {
     this.place(task, owner, parent);
   }
 
-  place(task: Task, owner: number, parent?: Job): void {
+  place(task: Task, owner: number, parent?: Job, actor?: ActorJob): ServerCall {
     const { name, program, needs, lacksCode } = task;
     const { module, options, near, isStream: stream } = program;
     const code = { file: parent?.call.file, version: String(task.version), lacksCode };
-    const given = { task: name, module, ...code, options, stream, near, needs: needs.length > 0 ? [] : undefined };
+    const given = {
+      task: name,
+      module,
+      ...code,
+      options,
+      stream,
+      near,
+      actor,
+      needs: needs.length > 0 ? [] : undefined,
+    };
     const canRun = fits({ workers: this.node.setup.slots, resources: this.state.config.resources }, options);
     const hasPlace = needs.length > 0 || near !== undefined || program.stalls === "locating";
     const isPlaced = hasPlace || !canRun || lacksCode || this.queue.state.locating.has(owner);
@@ -281,15 +313,18 @@ export class Server extends Pool<ServerCall> {
     this.#unfinished.set(task, []);
     task.submittedAt = this.now;
     task.preferred = this.node;
+    this.#noteCrowding(task);
     this.add(call, given as unknown as TaskCall, owner, parent, isPlaced);
     if (isPlaced) this.#locate(call);
     else call.readyAt = this.now;
+    return call;
   }
 
   add(call: ServerCall, given: TaskCall, owner: number, parent?: Job, isAway = false): void {
     // Only calls of one task share a worker.
     if (given.isGuest && given.options.cpus === 0) Object.assign(given, { task: "light" });
-    call.job = new Job(this.calls.size + 1, given, owner, parent?.number, this.state.jobs.get(parent?.number ?? 0));
+    const number = given.actor !== undefined && !given.isGuest ? 0 : parent?.number;
+    call.job = new Job(this.calls.size + 1, given, owner, number, this.state.jobs.get(number ?? 0));
     this.calls.set(call.job, call);
     this.emit({ type: "submit", job: call.job, isAway });
   }
@@ -302,12 +337,14 @@ export class Server extends Pool<ServerCall> {
 
   disconnect(owner: number): void {
     for (const job of [...this.state.jobs.values()]) {
-      if (job.owner !== owner) continue;
+      if (job.owner !== owner || job.call.actor !== undefined) continue;
       const call = this.callOf(job);
       // A guest can outlive its client only by mistake.
       if (call.guest === undefined) call.task.isCancelled = true;
       this.emit({ type: "cancel", job, isEnforced: true });
     }
+    for (const { actor, guest } of this.actors)
+      if (guest === undefined && actor.setup.client === owner) actor.dispose();
     this.exited.add(owner);
     this.queue.emit({ type: "disconnect", client: owner });
   }
@@ -338,6 +375,14 @@ export class Server extends Pool<ServerCall> {
     call.end(result);
     for (const wake of call.waiters.splice(0)) this.after(0.05, wake);
     return result === "failure" ? "failed" : "done";
+  }
+
+  override callActor({ job }: ServerCall, { actor, ms }: Extract<Step, { type: "call" }>): Future {
+    return this.cluster.actors[actor]!.invoke({ ms }, `job ${job.number} of ${this.epoch}`);
+  }
+
+  protected override get hosted(): Job[] {
+    return [...this.actors].flatMap(({ process, placement }) => (process?.isAlive && placement?.job) || []);
   }
 
   override reserve({ program }: ServerCall): Future | undefined {
@@ -372,11 +417,26 @@ export class Server extends Pool<ServerCall> {
 
   override perform(effect: Effect): void {
     if (effect.type === "run") for (const job of effect.jobs) this.callOf(job).wasOnWorker = true;
+    if (effect.type === "host") this.#onHost(this.callOf(effect.job));
     // A task that has waited for a worker in vain has used a retry.
     if (effect.type === "retry" && this.node.setup.breakage === "failsToStart")
       this.callOf(effect.job).task.interruptions++;
     if (effect.type === "retry") this.queue.emit(effect);
     else super.perform(effect);
+  }
+
+  #onHost(call: ServerCall): void {
+    call.wasOnWorker = call.hasStarted = true;
+    this.starts++;
+    call.task.checkStart(this.node, call.version);
+    checkPlace(this, call);
+    for (const task of this.cluster.tasks.values()) this.#noteCrowding(task);
+  }
+
+  #noteCrowding(task: Task): void {
+    const near = this.cluster.nodes[task.program.near ?? -1];
+    if (near === undefined || task.submittedAt === Infinity) return;
+    task.wasCrowdedOut ||= [near, task.home].some(node => task.fits(node) && isCrowdedOut(task, node));
   }
 
   /** The scheduler has a simulation of its own, so its state is validated only at the end of a turn. */
@@ -429,6 +489,10 @@ export class Server extends Pool<ServerCall> {
       return;
     }
     task.endedAt = this.now;
+    complete(task.ended);
+    const isLost = typeof cause === "object" && cause.kind === "died";
+    task.actor?.onJobEnd(call, isLost);
+    if (task.actor !== undefined) this.after(0, () => call.host!.onJobEnd(isLost));
     task.isLeftRunning = job.hasLeftResults && !resubmits;
     if (this.queue.state.tasks.has(job)) this.queue.emit({ type: "closed", job, isKept: task.isLeftRunning });
     if (job.parent !== undefined && this.exited.has(job.owner))
@@ -441,13 +505,15 @@ export class Server extends Pool<ServerCall> {
   // The client submits its idempotent tasks again. The others are lost if the last server has died.
   #resubmit(task: Task): void {
     const { result, at } = this.node.entryOf(task);
-    if (result !== undefined || at !== undefined) return;
-    if (task.isResubmittable && !task.isCancelled && task.hasClient) {
+    if (result !== undefined || at !== undefined) {
+      complete(task.ended);
+    } else if (task.isResubmittable && !task.isCancelled && task.hasClient) {
       task.resubmissions++;
       this.accept(task, task.client);
     } else {
       task.checkLoss({ cause: "notIdempotent" });
       this.put(task, "failure");
+      complete(task.ended);
     }
   }
 

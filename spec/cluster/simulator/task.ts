@@ -5,7 +5,8 @@ import { PARKED_TASK_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import { isResubmittable } from "../../../src/tasks/protocol/messages.ts";
 import type { Cause, JobFailure } from "../../../src/tasks/state-machine/events.ts";
 import { RETRY_DELAY_MS, TIMEOUT_GRACE_MS } from "../../../src/tasks/timeouts.ts";
-import { check } from "../../tasks/simulator/pool.ts";
+import { check, type Future } from "../../tasks/simulator/pool.ts";
+import type { Actor, Invocation } from "./actor.ts";
 import type { ServerCall } from "./call.ts";
 import type { Node } from "./node.ts";
 import { type ClusterProgram, STALL_MS } from "./scenario.ts";
@@ -47,6 +48,8 @@ export class Task {
   /** How often it was submitted again, by its client or for a lost result. */
   resubmissions = 0;
   isCancelled = false;
+  /** It has the option `near`, and actors have held what it needs on that node or its own. */
+  wasCrowdedOut = false;
   /** It is a generator that has yielded a value, and its owner knows where. */
   hasYielded = false;
   isRead = false;
@@ -54,12 +57,18 @@ export class Task {
   isLeftRunning = false;
   /** The lines that it has printed on other nodes, and that have not reached its client. */
   readonly unprinted = new Set<string>();
+  /** Completed when its owner has first ended it. */
+  readonly ended: Future = { waiters: [] };
+  /** For the job of an actor: the calls that the owner has sent to its node, and what that node has said as it left. */
+  readonly commanded: Invocation[] = [];
+  mayRestart = true;
 
-  /** `home` is the node that owns it. A subtask has no `client`. */
+  /** `home` is the node that owns it. A subtask has no `client`, and neither has the job that places an `actor`. */
   constructor(
     readonly program: ClusterProgram,
     readonly home: Node,
     readonly client = 0,
+    readonly actor?: Actor,
   ) {
     const { tasks, topLevel } = home.cluster;
     this.name = `task${program.id}${tasks.has(`task${program.id}`) ? `.${tasks.size}` : ""}`;
@@ -114,6 +123,7 @@ export class Task {
     const { defect, breakage, allowsCode } = node.setup;
     if (!this.fits(node) || breakage === "failsToStart") return false;
     if (node === this.home) return !this.lacksCode;
+    if (this.actor !== undefined && node.setup.isOld) return false;
     const hasCode = module !== "b" || version === this.version || (allowsCode && !this.lacksCode);
     return hasCode && defect === undefined && this.home.setup.defect === undefined && !this.parent?.job.call.file;
   }

@@ -47,6 +47,8 @@ function isNews(message: Message): boolean {
 }
 
 function describeMessage(message: Message): string {
+  if (message.type === "command")
+    return `command ${message.number} ${fieldsOf({ ...(message.body as object), invocation: undefined } as object)}`;
   if (message.type !== "grant") return `${message.type} ${fieldsOf(message)}`;
   return `grant [${message.grants.map(({ call, number }) => `${(call as TaskCall).task} (job ${number})`).join(", ")}]`;
 }

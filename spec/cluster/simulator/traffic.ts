@@ -34,10 +34,11 @@ export class Traffic {
   add(effect: Effect, server: Server): void {
     const { type } = effect;
     if (!(type in LIMITS)) return;
-    const { nodes, tasks, clock } = this.#cluster;
+    const { nodes, tasks, actors, clock } = this.#cluster;
     const count = ++this.counts[type as keyof typeof LIMITS];
     const [perTask, perSecond] = LIMITS[type as keyof typeof LIMITS];
-    const limit = nodes.length * (perTask * (1 + tasks.size) + (perSecond * clock.now) / 1000);
+    const calls = type === "send" ? actors.reduce((sum, { invocations }) => sum + invocations.length, 0) : 0;
+    const limit = 4 * calls + nodes.length * (perTask * (1 + tasks.size) + (perSecond * clock.now) / 1000);
     check(count <= limit, () => `too many effects "${type}": ${count} for ${tasks.size} tasks`);
     if (effect.type === "send") this.#checkBatch(effect.batch, server);
     if (effect.type === "post") this.#checkOffer(effect.stream, effect.offer, server);

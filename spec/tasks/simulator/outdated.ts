@@ -11,10 +11,11 @@ export function* outdatedEvents(world: World, jobs: readonly Job[]): Generator<E
     const hasEnded = isIn("done", "failed", "cancelled");
     const isAway = isIn("away", "withdrawing");
     if (!isIn("waiting")) yield { type: "resolved", job, inputs: [], byteLimit: Infinity };
+    if (!isIn("hosting")) yield { type: "vacate", job };
     if (!isIn("fetching")) yield { type: "fetched", job };
     if (!isIn("ready", "throttled")) yield { type: "sendAway", job };
     if (hasEnded || isAway || isIn("waiting", "delayed")) yield { type: "inputLost", job };
-    if (hasEnded || isAway || job.worker !== 0) yield { type: "release", job };
+    if (hasEnded || isAway || job.worker !== 0 || isIn("hosting")) yield { type: "release", job };
     if (!world.hasTimer(job)) yield { type: "timer", job };
     if (!isIn("assigned", "importing")) yield { type: "recall", jobs: [job] };
     if (!job.isHeld) yield { type: "resume", job, isPreferred: true };

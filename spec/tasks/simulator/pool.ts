@@ -7,7 +7,7 @@ import { State } from "../../../src/tasks/state-machine/state.ts";
 import type { Worker } from "../../../src/tasks/state-machine/worker.ts";
 import type { Random } from "../../support/random.ts";
 import type { Clock, Timer } from "./clock.ts";
-import { BYTE_LIMIT, type Program, type Scenario } from "./scenario.ts";
+import { BYTE_LIMIT, type Program, type Scenario, type Step } from "./scenario.ts";
 import { validate } from "./validate.ts";
 import { SimulatedWorker } from "./worker.ts";
 
@@ -52,6 +52,8 @@ export abstract class Pool<C extends Call = Call> {
   hasBlocked = false;
   protected readonly calls = new Map<Job, C>();
   protected readonly timers = new Map<Job | "tick", Timer>();
+  /** The jobs that were sent to a worker that waits for space, because they may free some. They need no slot. */
+  readonly #rescuers = new WeakSet<Job>();
   #effects: Effect[] | undefined;
   #isDispatchDue = false;
 
@@ -84,6 +86,16 @@ export abstract class Pool<C extends Call = Call> {
 
   /** Called if a result has waited for space in vain. */
   onStoreFull(_call: C): void {}
+
+  /** Returns the result of a task's call of an actor. */
+  callActor(_caller: C, _step: Extract<Step, { type: "call" }>): Future {
+    return { result: 0, waiters: [] };
+  }
+
+  /** The jobs whose actors have a process. */
+  protected get hosted(): Job[] {
+    return [];
+  }
 
   /** Returns how long a worker takes to import a module, or what goes wrong. */
   importOf(module: string): number | "crash" {
@@ -145,17 +157,18 @@ export abstract class Pool<C extends Call = Call> {
     return wasDue;
   }
 
-  /** Checks what the functions that are really running use. */
-  protected checkBudgets(): void {
+  /** Checks what the functions and actors that are really running use. */
+  checkBudgets(): void {
     const started = [...this.workers.values()]
       .flatMap(({ running }) => [...running])
       .filter(({ stage, call }) => stage === "started" && call.result === undefined)
-      .map(({ call }) => call.job);
+      .map(({ call }) => call.job)
+      .concat(this.hosted);
     for (const [name, total] of Object.entries(this.scenario.config.resources)) {
       const used = started.reduce((sum, { call }) => sum + (call.options.resources?.[name] ?? 0), 0);
       check(used <= total + 1e-6, () => `over budget: ${used} of "${name}"`);
     }
-    const cpus = started.reduce((sum, { cpus }) => sum + cpus, 0);
+    const cpus = started.reduce((sum, job) => sum + (this.#rescuers.has(job) ? 0 : job.cpus), 0);
     check(this.hasBlocked || cpus <= this.scenario.config.slots, () => `over budget: ${cpus} slots`);
   }
 
@@ -199,12 +212,14 @@ export abstract class Pool<C extends Call = Call> {
     else if ("worker" in effect) this.#command(effect);
     else if (effect.type === "fetch") this.fetch(effect.job);
     else if (effect.type === "resolve") this.resolve(effect.job);
+    else if (effect.type === "host" || effect.type === "evict") effect.job.call.actor![effect.type]();
     else this.withdraw(effect.job);
   }
 
   #command(effect: Extract<Effect, { worker: Worker }>): void {
     const { type, worker } = effect;
     const simulated = this.workers.get(worker);
+    if (type === "run" && worker.isFull) for (const job of effect.jobs) if (job.call.consumes) this.#rescuers.add(job);
     if (type === "spawn") this.spawn(worker);
     else if (simulated === undefined) return;
     else if (type === "run") simulated.run(effect.jobs);

@@ -99,6 +99,19 @@ export function scenarioOf(random: Random): Scenario {
   });
   if (isNode && oneIn(4)) incidents.push({ at: random(80), type: "reclaim", target: 0 });
   if (isTight) incidents.push({ at: random(60), type: "fill", target: random(100) });
+  for (let count = !isInline && lastId % 4 === 1 ? 1 + random(3) : 0; count > 0; count--) {
+    const options = {
+      idempotent: false,
+      retries: 0,
+      cpus: random(slots + 1),
+      ...(oneIn(2) && { resources: { gpu: pick(0.5, 1) } }),
+      ...(hasPriority() && { priority: pick(-1, 1) }),
+    };
+    const inputs = reads() ? [random(3)] : [];
+    const common = { id: 1000 + count, module: "a", file: undefined, steps: [], needs: [], throws: 0 };
+    const program = { ...common, options, inputs, actorMs: pick(5, 100, 400), isGuest: isNode && oneIn(2) };
+    calls.push({ at: random(at + 40), owner: random(2), program });
+  }
   const scenario: Scenario = {
     config: {
       slots,

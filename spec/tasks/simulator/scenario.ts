@@ -10,6 +10,8 @@ export type Step =
   | { type: "children"; programs: Program[]; isSync: boolean; catches: boolean }
   /** Waits in a cache for a value that an earlier top-level task is making. */
   | { type: "cache"; maker: number }
+  /** Calls an actor and waits for it. An error is caught. */
+  | { type: "call"; actor: number; ms: number }
   /** A generator yields a value, after which it must never start again. */
   | { type: "yield" }
   /** Crashes the process, in the first `times` attempts. */
@@ -43,6 +45,8 @@ export interface Program {
   readonly isAway?: boolean;
   /** It has come from another node. */
   readonly isGuest?: boolean;
+  /** It only holds slots and resources, for an actor that lives this long. */
+  readonly actorMs?: number;
 }
 
 export interface Scenario {

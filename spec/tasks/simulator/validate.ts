@@ -32,6 +32,7 @@ export function validate(state: State): void {
     "the count of delayed jobs",
   );
   check(state.workers.size <= state.config.slots + MAX_EXTRA_WORKERS, "the number of workers");
+  validateActors(state, jobs);
   validateResources(state, jobs);
   validateUnits(state, jobs);
   validateBytes(state, jobs);
@@ -84,19 +85,31 @@ function validateQueue(queue: JobQueue, all: readonly Job[], belongs: (job: Job)
   check(queue.plainCount === plainCount && ofLevels === plainCount, "the count of plain jobs");
 }
 
+function validateActors({ actorJobs, heldSlots, config }: State, all: readonly Job[]): void {
+  const jobs = all.filter(job => job.call.actor !== undefined);
+  check(actorJobs.size === jobs.length && jobs.every(job => actorJobs.has(job)), "the jobs of actors");
+  for (const job of all)
+    check(job.call.actor === undefined ? job.state !== "hosting" : job.worker === 0, "the state of an actor's job");
+  const held = jobs.reduce((sum, { state, cpus }) => sum + (state === "hosting" ? cpus : 0), 0);
+  check(heldSlots === held && held <= config.slots, "the slots of actors");
+}
+
+function holdsResources({ worker, state, call }: Job): boolean {
+  return (worker !== 0 || state === "hosting") && call.options.resources !== undefined;
+}
+
 function validateResources({ resources }: State, all: readonly Job[]): void {
   for (const [name, used] of resources.used) {
-    const held = all.reduce((sum, job) => sum + ((job.worker && job.call.options.resources?.[name]) || 0), 0);
+    const held = all.filter(holdsResources).reduce((sum, { call }) => sum + (call.options.resources![name] ?? 0), 0);
     const total = resources.totalOf(name);
     check(Math.abs(used - held) <= total * TOLERANCE && held <= total * (1 + 2 * TOLERANCE), `the use of "${name}"`);
   }
 }
 
 function validateUnits({ resources }: State, all: readonly Job[]): void {
-  const isHolder = (job: Job) => job.worker !== 0 && job.call.options.resources !== undefined;
-  const holders = all.filter(isHolder);
+  const holders = all.filter(holdsResources);
   check(resources.shares.size === holders.length, "the holders of units");
-  for (const job of all) check((job.units !== undefined) === isHolder(job), "the units of a job");
+  for (const job of all) check((job.units !== undefined) === holdsResources(job), "the units of a job");
   for (const [name, free] of resources.free) {
     const total = resources.totalOf(name);
     if (total > MAX_UNITS) continue;

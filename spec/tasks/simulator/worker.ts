@@ -390,6 +390,8 @@ export class SimulatedWorker {
     for (const step of steps) {
       if (step.type === "cache") {
         yield* this.#wait([pool.topLevel[step.maker]!], !pool.plant.hidesCacheWaits, abortable);
+      } else if (step.type === "call") {
+        yield* this.#wait([pool.callActor(call, step)], true, abortable);
       } else if (step.type === "children") {
         const children = step.programs.map(program => pool.createCall(program));
         this.#send(() => pool.submit(children, 0, call.job));

@@ -1,6 +1,6 @@
 /** Runs the scheduler's state machine against simulated workers, a store and another node, on virtual time. */
 
-import type { TaskCall } from "../../../src/tasks/protocol/task-call.ts";
+import type { ActorJob, TaskCall } from "../../../src/tasks/protocol/task-call.ts";
 import { inlineCallOf } from "../../../src/tasks/scheduler/inline-worker.ts";
 import type { Effect, Event } from "../../../src/tasks/state-machine/events.ts";
 import { isFinal, Job, type JobState } from "../../../src/tasks/state-machine/job.ts";
@@ -189,6 +189,7 @@ export class World extends Pool<TrackedCall> {
         file,
         options,
         isGuest,
+        actor: call.program.actorMs === undefined ? undefined : this.#actorFor(call),
         needs: listed,
         consumes: needs.length > 0,
       } as unknown as TaskCall;
@@ -209,6 +210,23 @@ export class World extends Pool<TrackedCall> {
       check(isFinal(job.state) || isAway === (job.state === "away"), () => `${name} is submitted, and ${job.state}`);
       if (job.state === "away") runAway(this, job);
     }
+  }
+
+  #actorFor(call: TrackedCall): Pick<ActorJob, "host" | "evict"> {
+    const stopAfter = (ms: number) =>
+      this.after(ms, () => {
+        this.store(call, call.program.id);
+        this.emit({ type: "vacate", job: call.job });
+      });
+    const host = () => {
+      this.onStart(call);
+      stopAfter(call.program.actorMs!);
+    };
+    return { host, evict: () => stopAfter(5) };
+  }
+
+  protected override get hosted(): Job[] {
+    return this.jobsIn("hosting");
   }
 
   store(call: TrackedCall, result: number | "failure"): "done" | "failed" {
@@ -351,6 +369,9 @@ export class World extends Pool<TrackedCall> {
       for (const job of this.state.jobs.values()) if (job.owner === target % 2) cancel(job, true);
     if (type === "replace" || type === "rest") this.emit({ type: "replace", rests: type === "rest" });
     if (type === "close" || type === "clear") this.emit({ type });
+    // The host then stops its own actors.
+    if (type === "close" || type === "clear")
+      for (const job of jobs) if (job.call.actor !== undefined && !job.call.isGuest) cancel(job);
     if (type === "outage") this.#outageUntil = this.now + ms;
     if (type === "refusal") this.#refusalUntil = this.now + ms;
     if (type === "reclaim") reclaim(this);

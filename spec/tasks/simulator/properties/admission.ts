@@ -74,9 +74,9 @@ export class Admission extends Property {
 
   // Whether an admitted job is getting its inputs, computing, or waiting for a task that computes.
   #canProceed(): boolean {
-    const { roster, scenario } = this.world;
+    const { roster } = this.world;
     return this.#readers.values().some(job => {
-      if (job.worker === 0) return job.state === "fetching" || roster.freeSlots < scenario.config.slots;
+      if (job.worker === 0) return job.state === "fetching" || roster.freeSlots < roster.slots;
       const { isThreadBlocked, isVacant, isFull, load } = roster.of(job);
       if (job.state === "assigned" || job.state === "importing") return !isThreadBlocked;
       // A vacant worker will report again: either the function has started, or its result is waiting for space.

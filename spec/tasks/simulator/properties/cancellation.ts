@@ -37,10 +37,14 @@ export class Cancellation extends Property {
   readonly #requests = new Map<Job, Request>();
   /** The jobs that must end before anything else happens. */
   readonly #due = new Set<Job>();
+  /** The jobs whose actors must be told to stop. */
+  readonly #evicted = new Set<Job>();
 
   override onEvent(event: Event): void {
     const { roster, now } = this.world;
-    if (event.type === "cancel" && !isFinal(event.job.state)) {
+    if (event.type === "cancel" && event.job.state === "hosting") {
+      this.#evicted.add(event.job);
+    } else if (event.type === "cancel" && !isFinal(event.job.state)) {
       const request = this.#requests.get(event.job);
       if (request === undefined) this.#cancel(event.job, "request", event.isEnforced);
       else if (request.forceAt > now) this.#enforce(request, now);
@@ -88,6 +92,7 @@ export class Cancellation extends Property {
   override onEffect(effect: Effect): void {
     if (effect.type === "settle") this.#onSettle(effect);
     if (effect.type === "kill") this.#onKill(effect);
+    if (effect.type === "evict") check(this.#evicted.delete(effect.job), () => 'needless: "evict"');
     if (effect.type !== "abort" && effect.type !== "withdraw") return;
     const { job } = effect;
     const request = this.#requests.get(job);
@@ -99,6 +104,7 @@ export class Cancellation extends Property {
   }
 
   override atRest(): void {
+    check(this.#evicted.size === 0, () => "late: an actor is not told of its cancellation");
     for (const job of this.#due)
       check(false, () => `late: ${nameOf(job)} has not started, and is not cancelled at once`);
     for (const member of this.world.roster.members.values()) {

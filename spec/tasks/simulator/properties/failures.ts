@@ -35,12 +35,15 @@ export class Failures extends Property {
       this.#due.set(event.job, event.hasFailed ? "failed" : "done");
     if (event.type === "returned" && event.job.state === "away" && event.failure) this.#due.set(event.job, "failed");
     if (event.type === "close" || event.type === "clear")
-      for (const job of this.world.unfinished) this.#due.set(job, "cancelled");
+      for (const job of this.world.unfinished) if (!isStoppedByHost(job)) this.#due.set(job, "cancelled");
+    if (event.type === "vacate" && event.job.state === "hosting") this.#due.set(event.job, "done");
     if (event.type === "submit" && roster.isClosed) this.#due.set(event.job, "cancelled");
     if (event.type !== "exited" && event.type !== "refused") return;
     const member = roster.members.get(event.worker);
     if (member === undefined) return;
-    const queued = this.world.unfinished.filter(job => job.worker === 0 && !isAway(job.state));
+    const queued = this.world.unfinished.filter(
+      job => job.worker === 0 && !isAway(job.state) && job.state !== "hosting",
+    );
     if (roster.givesUp) for (const job of queued) this.#cannotStart(job);
     if (event.type === "refused") return;
     for (const job of member.jobs) {
@@ -149,6 +152,10 @@ export class Failures extends Property {
   #historyOf(job: Job): History {
     return this.#histories.get(job) ?? this.#histories.getOrInsert(job, new History());
   }
+}
+
+function isStoppedByHost({ state, call }: Job): boolean {
+  return state === "hosting" || (call.actor !== undefined && !call.isGuest);
 }
 
 // The first death may have had another cause, so any job gets a second chance.

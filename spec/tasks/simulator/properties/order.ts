@@ -42,7 +42,7 @@ export class Order extends Property {
     if (to === "delayed") this.#held.delete(job);
     const isAssigned = from === "ready" && to === "assigned";
     if (isAssigned) this.#turns.set(job, ++this.#count);
-    if (isAssigned && !isRescue(job, this.world.roster.of(job))) this.#checkAssignment(job);
+    if (to === "hosting" || (isAssigned && !isRescue(job, this.world.roster.of(job)))) this.#checkAssignment(job);
     if (from === "throttled" && (to === "ready" || to === "fetching")) this.#checkAdmission(job);
     if (to !== "ready" && to !== "throttled") return;
     const { event, eventCount } = this.world;
@@ -68,8 +68,9 @@ export class Order extends Property {
       const isAlike = (isInline && job.cpus > 0) || needSame(job, other);
       if (isAlike) this.#checkPlace(job, other);
       if (job.cpus === 0 || other.priority < job.priority || !roster.hasResources(other) || isInline) continue;
+      if (other.cpus > roster.slots) continue;
       // A job that waits for a worker or for several slots must not lose its slots to those behind it.
-      const taken = roster.of(job).isBusy ? 0 : job.cpus;
+      const taken = job.worker !== 0 && roster.of(job).isBusy ? 0 : job.cpus;
       const isAhead = other.priority > job.priority || (isDemanding(other) && !isDemanding(job));
       const keepsSlots = isDemanding(other) && other.cpus <= roster.freeSlots - taken;
       check(!isAhead || keepsSlots, () => `wrong order: ${nameOf(job)} takes the slot of ${nameOf(other)}`);

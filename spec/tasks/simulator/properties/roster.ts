@@ -106,8 +106,13 @@ export class Roster extends Property {
     return [...this.members.values()];
   }
 
+  /** The slots that no actor holds. */
+  get slots(): number {
+    return this.world.scenario.config.slots - sum(this.world.jobsIn("hosting"), ({ cpus }) => cpus);
+  }
+
   get freeSlots(): number {
-    return this.world.scenario.config.slots - sum(this.members.values(), ({ load }) => load);
+    return this.slots - sum(this.members.values(), ({ load }) => load);
   }
 
   get isAtLimit(): boolean {
@@ -137,9 +142,10 @@ export class Roster extends Property {
     return sum(this.members.values(), member => !member.isReady && member.isInService);
   }
 
-  /** The ready jobs whose resources are free. */
+  /** The ready jobs whose resources are free, and that fit beside the actors. */
   get runnable(): Job[] {
-    return this.world.jobsIn("ready").filter(job => this.hasResources(job));
+    const { isInline } = this.world.scenario.config;
+    return this.world.jobsIn("ready").filter(job => this.hasResources(job) && (job.cpus <= this.slots || isInline));
   }
 
   /** Next to a blocked task, a wide job counts as one slot, but the dispatch that has sent it there reserved all. */
@@ -158,7 +164,7 @@ export class Roster extends Property {
 
   hasResources({ call: { options } }: Job): boolean {
     if (options.resources === undefined) return true;
-    const holders = this.all.flatMap(({ jobs }) => jobs);
+    const holders = [...this.all.flatMap(({ jobs }) => jobs), ...this.world.jobsIn("hosting")];
     return Object.entries(options.resources).every(([name, amount]) => {
       const used = sum(holders, ({ call }) => call.options.resources?.[name] ?? 0);
       return used + amount <= this.world.scenario.config.resources[name]! + 1e-6;

@@ -22,6 +22,7 @@ export class Scaling extends Property {
   }
 
   override onTransition(job: Job, to: JobState): void {
+    this.#hasTakenResources ||= to === "hosting" && job.call.options.resources !== undefined;
     if (job.state !== "ready" || to !== "assigned") return;
     const { roster } = this.world;
     const member = roster.of(job);

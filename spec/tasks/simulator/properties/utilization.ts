@@ -38,8 +38,12 @@ export class Utilization extends Property {
   }
 
   override onTransition(job: Job, to: JobState): void {
-    if (job.state !== "ready" || to !== "assigned") return;
     const { roster, scenario } = this.world;
+    if (to === "hosting") {
+      const fits = roster.hasResources(job) && (job.cpus === 0 || job.cpus <= roster.freeSlots);
+      check(fits, () => `over budget: no room for the actor ${nameOf(job)}`);
+    }
+    if (job.state !== "ready" || to !== "assigned") return;
     const member = roster.of(job);
     check(roster.hasResources(job), () => `over budget: the resources of ${nameOf(job)}`);
     if (job.cpus === 0) return;
@@ -86,6 +90,9 @@ export class Utilization extends Property {
     const due = runnable.filter(job => job.cpus === 0 || (freeSlots > 0 && hasTurn(job, runnable, freeSlots)));
     if (due.length === 0 || roster.hasHiddenWideJob) return;
     for (const job of due) {
+      // An actor needs no worker, but does not overtake a task with the same needs.
+      const isFirst = !runnable.some(other => other.call.actor === undefined && other.cpus === job.cpus);
+      check(job.call.actor === undefined || !isFirst, () => `idle: there is room for the actor ${nameOf(job)}`);
       const isWasted = open.some(member => member.isEmpty && member.canLoad(job));
       check(!isWasted, () => `idle: a worker, while ${nameOf(job)} waits`);
     }
