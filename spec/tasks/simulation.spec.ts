@@ -153,7 +153,8 @@ test("the state machine and everything that it imports use no I/O, clock, timer 
   for (const file of files) {
     // The transpiler removes comments and type imports.
     const code = transpiler.transformSync(readFileSync(file, "utf8"));
-    expect([file, impure.exec(code)?.[0]]).toEqual([file, undefined]);
+    // A comparison with the string "process" is no use of the global.
+    expect([file, impure.exec(code.replaceAll('=== "process"', ""))?.[0]]).toEqual([file, undefined]);
     for (const { path } of transpiler.scanImports(code)) {
       expect(path).toStartWith(".");
       files.add(join(dirname(file), path));
