@@ -9,7 +9,7 @@ import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { LinkClient } from "../../src/cluster/link/link-client.ts";
 import { TaskPath } from "../../src/cluster/tasks/task-messages.ts";
 import { ObjectLostError } from "../../src/index.ts";
-import { type ConnectedPool, Pool, WorkerDiedError } from "../../src/tasks/index.ts";
+import { type ConnectedPool, Pool, type TaskError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -58,6 +58,24 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     expect((await actor.report()).node).toBe("n0");
   }, 60_000);
 
+  test("name the node that failed in their errors", async () => {
+    const resources = { gpu: 1 };
+    const errorOf = (result: Promise<unknown>) => result.catch(error => error) as Promise<TaskError>;
+    const thrown = assigned.report.with({ resources }).submit(Infinity);
+    const errors = await Promise.all([
+      errorOf(pool.get(thrown)),
+      errorOf(pool.run(assigned.report.with({ near: pool.store.put(0) }), thrown as never)),
+      errorOf(pool.run(assigned.crash.with({ resources }))),
+      errorOf(pool.run(assigned.hold.with({ resources, timeoutMs: 1 }), "never")),
+    ]);
+    expect(errors.map(({ name }) => name)).toEqual(["TaskError", "TaskError", "WorkerDiedError", "TaskCancelledError"]);
+    for (const { node, message } of errors)
+      expect([node, message.split(`node ${node}`).length]).toEqual([hostname(), 2]);
+    await using actor = await assigned.Reporter.create();
+    const message = expect.stringMatching(/process \d+ on node n0 died/);
+    expect(await errorOf(actor.crash())).toMatchObject({ name: "ActorDiedError", node: "n0", message });
+  }, 60_000);
+
   test("created by `map` use the workers of all nodes, even if one busy node holds all items", async () => {
     using folder = temporaryFolder("meet");
     const item = second.store.put({ file: join(folder.path, "pids"), count: 3 }, { pin: true });
@@ -86,6 +104,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const again = tasks.patiently.with({ near }).submit(1000);
     await third.kill();
     await expect(pool.get(once)).rejects.toThrow(WorkerDiedError);
+    await expect(pool.get(once)).rejects.toMatchObject({ node: hostname() });
     expect(await pool.store.get([again, special])).toEqual([1000, 999]);
     const rest = async () => {
       while (!(await values.next()).done);

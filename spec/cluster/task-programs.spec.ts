@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
@@ -95,7 +96,7 @@ describe.skipIf(withoutDirectory)("a client of a cluster", () => {
     await pool.get(tasks.say.with({ pool, near }).submit("hello"));
     await until(() => log.mock.calls.length > 0);
     const { pid } = (await reportOf(other)).workers[0]!;
-    expect(log.mock.calls).toEqual([["%s", `(say, pid ${pid}) hello`]]);
+    expect(log.mock.calls).toEqual([["%s", `(say, pid ${pid}, node ${hostname()}) hello`]]);
   });
 
   test("stops the named actors that its tasks created on another node", async () => {

@@ -25,6 +25,8 @@ export const reportAll = task(
   RETRIED,
 );
 
+export const crash = task(import.meta, "crash", () => process.exit(1));
+
 export const crashOnce = task(import.meta, "crashOnce", () => (seen().attempt === 1 ? process.exit(1) : seen()), {
   idempotent: true,
   retryDelayMs: 1,
@@ -44,6 +46,10 @@ export const Reporter = actor(
   class {
     report() {
       return seen();
+    }
+
+    crash() {
+      process.exit(1);
     }
   },
 );

@@ -20,6 +20,7 @@ import { ServedCode } from "../../tasks/code/served-code.ts";
 import { TaskHost } from "../../tasks/host/task-host.ts";
 import { findWorkerProgram, type WorkerProgram } from "../../tasks/process/child.ts";
 import { workerVersionError } from "../../tasks/process/worker-version.ts";
+import { thisNode } from "../../tasks/protocol/failure.ts";
 import {
   type ClientExecutable,
   EXECUTABLE_HEADER,
@@ -66,11 +67,12 @@ export class ServedTasks {
     const rules = rulesOf(modules, allowCode);
     if (workers === 0) return;
     this.#code = new ServedCode(rules, programOf(modules));
+    thisNode.name = cluster === undefined ? undefined : (settings.nodeName ?? hostname());
     const options = {
       workers,
       directory: directoryOf({ directory }),
       served: this.#code,
-      node: cluster === undefined ? undefined : (settings.nodeName ?? hostname()),
+      node: thisNode.name,
       resources: amountsOf(resources),
       ...(workerTasks > 0 && { maxTasksPerWorker: workerTasks }),
       maxWorkers: settings.maxProcesses || undefined,

@@ -8,6 +8,12 @@ export interface TaskPlace {
   readonly task: string;
   /** The process ID, or 0 if the task never ran. */
   readonly pid: number;
+  /** In a cluster, the name of the node on which the task ran, if it is known. */
+  readonly node?: string | undefined;
+}
+
+function setPlace(error: PlasmidError, { task, pid, node }: TaskPlace): void {
+  storedError(Object.assign(error, { task, pid }, node !== undefined && { node }));
 }
 
 /**
@@ -20,28 +26,26 @@ export interface TaskPlace {
  */
 export class TaskError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK";
-  readonly task: string;
-  readonly pid: number;
+  declare readonly task: string;
+  declare readonly pid: number;
+  declare readonly node?: string | undefined;
 
-  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown) {
+  constructor(what: string, place: TaskPlace, cause?: unknown) {
     super("ERR_PLASMID_TASK", what, { cause });
-    this.task = task;
-    this.pid = pid;
-    storedError(this);
+    setPlace(this, place);
   }
 }
 
 /** A worker died before finishing its task. Only `idempotent` tasks are retried after that. */
 export class WorkerDiedError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_WORKER_DIED";
-  readonly task: string;
-  readonly pid: number;
+  declare readonly task: string;
+  declare readonly pid: number;
+  declare readonly node?: string | undefined;
 
-  constructor(what: string, { task, pid }: TaskPlace) {
+  constructor(what: string, place: TaskPlace) {
     super("ERR_PLASMID_WORKER_DIED", what);
-    this.task = task;
-    this.pid = pid;
-    storedError(this);
+    setPlace(this, place);
   }
 }
 
@@ -51,14 +55,13 @@ export class WorkerDiedError extends PlasmidError implements TaskPlace {
  */
 export class ActorDiedError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_ACTOR_DIED";
-  readonly task: string;
-  readonly pid: number;
+  declare readonly task: string;
+  declare readonly pid: number;
+  declare readonly node?: string | undefined;
 
-  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown) {
+  constructor(what: string, place: TaskPlace, cause?: unknown) {
     super("ERR_PLASMID_ACTOR_DIED", what, { cause });
-    this.task = task;
-    this.pid = pid;
-    storedError(this);
+    setPlace(this, place);
   }
 }
 
@@ -93,28 +96,26 @@ export class TaskQueueFullError extends PlasmidError {
 /** The task was cancelled or exceeded its `timeoutMs`. */
 export class TaskCancelledError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
-  readonly task: string;
-  readonly pid: number;
+  declare readonly task: string;
+  declare readonly pid: number;
+  declare readonly node?: string | undefined;
 
-  constructor(what: string, { task, pid }: TaskPlace) {
+  constructor(what: string, place: TaskPlace) {
     super("ERR_PLASMID_TASK_CANCELLED", what);
-    this.task = task;
-    this.pid = pid;
-    storedError(this);
+    setPlace(this, place);
   }
 }
 
 /** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */
 export class TaskUnknownError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_UNKNOWN";
-  readonly task: string;
-  readonly pid: number;
+  declare readonly task: string;
+  declare readonly pid: number;
+  declare readonly node?: string | undefined;
 
-  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown) {
+  constructor(what: string, place: TaskPlace, cause?: unknown) {
     super("ERR_PLASMID_TASK_UNKNOWN", what, { cause });
-    this.task = task;
-    this.pid = pid;
-    storedError(this);
+    setPlace(this, place);
   }
 }
 

@@ -70,7 +70,7 @@ export interface FailureData extends TaskPlace {
 }
 
 /** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
-export function failedTask({ kind, message: text, task: key, pid, cause, isNameTaken }: FailureData): never {
+export function failedTask({ kind, message: text, task: key, pid, node, cause, isNameTaken }: FailureData): never {
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
@@ -79,7 +79,7 @@ export function failedTask({ kind, message: text, task: key, pid, cause, isNameT
     throw storedError(new ActorNameTakenError(message, {}, ""));
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
-  throw new Failure(message, { task, pid }, cause);
+  throw new Failure(message, { task, pid, node }, cause);
 }
 
 /** A value stored in place of a result. Decoding it throws the corresponding error. */
@@ -87,7 +87,7 @@ export class Failure {
   readonly data: FailureData;
 
   constructor(data: FailureData) {
-    this.data = data;
+    this.data = withNode(data);
   }
 
   /** A copy with no cause and a truncated message, for when the store is too full for the original. */
@@ -104,6 +104,17 @@ export class Failure {
   [REDUCE](): unknown[] {
     return [failedTask, [this.data]];
   }
+}
+
+/** Names this node in the failure of one of its processes. Data with the key `node` comes from elsewhere. */
+function withNode(data: FailureData): FailureData {
+  const { name: node } = thisNode;
+  if (node === undefined || data.pid === 0 || "node" in data || !Object.hasOwn(KINDS, data.kind)) return data;
+  // After the process, or else at the end of the first line.
+  const message = data.message.replace(new RegExp(`\\bprocess ${data.pid}\\b|$`, "m"), found =>
+    found === "" ? ` (node ${node})` : `${found} on node ${node}`,
+  );
+  return { ...data, message, node };
 }
 
 const MAX_SHORT_MESSAGE_LENGTH = 1000;
@@ -143,8 +154,8 @@ export function failureOf(error: unknown, place: TaskPlace): Failure {
   try {
     for (const [kind, Kind] of Object.entries(KINDS) as [keyof typeof KINDS, (typeof KINDS)[keyof typeof KINDS]][]) {
       if (!(error instanceof Kind)) continue;
-      const { message, task, pid, cause } = error;
-      return new Failure({ kind, message, task, pid, ...(cause !== undefined && { cause: encodable(cause) }) });
+      const { message, task, pid, node, cause } = error;
+      return new Failure({ kind, message, task, pid, node, ...(cause !== undefined && { cause: encodable(cause) }) });
     }
     const what = error instanceof Error ? `${error.name}: ${error.message}` : describeThrown(error);
     return new Failure({ kind: "task", message: `${how}: ${what}`, ...place, cause: encodable(error) });

@@ -3,6 +3,7 @@ import type { Writable, WritableOptions } from "node:stream";
 import { now } from "../../base/clock.ts";
 import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
 import { currentJob, taskContext } from "../client/context.ts";
+import { thisNode } from "../protocol/failure.ts";
 import type { FromWorker } from "../protocol/messages.ts";
 import { OUTPUT_WINDOW_MS } from "../timeouts.ts";
 import { suppressReplayed } from "./replay.ts";
@@ -85,12 +86,16 @@ export function prefixConsole(onLines: LineListener): void {
   }
 }
 
+function processName(): string {
+  return thisNode.name === undefined ? `pid ${process.pid}` : `pid ${process.pid}, node ${thisNode.name}`;
+}
+
 function prefixingStream(fd: number, onLines: LineListener): Writable {
   return createStream({
     decodeStrings: false,
     write(text: string, _encoding, done) {
       const context = taskContext();
-      const name = context === undefined ? `(pid ${process.pid})` : `(${context.task}, pid ${process.pid})`;
+      const name = context === undefined ? `(${processName()})` : `(${context.task}, ${processName()})`;
       const lines = String(text).replace(/\n$/, "").split("\n");
       const prefixed = `${lines.map(line => `${name} ${line}`).join("\n")}\n`;
       if (print(fd, prefixed)) onLines(prefixed, fd === STDERR);
@@ -113,7 +118,7 @@ export function forwardLines(send: (message: FromWorker) => void): LineListener 
     if (time - since >= OUTPUT_WINDOW_MS) [since, length] = [time, 0];
     if (length > MAX_FORWARDED_LENGTH) return;
     length += lines.length;
-    const notice = `(pid ${process.pid}) prints too much: see the server's output\n`;
+    const notice = `(${processName()}) prints too much: see the server's output\n`;
     const job = currentJob();
     const printed = length > MAX_FORWARDED_LENGTH ? { printed: notice, isError: true } : { printed: lines, isError };
     send({ ...printed, ...(job !== undefined && { job }) });

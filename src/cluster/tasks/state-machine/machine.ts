@@ -155,13 +155,10 @@ function onMember(state: State, { member }: EventOf<"member">): void {
 
 function onLeft(state: State, { node }: EventOf<"left">): void {
   const dialog = state.dialogs.get(node);
-  const why = `node ${state.nameOf(node)} has left`;
+  if (dialog !== undefined) end(state, dialog, `node ${state.nameOf(node)} has left`);
   state.members.delete(node);
-  if (dialog !== undefined) {
-    end(state, dialog, why);
-    if (state.departed.add(node).size > MAX_DEPARTED_NODES)
-      state.departed.delete(state.departed.values().next().value!);
-  }
+  if (dialog !== undefined && state.departed.add(node).size > MAX_DEPARTED_NODES)
+    state.departed.delete(state.departed.values().next().value!);
   for (const [key, { offer }] of state.held) if (offer.owner === node) state.held.delete(key);
   reroute(state);
 }

@@ -189,9 +189,10 @@ function onUnfetched(state: State, task: Task, message: string): void {
 /** Gives up an attempt that may have started. The scheduler decides whether there is another one. */
 export function lose(state: State, task: Task, why: string): void {
   const { job } = task;
+  const node = task.dialog && state.nameOf(task.dialog.node);
   state.transition(task, "gone");
   const message = job.call.actor === undefined ? `${why} while it ran task "${job.call.task}"` : why;
-  const failure = { kind: "died", message, pid: 0 } as const;
+  const failure = { kind: "died", message, pid: 0, node } as const;
   state.effects.push({ type: "lose", job, failure });
 }
 
