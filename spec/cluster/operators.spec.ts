@@ -44,6 +44,7 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     const refs = ["a", "b", "c"].map(value => tasks.gatedOnceStarted.with(GPU).submit(gate, value));
     await until(async () => (await demandOf(home)).gpu?.queued === 3);
     expect(await demandOf(home)).toMatchObject({ cpus: { queued: 3 }, gpu: { running: 0, capacity: 0 } });
+    await until(async () => (await reportOf(home)).tasks[0]!.waitsFor === 'a node that has 1 of "gpu"');
 
     const odd = Array.from({ length: 40 }, (_, i) => tasks.add.with({ resources: { [`odd"${i}`]: 1 } }).submit(i, 1));
     await until(async () => (await demandOf(home)).cpus!.queued === 43);
@@ -57,6 +58,7 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     // A task that is on its way between the nodes counts on neither.
     await until(async () => ((await demandOf(home)).gpu?.queued ?? 0) + (await demandOf(gpu)).gpu!.queued === 2);
     expect([(await demandOf(home)).cpus!.running, (await demandOf(gpu)).gpu!.running]).toEqual([0, 1]);
+    await until(async () => (await reportOf(home)).tasks.at(-1)!.waitsFor === '1 of "gpu" to be free on node n1');
     writeFileSync(gate, "");
     expect(await pool.store.get(refs)).toEqual(["a", "b", "c"]);
   });
@@ -67,7 +69,10 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     const dependent = tasks.pidWith.submit(ref);
     await until(() => existsSync(`${gate}.started`));
     await until(async () => (await reportOf(home)).tasks.length === 2);
-    expect((await reportOf(home)).tasks).toMatchObject([{ id: idText(ref), node: "n1" }, { ageMs: null }]);
+    expect((await reportOf(home)).tasks).toMatchObject([
+      { id: idText(ref), node: "n1" },
+      { ageMs: null, state: "away", waitsFor: "its arguments" },
+    ]);
     expect(await (await cancel(home, dependent)).json()).toMatchObject({ state: "cancelled" });
     expect((await cancel(name === "n0" ? home : gpu, ref)).ok).toBe(true);
     await expect(pool.get(ref)).rejects.toThrow(`"gatedOnceStarted" was cancelled by an operator on node ${name}`);

@@ -16,6 +16,8 @@ const RETRIED = { retryOn: () => true, retries: 3, retryDelayMs: 1 };
 /** Fails before the given attempt. */
 export const report = task(import.meta, "report", seenAt, RETRIED);
 
+export const reportLate = task(import.meta, "reportLate", seenAt, { ...RETRIED, retryDelayMs: 3_600_000 });
+
 export const reportAll = task(
   import.meta,
   "reportAll",

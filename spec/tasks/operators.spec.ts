@@ -12,6 +12,7 @@ import { run } from "../cli/plasmid.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { until } from "../support/until.ts";
 import { Journal, linesOf } from "./actor-classes.ts";
+import * as assigned from "./assignment-tasks.ts";
 import * as tasks from "./defined.ts";
 
 const GPU = { resources: { gpu: 1 } };
@@ -76,6 +77,32 @@ test("the listed IDs cancel tasks that run, are queued, wait for an argument or 
   expect(await pool.store.get(queued.slice(1, -1))).toEqual(Array.from({ length: 1098 }, (_, i) => i + 2));
   expect((await cancel(running.ref)).status).toBe(404);
   await server.logged(`task cancelled store="main" id="${idText(running.ref)}"`);
+});
+
+test("the list says what each task waits for", async () => {
+  await until(async () => (await report()).tasks.length === 0);
+  const delayed = assigned.reportLate.submit(2);
+  await until(async () => (await report()).tasks[0]?.waitsFor === "its retry delay");
+  const gate = join(folder.path, "reasons");
+  const running = tasks.gatedOnceStarted.with({ resources: { gpu: 1.5 } }).submit(gate, "opened");
+  await until(() => existsSync(`${gate}.started`));
+  const refs = [
+    tasks.pidWith.with(GPU).submit(running),
+    tasks.add.with(GPU).submit(1, 2),
+    tasks.add.with({ resources: { gpu: 0.5 } }).submit(1, 2),
+  ];
+  await until(async () => (await report()).tasks.length === 5);
+  expect((await report()).tasks.map(({ state, waitsFor }) => [state, waitsFor])).toEqual([
+    ["running", undefined],
+    ["queued", "its retry delay"],
+    ["queued", "its arguments"],
+    ["queued", 'the resource "gpu"'],
+    ["queued", "a free worker"],
+  ]);
+  expect((await plasmid("tasks")).out).toMatch(/^add +waits for the resource "gpu" /m);
+  pool.cancel(delayed);
+  writeFileSync(gate, "");
+  await pool.store.get<unknown>(refs);
 });
 
 test("cancelling and stopping need a write token, and the caller learns where the request came from", async () => {

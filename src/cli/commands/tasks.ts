@@ -61,9 +61,9 @@ async function list(options: Options): Promise<void> {
   print(printableTable(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;
   // A server of 0.3 sends neither ID nor age.
-  const rows = found.map(({ id = "–", task, state, pid, ageMs = null, node }) => [
+  const rows = found.map(({ id = "–", task, state, pid, ageMs = null, node, waitsFor }) => [
     task,
-    state,
+    waitsFor ? `waits for ${waitsFor}` : state === "away" && node ? "assigned" : state,
     node === undefined ? (pid === 0 ? "–" : String(pid)) : `on ${node}`,
     ageMs === null ? "–" : formatAge(ageMs),
     id,

@@ -91,6 +91,10 @@ export class ClusterTasks implements Placement {
     return this.#parts.peers.recordOf(node)?.name ?? node;
   }
 
+  awaitedBy(job: Job): string {
+    return this.#queue.awaitedBy(job);
+  }
+
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
     this.#place(this.#parts.host.scheduler.submit(call, owner, parent, true));

@@ -17,6 +17,7 @@ import { collectResults, readInline } from "./results.ts";
 import { dialogIdFor } from "./state-machine/dialogs.ts";
 import type { Batch, Effect, Event, Message } from "./state-machine/events.ts";
 import { handle, isQuiet } from "./state-machine/machine.ts";
+import { awaitedBy } from "./state-machine/routing.ts";
 import { State } from "./state-machine/state.ts";
 import { Streams } from "./streams.ts";
 import {
@@ -90,6 +91,10 @@ export class TaskQueue implements ClusterQueue {
 
   has(job: Job): boolean {
     return this.#state.tasks.has(job);
+  }
+
+  awaitedBy(job: Job): string {
+    return awaitedBy(this.#state, job);
   }
 
   isLocating(client: number): boolean {

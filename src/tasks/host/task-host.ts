@@ -27,6 +27,7 @@ import {
   type Welcome,
 } from "../protocol/messages.ts";
 import type { ActorCommand, MethodCall, TaskCall } from "../protocol/task-call.ts";
+import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
@@ -69,6 +70,8 @@ export interface TaskReport {
   readonly ageMs: number | null;
   /** The name of the other node that has it, if any. */
   readonly node?: string;
+  /** What it waits for, in words, unless a worker or another node has it. */
+  readonly waitsFor?: string | undefined;
 }
 
 /** A snapshot of a host's tasks, workers and actors. */
@@ -99,6 +102,8 @@ export interface Placement extends OtherNodes {
   /** This node's ID. */
   readonly node: string;
   nameOf(node: string): string;
+  /** What a job that is away waits for, in words. */
+  awaitedBy(job: Job): string;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
   callActor(actor: ActorAddress, call: MethodCall): void;
@@ -275,7 +280,9 @@ export class TaskHost {
     const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
     // An actor is listed here only while it waits for its place.
     for (const job of scheduler.jobs.values()) if (isAssigned(job) && job.call.actor === undefined) yield reportOf(job);
-    for (const job of scheduler.allJobs()) if (!isAssigned(job) && job.state !== "hosting") yield reportOf(job);
+    for (const job of scheduler.allJobs())
+      if (!isAssigned(job) && job.state !== "hosting")
+        yield { ...reportOf(job), waitsFor: awaitedBy(scheduler.state, job) ?? this.placement?.awaitedBy(job) };
   }
 
   /** Whether all tasks and actor calls have finished. */

@@ -60,6 +60,18 @@ export function shortageError(
   return new InvalidArgumentError(what, {}, "open the pool with more resources");
 }
 
+/** What a job that is not on a worker waits for, unless that is up to the cluster. */
+export function awaitedBy({ resources }: State, job: Job): string | undefined {
+  if (job.isHeld || job.state === "throttled") return "store space";
+  if (job.state === "waiting") return "its arguments";
+  if (job.state === "fetching") return "its arguments from another node";
+  if (job.state === "delayed") return "its retry delay";
+  if (job.state !== "ready") return undefined;
+  const name = resources.exhaustedFor(job);
+  if (name !== undefined) return `the resource "${name}"`;
+  return job.cpus > 1 ? `${job.cpus} free workers` : "a free worker";
+}
+
 export function stallWarning(store: string, holders: readonly Job[], queued: readonly Job[], ms: number): string {
   return (
     `The pool "${store}" may be deadlocked: no task has finished for ${Math.round(ms / 1000)} s. ` +

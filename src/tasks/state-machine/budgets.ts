@@ -47,11 +47,16 @@ export class Resources {
     return amounts && Object.keys(amounts).find(name => amounts[name]! > this.totalOf(name));
   }
 
-  fits({ call: { options } }: Job): boolean {
-    if (options.resources === undefined) return true;
+  fits(job: Job): boolean {
+    return this.exhaustedFor(job) === undefined;
+  }
+
+  /** The name of a resource of which too little is free for a job, if any. */
+  exhaustedFor({ call: { options } }: Job): string | undefined {
+    if (options.resources === undefined) return undefined;
     const fits = ([name, amount]: [string, number]) =>
       (this.used.get(name) ?? 0) + amount <= this.totalOf(name) * (1 + TOLERANCE);
-    return Object.entries(options.resources).every(fits);
+    return Object.entries(options.resources).find(entry => !fits(entry))?.[0];
   }
 
   /** Acquires a job's resources if `sign` is 1, and releases them if it is -1. Sets and clears its `units`. */

@@ -176,6 +176,16 @@ function noNodeFor(state: State, job: Job): string {
   return `${needs}, which no live node has. ${advice}`;
 }
 
+/** What a job waits for that is away, and that no node has been granted. */
+export function awaitedBy(state: State, job: Job): string {
+  const task = state.tasks.get(job);
+  if (task === undefined || task.state === "locating") return "its arguments";
+  const needs = needsOf(job) || "a worker";
+  if (task.group === undefined) return `a node that has ${needs}`;
+  const { nodes } = task.group;
+  return `${needs} to be free on ${nodes.length === 1 ? `node ${state.nameOf(nodes[0]!)}` : "another node"}`;
+}
+
 function needsOf({ call }: Job): string {
   const { cpus = 1, resources = {} } = call.options;
   const amounts = Object.entries(resources).map(([name, amount]) => `${amount} of "${name}"`);

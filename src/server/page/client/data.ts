@@ -21,7 +21,7 @@ export interface TaskReport {
   done: number;
   failed: number;
   workers: { pid: number; tasks: number; finished: number; rss: number }[];
-  tasks: { task: string; state: string; pid: number }[];
+  tasks: { task: string; state: string; pid: number; node?: string; waitsFor?: string }[];
   actors: { type: string; name?: string; pid: number; calls: number; restarts: number; isOutdated: boolean }[];
 }
 

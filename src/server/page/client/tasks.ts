@@ -32,7 +32,11 @@ function drawReport({ workers, tasks: found, actors }: TaskReport): HTMLElement[
     plural(finished, "task"),
     rss === 0 ? "–" : bytesText(rss),
   ]);
-  const taskRows = found.map(({ task, state, pid }) => [task, state, process(pid)]);
+  const taskRows = found.map(({ task, state, pid, node, waitsFor }) => [
+    task,
+    waitsFor ? `waits for ${waitsFor}` : node ? `on node ${node}` : state,
+    process(pid),
+  ]);
   const actorRows = actors.map(({ type, name, pid, calls, restarts, isOutdated }) => [
     type,
     name ?? "–",
