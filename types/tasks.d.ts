@@ -43,7 +43,7 @@ export declare class Actor<C extends ActorType> {
   /**
    * Starts a process that holds one instance of the class.
    *
-   * @throws (rejects) TaskError if the constructor throws; ActorNameTakenError; DirectoryUnavailableError if the
+   * @throws (rejects) TaskError if the constructor throws or no node has the resources; ActorNameTakenError; DirectoryUnavailableError if the
    * cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
@@ -88,15 +88,15 @@ export type ActorCalls<T> = {
 };
 
 /**
- * An actor's process exited before the call returned. The call may have partly run. Create the actor again, or give it
- * `restarts`.
+ * An actor's process or node was lost before the call returned. The call may have partly run. Create the actor again, or
+ * give it `restarts`. If a restart has failed, `cause` is what the constructor threw.
  */
 export declare class ActorDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_ACTOR_DIED";
   readonly task: string;
   readonly pid: number;
   readonly node?: string | undefined;
-  constructor(what: string, place: TaskPlace);
+  constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
 /** The status of a live actor. */
@@ -109,7 +109,9 @@ export interface ActorInfo {
   readonly pid: number;
   /** The number of pending calls. */
   readonly calls: number;
-  /** How often it has restarted after a crash. */
+  /** The name of the node that it runs on, if that is not the one that created it. */
+  readonly node?: string;
+  /** How often it has restarted. */
   readonly restarts: number;
   /** Whether it is detached, and its module or anything that the module imports has changed since it started. */
   readonly isOutdated: boolean;
@@ -135,12 +137,24 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
-  /** Maximum restarts after a crash. Each reruns the constructor, then `onRestart` if defined. Default: 0. */
+  /**
+   * Maximum restarts after a crash or the loss of its node, or `Infinity`. Each waits as a task's retry does, and reruns
+   * the constructor, then `onRestart` if defined. Default: 0.
+   */
   restarts?: number;
   /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
   concurrency?: number;
   /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
+  /**
+   * The number of workers that it reserves for its life. With this option, `resources` or `near`, the actor is placed as
+   * a task would be, on any node. Default: 0.
+   */
+  cpus?: number;
+  /** The amounts of named resources that it holds for its life. Default: none. */
+  resources?: Readonly<Record<string, number>>;
+  /** In a cluster, starts it on the node that holds this object. Default: none. */
+  near?: ObjectRef;
 }
 
 /** Selects the pool in which an actor is created or looked up. */
@@ -739,7 +753,7 @@ export interface TaskPlace {
 /** The pool's `queue` limit is reached. Use `submitAsync` to wait for space. */
 export declare class TaskQueueFullError extends PlasmidError {
   readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
-  constructor(limit: number);
+  constructor(limit: number, areActorCalls?: boolean);
 }
 
 /** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */

@@ -74,6 +74,8 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     await using actor = await assigned.Reporter.create();
     const message = expect.stringMatching(/process \d+ on node n0 died/);
     expect(await errorOf(actor.crash())).toMatchObject({ name: "ActorDiedError", node: "n0", message });
+    await using placed = await assigned.Reporter.create({ resources });
+    expect(await errorOf(placed.crash())).toMatchObject({ name: "ActorDiedError", node: hostname() });
   }, 60_000);
 
   test("created by `map` use the workers of all nodes, even if one busy node holds all items", async () => {

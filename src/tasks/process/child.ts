@@ -11,6 +11,7 @@ import { isExecutable, isNodeExecutable, sleepSync } from "../../runtime/process
 import { type Subprocess, spawnWithIpc } from "../../runtime/subprocess.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
+import { thisNode } from "../protocol/failure.ts";
 import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
 import {
   type FromWorker,
@@ -305,7 +306,7 @@ export class Child {
 
   /** The message for actor calls that fail because this process exited. */
   get reason(): string {
-    return `process ${this.pid} died: ${this.exitSummary}`;
+    return `process ${this.pid}${thisNode.name === undefined ? "" : ` on node ${thisNode.name}`} died: ${this.exitSummary}`;
   }
 
   /** No-op if the process has exited or is stopping. */

@@ -110,6 +110,9 @@ export class Failure {
 function withNode(data: FailureData): FailureData {
   const { name: node } = thisNode;
   if (node === undefined || data.pid === 0 || "node" in data || !Object.hasOwn(KINDS, data.kind)) return data;
+  // An actor may have run on another node, which its `Child.reason` then names.
+  if (data.kind === "actor")
+    return { ...data, node: new RegExp(`process ${data.pid} on node (.+?)(?: died)?:`).exec(data.message)?.[1] };
   // After the process, or else at the end of the first line.
   const message = data.message.replace(new RegExp(`\\bprocess ${data.pid}\\b|$`, "m"), found =>
     found === "" ? ` (node ${node})` : `${found} on node ${node}`,
