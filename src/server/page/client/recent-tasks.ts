@@ -27,7 +27,9 @@ function cellsOf(store: string, recent: RecentTask): (Node | string)[] {
     durationMs === null ? "–" : durationText(durationMs),
     pid === 0 ? "–" : String(pid),
     // The other columns already show the task and its process.
-    error?.replace(`task "${task}" failed in process ${pid}: `, "") ?? (hasLog ? el("small", {}, "has a log") : ""),
+    error?.replace(/^(.*? in process \d+)( on node .*?)?: /, (all, how) =>
+      how === `task "${task}" failed in process ${pid}` ? "" : all,
+    ) ?? (hasLog ? el("small", {}, "has a log") : ""),
   ];
 }
 
