@@ -48,12 +48,10 @@ const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, id
 
 /** Validates the option `workers`. @throws InvalidArgumentError */
 function workerRangeOf(
-  given: number | WorkerRange | undefined,
   store: string,
-  maxProcesses = Infinity,
+  cpus: number,
+  workers: number | WorkerRange = cpus,
 ): { min: number; max: number; idleMs?: number } {
-  const cpus = Math.min(availableParallelism(), maxProcesses);
-  const workers = given === undefined ? cpus : given;
   if (typeof workers !== "object" || workers === null || Array.isArray(workers)) {
     checkInteger(workers as number, "workers", 0, MAX_WORKERS, { store });
     return { min: workers as number, max: workers as number };
@@ -201,7 +199,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkLimits(name, { maxProcesses });
-    const requested = workerRangeOf(workers, name, maxProcesses);
+    const requested = workerRangeOf(name, Math.min(availableParallelism(), maxProcesses ?? Infinity), workers);
     checkInteger(maxProcesses ?? requested.max, "maxProcesses", requested.max, Infinity, { store: name });
     const maxMemory = maxMemoryOf(options);
     checkLimits(name, { queue, maxTasksPerWorker, maxMemory });

@@ -377,8 +377,7 @@ export class Scheduler {
   }
 
   #warn(step: string, error: unknown): void {
-    const text = `The scheduler of pool "${this.#store.name}" failed in the step "${step}": ${error}`;
-    process.emitWarning(text, "PlasmidWarning");
+    process.emitWarning(`The pool "${this.#store.name}" failed in the step "${step}": ${error}`, "PlasmidWarning");
   }
 
   #despiteErrors(step: () => void): void {

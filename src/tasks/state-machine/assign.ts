@@ -2,7 +2,7 @@
 
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
-import { failsToStart, isAtMaxWorkers, isAtProcessLimit, scale } from "./scale.ts";
+import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
 import type { State } from "./state.ts";
 import type { Worker } from "./worker.ts";
 
@@ -103,7 +103,7 @@ class Round {
     // Even if every job that can start now is isolated, a worker must be left for their subtasks to share.
     const leavesWorker = occupied + state.light.size + slots < maxWorkers;
     this.#mayIsolate = !isInline && !failsToStart(state) && occupied < slots + MAX_ISOLATION_WORKERS && leavesWorker;
-    this.#mayGrow = canWait && !isInline && !failsToStart(state) && !usesRetiring && !isAtMaxWorkers(state);
+    this.#mayGrow = canWait && !isInline && !failsToStart(state) && !usesRetiring && state.workers.size < maxWorkers;
     this.#isCrowded = light > MAX_SOLITARY_JOBS;
   }
 

@@ -19,10 +19,6 @@ export function isAtProcessLimit({ workers, config }: State): boolean {
   return workers.size >= config.slots + MAX_EXTRA_WORKERS;
 }
 
-export function isAtMaxWorkers({ workers, config }: State): boolean {
-  return workers.size >= (config.maxWorkers ?? Number.POSITIVE_INFINITY);
-}
-
 // Returns whether a job that no worker can take may soon find one. If not, waiting at `maxWorkers` could be a deadlock: the
 // workers may all be blocking their threads, or be due for replacement once their subtasks have run.
 function makesRoom(state: State): boolean {
@@ -48,7 +44,7 @@ export function scale(state: State, wanted: number): void {
   if (state.now < state.spawnAt) return;
   const missing = Math.max(state.minWorkers - inService, state.config.isInline ? 0 : wanted - starting);
   for (let i = 0; i < missing && !isAtProcessLimit(state); i++) {
-    if (isAtMaxWorkers(state) && (wanted === 0 || makesRoom(state))) return;
+    if (state.workers.size >= (state.config.maxWorkers ?? Infinity) && (wanted === 0 || makesRoom(state))) return;
     const worker = new Worker(++state.lastWorker, state.config.maxTasksPerWorker, state.now);
     state.workers.set(worker.id, worker);
     state.effects.push({ type: "spawn", worker });
