@@ -156,6 +156,9 @@ export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 /** How often a busy actor checks for messages between calls, because a message may cancel the next call. */
 export const ACTOR_MESSAGE_POLL_MS = 2;
 
+/** How often a client that holds actor calls back checks whether other callers have left it more room. */
+export const HELD_CALL_POLL_MS = 100;
+
 /** More calls are sent ahead to an actor on another node while each is answered within this time. */
 export const ACTOR_WINDOW_MS = 50;
 

@@ -57,7 +57,7 @@ export class PendingObjects {
    * @throws TableFullError, FreedError, ObjectLostError
    */
   promise(ref?: RefId): ObjectRef {
-    if (ref === undefined) return this.#refs.adopt(this.#segment.check(this.#core.plasmid_promise_new(this.#at)));
+    if (ref === undefined) return this.#refs.adopt(this.#newToken());
     const rows = new RemoteRows(1);
     writeRef(rows.words, 0, ref);
     this.#segment.check(this.#core.plasmid_promise(this.#at, rows.words, 1));
@@ -66,7 +66,14 @@ export class PendingObjects {
 
   /** Like `promise` for a new object, but the caller must release the ref's token. */
   promiseBare(): BareRef {
-    return this.#refs.bare(this.#segment.check(this.#core.plasmid_promise_new(this.#at)));
+    return this.#refs.bare(this.#newToken());
+  }
+
+  // The table may be full of results whose refs are garbage.
+  #newToken(): number {
+    const code = this.#core.plasmid_promise_new(this.#at);
+    if (code !== Code.TABLE_FULL) return this.#segment.check(code);
+    return this.#segment.check(this.#reclaimer.reclaim(() => this.#core.plasmid_promise_new(this.#at), 0));
   }
 
   /** Whether the object has yet to be created, or is only on another node. Always false in a destroyed store. */

@@ -92,9 +92,10 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const result = limits === undefined ? pool.callActor(actor, method, args, false) : refMethod(method)(...args);
       const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } =
-        result instanceof Promise ? result.then(ref => pool.get(ref)) : pool.get(result);
+        limits === undefined
+          ? (pool.callActor(actor, method, args, false) as Promise<unknown>)
+          : pool.get(refMethod(method)(...args));
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
     };

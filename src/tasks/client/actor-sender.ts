@@ -1,16 +1,17 @@
+import { coalesced, nextTurn } from "../../base/clock.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
+import { pause, race } from "../../base/race.ts";
 import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { freeArguments, pendingRefs } from "../protocol/arguments.ts";
+import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
 import { type ActorAddress, type ActorId, type RefWords, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall } from "../protocol/task-call.ts";
-import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
 import { beforeReturn, currentCaller } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { stillPending } from "./signals.ts";
@@ -18,7 +19,7 @@ import { stillPending } from "./signals.ts";
 /** All the calls that one client has sent take at most this part of the object table, with two entries each. */
 const TABLE_SHARE = 1 / 4;
 
-/** Finished calls are first forgotten when this many have been sent. */
+/** Finished calls and idle lanes are first forgotten, and the table's size is read, when there are this many. */
 const MIN_SWEEP = 64;
 
 /** A call that waits in this process, for its place in the actor's queue or for store space. */
@@ -29,18 +30,24 @@ interface HeldCall {
   /** A private copy of the arguments, the wait for their space, or their object. */
   args: Snapshot | Promise<ObjectRef> | ObjectRef;
   readonly needs: ObjectRef[] | undefined;
-  /** A caller that needs no ref at once gets it when the call is sent, so that the call takes no entry until then. */
-  readonly result: ObjectRef | PromiseWithResolvers<ObjectRef>;
+  /** For a caller that only needs the value, the call takes no entry until it is sent. */
+  readonly result: ObjectRef | PromiseWithResolvers<unknown>;
   isCancelled: boolean;
+  /** It goes regardless of the limits. */
+  isReleased: boolean;
 }
+
+type StoredCall = Pick<MethodCall, "method" | "args" | "needs">;
 
 /** The calls from one caller to one actor. */
 interface Lane {
   readonly address: ActorAddress;
   readonly caller: number;
   readonly concurrency: number;
-  /** The results of the sent calls that may be unfinished. Real refs would keep them alive. */
-  sent: RefWords[];
+  /** The number of sent calls that may be unfinished. */
+  count: number;
+  /** The results of those that have returned a ref. Real refs would keep them alive. */
+  refs: RefWords[];
   readonly held: HeldCall[];
   /** Interrupts the wait of the first held call. */
   wake: AbortController | undefined;
@@ -60,9 +67,11 @@ export class ActorSender {
   readonly #pool: SenderPool;
   readonly #lanes = new Map<string, Lane>();
   #lastLane: Lane | undefined;
-  /** The number of results in all `sent` lists. */
-  #sentCount = 0;
+  /** The sum of the lanes' counts. */
+  #count = 0;
   #sweepAt = MIN_SWEEP;
+  // Never in the turn of a call: its entries stay in use until the event loop has brought the actor's report.
+  readonly #sweepLater = coalesced(() => this.#sweep(), 1);
   /** The held calls that have a ref, by the slot of that. */
   readonly #bySlot = new Map<number, { readonly lane: Lane; readonly call: HeldCall }>();
   /** The size of the object table. Read only once there are many calls. */
@@ -73,21 +82,24 @@ export class ActorSender {
     this.#pool = pool;
   }
 
-  /** Returns the call's result. Without `needsRef`, that is a promise if the call is held. @throws TaskQueueFullError */
-  call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<ObjectRef> {
+  /** Returns a ref to the call's result, or without `needsRef` a promise for its value. @throws TaskQueueFullError */
+  call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     const store = this.#pool.store();
-    if (this.#sentCount >= this.#sweepAt) this.#sweep(store);
+    if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
+    if (this.#count >= MIN_SWEEP) this.#readTableSize(store);
     const lane = this.#laneOf(actor, currentCaller());
     const list = withContext(values, captureContext());
     const pending = values.length === 0 ? values : pendingRefs(store, values);
     const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
-    const isNext = lane.held.length === 0 && this.#hasRoom(store, lane);
+    const isNext = lane.held.length === 0 && lane.count < this.#limitOf(lane);
     if (needsRef && !isNext) this.#checkRefs(store);
     const args = isNext ? putArguments(store, list) : valuesOf(store).codec.snapshot(list);
-    if (isNext && !(args instanceof Promise))
-      return this.#send(lane, { method, args: args as ObjectRef, needs, result: pendingOf(store).promise() });
-    const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<ObjectRef>();
-    this.#hold(store, lane, { method, actor, args, needs, result, isCancelled: false });
+    if (isRef(args)) {
+      const call = { method, args, needs };
+      return needsRef ? this.#submit(lane, call, pendingOf(store).promise()) : this.#run(store, lane, call);
+    }
+    const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<unknown>();
+    this.#hold(store, lane, { method, actor, args, needs, result, isCancelled: false, isReleased: false });
     return "promise" in result ? result.promise : result;
   }
 
@@ -106,7 +118,7 @@ export class ActorSender {
   /** Sends the held calls regardless of the limits, as far as the store has space. Returns whether there were any. */
   release(matches: (address: ActorAddress) => boolean = () => true): boolean {
     const lanes = [...this.#lanes.values()].filter(({ held, address }) => held.length > 0 && matches(address));
-    for (const lane of lanes) this.#advance(lane, true);
+    for (const lane of lanes) this.#release(lane);
     return lanes.length > 0;
   }
 
@@ -120,38 +132,46 @@ export class ActorSender {
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
     this.#lastLane = this.#lanes.getOrInsertComputed(`${number} ${node} ${caller}`, () => {
       const address = { number, ...(node !== undefined && { node }) };
-      return { address, caller, concurrency, sent: [], held: [], wake: undefined };
+      return { address, caller, concurrency, count: 0, refs: [], held: [], wake: undefined };
     });
     return this.#lastLane;
   }
 
   // A lane may take as many entries as all lanes together leave over, so a flooded actor never starves another. The
   // calls that can run always go, because they may be waiting for each other.
-  #isBelowLimit({ sent, concurrency }: Lane): boolean {
-    const room = Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#sentCount);
-    return sent.length < Math.max(concurrency, room);
+  #limitOf({ concurrency }: Lane): number {
+    return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
   }
 
-  #hasRoom(store: Store, lane: Lane): boolean {
-    if (this.#isBelowLimit(lane)) return true;
-    this.#prune(store, lane);
-    return this.#isBelowLimit(lane);
+  #add(lane: Lane, count: number): void {
+    lane.count += count;
+    this.#count += count;
   }
 
-  #prune(store: Store, lane: Lane): void {
-    this.#sentCount -= lane.sent.length;
-    lane.sent = stillPending(store, lane.sent);
-    this.#sentCount += lane.sent.length;
+  #prune(lane: Lane): void {
+    const { length } = lane.refs;
+    lane.refs = stillPending(this.#pool.store(), lane.refs);
+    this.#add(lane, lane.refs.length - length);
   }
 
-  #sweep(store: Store): void {
+  #sweep(): void {
     for (const [key, lane] of this.#lanes) {
-      this.#prune(store, lane);
-      if (lane.sent.length + lane.held.length === 0) this.#lanes.delete(key);
+      this.#prune(lane);
+      if (lane.count + lane.held.length === 0) this.#lanes.delete(key);
+      else this.#wakeIfRoom(lane);
     }
     this.#lastLane = undefined;
-    this.#sweepAt = Math.max(MIN_SWEEP, 2 * this.#sentCount);
-    if (this.#sentCount >= MIN_SWEEP / 2) this.#readTableSize(store);
+    this.#sweepAt = Math.max(MIN_SWEEP, 2 * (this.#count + this.#lanes.size));
+  }
+
+  // Waiting until a quarter of the places is free keeps the actor busy, and saves wake-ups.
+  #missing(lane: Lane): number {
+    const limit = this.#limitOf(lane);
+    return lane.count - limit + Math.max(1, (limit - lane.concurrency) >> 2);
+  }
+
+  #wakeIfRoom(lane: Lane): void {
+    if (lane.wake?.signal.aborted === false && this.#missing(lane) <= 0) lane.wake.abort();
   }
 
   #readTableSize(store: Store): void {
@@ -161,16 +181,30 @@ export class ActorSender {
   // A ref takes an entry even while its call is held. This many calls would have filled the table if they were sent.
   #checkRefs(store: Store): void {
     this.#readTableSize(store);
-    const isFull = () => this.#bySlot.size + this.#sentCount >= this.#maxObjects / 2;
-    if (isFull()) this.#sweep(store);
+    const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / 2;
+    if (isFull()) this.#sweep();
     if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, true);
   }
 
-  #send(lane: Lane, { method, args, needs, result }: Omit<MethodCall, "caller">): ObjectRef {
+  #submit(lane: Lane, { method, args, needs }: StoredCall, result: ObjectRef): ObjectRef {
     this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
-    lane.sent.push(wordsOf(result));
-    this.#sentCount++;
+    lane.refs.push(wordsOf(result));
+    this.#add(lane, 1);
     return result;
+  }
+
+  // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
+  async #run(store: Store, lane: Lane, { method, args, needs }: StoredCall): Promise<unknown> {
+    const result = pendingOf(store).promiseBare();
+    this.#add(lane, 1);
+    try {
+      this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
+      return await store.get(result);
+    } finally {
+      this.#add(lane, -1);
+      this.#wakeIfRoom(lane);
+      discard(result);
+    }
   }
 
   #hold(store: Store, lane: Lane, call: HeldCall): void {
@@ -179,19 +213,29 @@ export class ActorSender {
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);
     // Its process may be stopped once a task has returned, and whoever reads the result may count on the calls.
-    beforeReturn(lane, () => this.#advance(lane, true));
+    beforeReturn(lane, () => this.#release(lane));
     if (lane.held.push(call) === 1 && lane.wake === undefined) this.#pool.track(this.#pump(lane));
   }
 
   readonly #beforeBlocking = (refs: readonly ObjectRef[]): void => {
     for (const ref of refs) {
       const lane = this.#find(ref)?.lane;
-      if (lane !== undefined) this.#advance(lane, true, ref);
+      if (lane !== undefined) this.#release(lane, ref);
       if (this.#find(ref) === undefined) continue;
       const what = "getSync would deadlock: the actor's call waits for store space, and cannot be sent meanwhile";
       throw new InvalidArgumentError(what, { store: this.#pool.store().name }, "write await pool.get(ref)");
     }
   };
+
+  // Sends the held calls up to the one with the result `last`.
+  #release(lane: Lane, last?: ObjectRef): void {
+    for (const call of lane.held) {
+      call.isReleased = true;
+      if (last !== undefined && call === this.#find(last)?.call) break;
+    }
+    this.#advance(lane);
+    lane.wake?.abort();
+  }
 
   async #pump(lane: Lane): Promise<void> {
     while (lane.held.length > 0) {
@@ -204,32 +248,32 @@ export class ActorSender {
       } catch (error) {
         if (!signal.aborted) this.#fail(lane.held.shift()!, error);
       }
-      this.#advance(lane, false);
+      this.#advance(lane);
     }
     lane.wake = undefined;
   }
 
   async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {
-    if (this.#isBelowLimit(lane)) return;
-    // Waiting for a quarter of the queued calls keeps the actor busy, and pays for the checks.
-    const count = Math.max(1, (lane.sent.length - lane.concurrency) >> 2);
-    const sent = lane.sent.map(words => refAt(words));
-    const store = this.#pool.store();
-    await store.wait(sent, { count, signal });
-    this.#sweep(store);
+    await nextTurn();
+    this.#prune(lane);
+    const count = Math.min(this.#missing(lane), lane.refs.length);
+    const refs = lane.refs.map(words => refAt(words));
+    if (count > 0) await this.#pool.store().wait(refs, { count, signal, timeoutMs: HELD_CALL_POLL_MS });
+    else if (this.#missing(lane) > 0) await pause(HELD_CALL_POLL_MS, signal);
+    this.#prune(lane);
+    this.#sweepLater();
   }
 
-  // Sends held calls until one has to wait, or the one with the result `last` has gone.
-  #advance(lane: Lane, isForced: boolean, last?: ObjectRef): void {
-    const { held } = lane;
+  // Sends held calls until one has to wait.
+  #advance(lane: Lane): void {
     let at = 0;
-    for (; at < held.length && (last === undefined || this.#find(last) !== undefined); at++) {
-      const call = held[at]!;
-      if (call.isCancelled) this.#discard(call);
-      else if (!(isForced || isRef(call.args) || this.#isBelowLimit(lane)) || !this.#trySend(lane, call)) break;
+    for (const call of lane.held) {
+      const mayGo = call.isReleased || isRef(call.args) || lane.count < this.#limitOf(lane);
+      if (call.isCancelled) this.#freeArguments(call);
+      else if (!mayGo || !this.#trySend(lane, call)) break;
+      at++;
     }
-    held.splice(0, at);
-    if (isForced) lane.wake?.abort();
+    lane.held.splice(0, at);
   }
 
   // Returns false if the call must wait for store space.
@@ -240,10 +284,10 @@ export class ActorSender {
       if (!isRef(call.args)) return false;
       const { method, args, needs, result } = call;
       if ("promise" in result) {
-        result.resolve(this.#send(lane, { method, args, needs, result: pendingOf(store).promise() }));
+        result.resolve(this.#run(store, lane, { method, args, needs }));
       } else {
         this.#bySlot.delete(result.slot);
-        this.#send(lane, { method, args, needs, result });
+        this.#submit(lane, { method, args, needs }, result);
       }
     } catch (error) {
       this.#fail(call, error);
@@ -253,7 +297,7 @@ export class ActorSender {
 
   #fail(call: HeldCall, error: unknown): void {
     const { method, result } = call;
-    this.#discard(call);
+    this.#freeArguments(call);
     if ("promise" in result) {
       result.reject(error);
     } else {
@@ -262,7 +306,7 @@ export class ActorSender {
     }
   }
 
-  #discard({ args }: HeldCall): void {
+  #freeArguments({ args }: HeldCall): void {
     if (isRef(args) || args instanceof Promise)
       Promise.resolve(args)
         .then(ref => freeArguments(this.#pool.store(), ref))

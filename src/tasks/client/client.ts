@@ -3,11 +3,11 @@ import { now, sleep } from "../../base/clock.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { attachmentOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
+import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { freeArguments, type ListSource } from "../protocol/arguments.ts";
+import { discard, type ListSource } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
@@ -253,12 +253,7 @@ export abstract class PoolClient implements TaskPool {
   }
 
   /** @internal See `ActorSender.call`. */
-  callActor(
-    actor: ActorId,
-    method: string,
-    args: readonly unknown[],
-    needsRef: boolean,
-  ): ObjectRef | Promise<ObjectRef> {
+  callActor(actor: ActorId, method: string, args: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
     return this.actorCalls.call(actor, method, args, needsRef);
@@ -400,15 +395,6 @@ export abstract class PoolClient implements TaskPool {
     };
     return (await this.shutdown.track(runMap(pool, called.name, items, settings))) as Awaited<R>[];
   }
-}
-
-/** Frees a result that no other code has a ref to, and its entry in the object table. */
-function discard(result: BareRef): void {
-  const store = storeOfRef(result)!;
-  if (store.closed) return;
-  // A result is still pending if its call was never submitted.
-  if (!pendingOf(store).isPending(result)) freeArguments(store, result);
-  refsOf(store).forget(result.token);
 }
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */

@@ -84,7 +84,9 @@ export class ActorQueue {
   flushBlocking(store: Store, last: Call, deadline: number): void {
     for (const call of this.state.calls.values()) {
       if (call.number > last.number || this.state.target !== "process") return;
-      if (call.caller !== last.caller || call.state === "sent") continue;
+      // A thread that keeps blocking reads no reports.
+      if (call.state === "sent" && !isPending(store, call.request.result)) this.finish(call, now());
+      if (call.caller !== last.caller || call.state === "sent" || call.state === "ended") continue;
       for (const ref of call.request.needs ?? []) outcomeOf(store, ref, Math.max(1, deadline - now()));
       this.state.resolve(call);
       this.flush();

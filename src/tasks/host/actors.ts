@@ -228,8 +228,8 @@ export class Actors {
     for (const host of hosts) if (!host.isInline) host.queue.flush();
     const isSent = ({ queue, isInline }: ActorHost, result: ObjectRef) => {
       const call = queue.find(result);
-      if (call !== undefined && call.state !== "sent" && !isInline) queue.flushBlocking(store, call, deadline);
-      return call === undefined || (call.state === "sent" && !isInline);
+      if (call !== undefined && !isInline) queue.flushBlocking(store, call, deadline);
+      return call === undefined || ((call.state === "sent" || call.state === "ended") && !isInline);
     };
     return results.every(result => hosts.every(host => isSent(host, result)));
   }

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { type Duration, parseWholeMs } from "../../base/duration.ts";
-import { LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
+import { InvalidArgumentError, LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { race } from "../../base/race.ts";
 import { isTerminal, STDERR } from "../../base/write-all.ts";
-import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
@@ -312,7 +312,15 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   // Sends batched calls before this thread blocks, so that the server can run them meanwhile.
   #flushBeforeBlocking(): void {
-    attachmentOf(this.store).pendingReads.beforeBlocking.push(() => this.flush());
+    attachmentOf(this.store).pendingReads.beforeBlocking.push(missing => {
+      this.flush();
+      const unsent = new Set(
+        this.lastRequests(this.#connection?.bufferedBytes ?? 0).flatMap(({ results }) => results.map(idText)),
+      );
+      if (!missing.some(ref => unsent.has(idText(ref)) || this.#held.has(ref))) return;
+      const what = "getSync would deadlock: the call cannot be sent to the server while this thread is blocked";
+      throw new InvalidArgumentError(what, { store: this.store.name }, "write await pool.get(ref)");
+    });
   }
 
   #attach(link: ServerLink): void {

@@ -197,6 +197,16 @@ export class LinkedPool extends PoolClient implements ActorPool {
     this.#send(request.message);
   }
 
+  /** @internal The newest unacknowledged calls, whose messages take about `bytes` together. */
+  protected lastRequests(bytes: number): Request[] {
+    let at = this.#unacknowledged.length;
+    for (let left = bytes; left > 0 && at > 0; ) {
+      const request = this.#unacknowledged[--at]!;
+      left -= JSON.stringify(request.call ?? request.message).length + 1;
+    }
+    return this.#unacknowledged.slice(at);
+  }
+
   /** @internal Removes and returns the requests that a host had neither acknowledged nor answered when it exited. */
   protected takeUnacknowledged(): Request[] {
     const requests = [...this.#unanswered, ...this.#unacknowledged.splice(0)];

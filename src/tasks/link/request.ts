@@ -58,6 +58,10 @@ export class HeldRequests {
     this.#timer ??= startInterval(() => this.#expire(), HELD_REQUEST_POLL_MS);
   }
 
+  has(result: ObjectRef): boolean {
+    return this.#byResult.size > 0 && this.#byResult.has(idText(result));
+  }
+
   /** Removes and returns the request with this result, if any. */
   take(result: ObjectRef): Request | undefined {
     const request = this.#byResult.get(idText(result));

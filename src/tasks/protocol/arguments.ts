@@ -1,7 +1,8 @@
 import { LockTimeoutError, StoreDestroyedError } from "../../base/errors.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
-import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf } from "../../store/access.ts";
+import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskCall } from "./task-call.ts";
 
@@ -110,4 +111,13 @@ export function freeArguments(store: GatedStore, args: ObjectRef): void {
       if (!(error instanceof StoreDestroyedError)) throw error;
     },
   );
+}
+
+/** Frees a result that no other code has a ref to, and its entry in the object table. */
+export function discard(result: BareRef): void {
+  const store = storeOfRef(result)!;
+  if (store.closed) return;
+  // A result is still pending if its call was never submitted.
+  if (!pendingOf(store).isPending(result)) freeArguments(store, result);
+  refsOf(store).forget(result.token);
 }

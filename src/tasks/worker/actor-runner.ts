@@ -139,6 +139,8 @@ export class ActorRunner {
     } catch (error) {
       rejectResults(this.#store, [refAt(made)], failureOf(error, { task: type, pid: process.pid }));
       this.#onFailure();
+    } finally {
+      this.#life.end();
     }
   }
 
