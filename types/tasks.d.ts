@@ -95,8 +95,7 @@ export declare class ActorDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_ACTOR_DIED";
   readonly task: string;
   readonly pid: number;
-  readonly node?: string | undefined;
-  constructor(what: string, place: TaskPlace, cause?: unknown);
+  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
 }
 
 /** The status of a live actor. */
@@ -133,7 +132,7 @@ export declare class ActorNotFoundError extends InvalidArgumentError {}
 
 /** Options for creating an actor. */
 export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
-  /** The constructor's arguments. Default: none. */
+  /** The constructor's arguments. Refs among them are replaced by their values. Default: none. */
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
@@ -666,8 +665,7 @@ export declare class TaskCancelledError extends PlasmidError implements TaskPlac
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
   readonly task: string;
   readonly pid: number;
-  readonly node?: string | undefined;
-  constructor(what: string, place: TaskPlace);
+  constructor(what: string, { task, pid }: TaskPlace);
 }
 
 /**
@@ -708,8 +706,7 @@ export declare class TaskError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK";
   readonly task: string;
   readonly pid: number;
-  readonly node?: string | undefined;
-  constructor(what: string, place: TaskPlace, cause?: unknown);
+  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
 }
 
 /** Options of a task definition. */
@@ -746,8 +743,6 @@ export interface TaskPlace {
   readonly task: string;
   /** The process ID, or 0 if the task never ran. */
   readonly pid: number;
-  /** In a cluster, the name of the node on which the task ran, if it is known. */
-  readonly node?: string | undefined;
 }
 
 /** The pool's `queue` limit is reached. Use `submitAsync` to wait for space. */
@@ -761,8 +756,7 @@ export declare class TaskUnknownError extends PlasmidError implements TaskPlace 
   readonly code: "ERR_PLASMID_TASK_UNKNOWN";
   readonly task: string;
   readonly pid: number;
-  readonly node?: string | undefined;
-  constructor(what: string, place: TaskPlace, cause?: unknown);
+  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
 }
 
 /** One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto. */
@@ -790,8 +784,7 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_WORKER_DIED";
   readonly task: string;
   readonly pid: number;
-  readonly node?: string | undefined;
-  constructor(what: string, place: TaskPlace);
+  constructor(what: string, { task, pid }: TaskPlace);
 }
 
 /** A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle. */
@@ -905,10 +898,10 @@ export declare function taskContext(): TaskContext | undefined;
 
 /** The parameters of `Actor.create`. The options are optional if the constructor needs no arguments. */
 type CreateParameters<A extends unknown[]> = [] extends A
-  ? [options?: ActorOptions<A>]
+  ? [options?: ActorOptions<Submitted<A>>]
   : [
-      options: ActorOptions<A> & {
-        args: A;
+      options: ActorOptions<Submitted<A>> & {
+        args: Submitted<A>;
       },
     ];
 
@@ -929,12 +922,12 @@ type Methods<T> = {
   string;
 
 /** The options of `Actor.getOrCreate`: a name, and `args` unless the constructor needs none. */
-type NamedOptions<A extends unknown[]> = ActorOptions<A> & {
+type NamedOptions<A extends unknown[]> = ActorOptions<Submitted<A>> & {
   name: string;
 } & ([] extends A
     ? unknown
     : {
-        args: A;
+        args: Submitted<A>;
       });
 
 /** The interface that every registered pool provides. */

@@ -59,7 +59,7 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     const log = newFile();
     await using plain = await Model.create({ args: [log] });
     const weights = pool.store.put(new Float64Array(100_000).fill(3));
-    const models = await Promise.all([1, 2].map(() => Model.create({ args: [log, weights as never], ...GPU })));
+    const models = await Promise.all([1, 2].map(() => Model.create({ args: [log, weights], ...GPU })));
     const places = await Promise.all([plain, ...models].map(model => model.place()));
     expect(places.map(({ node }) => node).sort()).toEqual(["n0", "n1", "n2"]);
     expect(places[1]).toMatchObject({ attempt: 1, resources: { gpu: [0] }, isRestart: false });
@@ -173,8 +173,8 @@ test.skipIf(withoutDirectory)(
     await using cluster = await startCluster([1, 1, 1], { timeouts: FAST_DEATH });
     await using pool = await connect(cluster.nodes[0]!);
     const log = newFile();
-    const weights = pool.store.put(new Float64Array(100_000).fill(3)) as never;
-    const options = { args: [log, weights] as [string, never], ...GPU, restarts: Infinity };
+    const weights = pool.store.put(new Float64Array(100_000).fill(3));
+    const options = { args: [log, weights] as [string, typeof weights], ...GPU, restarts: Infinity };
     const models = await Promise.all(range(3).map(() => Model.create(options)));
     await cluster.add([...OPTIONS, "--resources", "gpu=2", "--node-name", "spare"]);
     const results = new Map<number, number>();

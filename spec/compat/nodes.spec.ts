@@ -83,7 +83,8 @@ const TASKS_APP = `
   if (import.meta.main) {
     const [directory, own, other] = process.argv.slice(2);
     const pool = await Pool.connect("main", { directory });
-    await Host.create({ name: own });
+    const placesActors = "isWorker" in (await import("plasmid-store/tasks"));
+    await Host.create({ name: own, ...(placesActors && { cpus: 0 }) });
     await pool.store.putAsync(own, { name: own, pin: true, anywhere: true });
     const published = await pool.store.get(other, { anywhere: true });
 
@@ -103,6 +104,8 @@ const TASKS_APP = `
       attempts: await pool.run(flaky.with(far), directory + "/attempts").catch(() => readFileSync(directory + "/attempts").length),
       stream: await pool.store.get(await Array.fromAsync(count.with(far).submit(3))),
       actor: await (await Host.lookup(other)).server(),
+      // A node of a release is never given an actor.
+      isRefused: !placesActors || (await Host.create(far).catch(error => error.message.includes("cannot host"))),
     }));
     await Bun.stdin.text();
   }`;
@@ -229,6 +232,7 @@ for (const release of LATER_RELEASES) {
               attempts: 3,
               stream: [1, 2, 3],
               actor: other.server.child.pid,
+              isRefused: true,
             });
           }
         }, 60_000);

@@ -225,6 +225,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     expect(await attempt).toBe(linesOf(log).length);
     expect(await crashed).toBeInstanceOf(ActorDiedError);
     expect((await Actor.list()).map(({ restarts }) => restarts)).toEqual([linesOf(log).length - 1]);
+    await server?.logged("failed to restart");
     expect(server?.log ?? String(warn.mock.calls)).toContain("failed to restart");
   });
 

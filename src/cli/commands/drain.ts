@@ -26,9 +26,9 @@ export const drain = clusterCommand("drain", {
   usage: "[OPTION...]",
   summary: "retire this node without losing objects",
   about:
-    "Stops the local node from taking tasks, waits for the running ones, and hands the objects that are pinned, " +
+    "Stops the local node from taking tasks, waits for the running ones, moves the actors that other nodes have placed here if they have restarts left, and hands the objects that are pinned, " +
     "published or needed elsewhere over to the other nodes. Exits with 0 once that is done, and with 1 if the other " +
-    "nodes cannot take the objects. It lists what cannot move and will end with the node: actors, channels, " +
+    "nodes cannot take the objects. It lists what cannot move and will end with the node: other actors, channels, " +
     "counters, and objects with only a local name. After a timeout or Ctrl-C the server continues: run the command " +
     "again to wait for it, or with --cancel.",
   examples: ["plasmid drain && systemctl poweroff", "plasmid drain --timeout 10m --json", "plasmid drain --cancel"],

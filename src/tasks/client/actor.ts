@@ -23,7 +23,7 @@ import { type ActorProxy, createProxy } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
 import { currentPool } from "./current.ts";
 import { jobOptionsOf } from "./submit-options.ts";
-import type { SubmitOptions } from "./task.ts";
+import type { SubmitOptions, Submitted } from "./task.ts";
 
 /** A class that can be used as an actor. */
 export type ActorType = new (...args: never[]) => object;
@@ -36,7 +36,7 @@ export interface ActorPoolOptions {
 
 /** Options for creating an actor. */
 export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPoolOptions {
-  /** The constructor's arguments. Default: none. */
+  /** The constructor's arguments. Refs among them are replaced by their values. Default: none. */
   args?: A;
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
@@ -87,11 +87,13 @@ const LIST_OPTION_NAMES = new OptionNames<ActorPoolOptions>("list", { pool: 1 })
 
 /** The parameters of `Actor.create`. The options are optional if the constructor needs no arguments. */
 type CreateParameters<A extends unknown[]> = [] extends A
-  ? [options?: ActorOptions<A>]
-  : [options: ActorOptions<A> & { args: A }];
+  ? [options?: ActorOptions<Submitted<A>>]
+  : [options: ActorOptions<Submitted<A>> & { args: Submitted<A> }];
 
 /** The options of `Actor.getOrCreate`: a name, and `args` unless the constructor needs none. */
-type NamedOptions<A extends unknown[]> = ActorOptions<A> & { name: string } & ([] extends A ? unknown : { args: A });
+type NamedOptions<A extends unknown[]> = ActorOptions<Submitted<A>> & { name: string } & ([] extends A
+    ? unknown
+    : { args: Submitted<A> });
 
 /** The reply to a lookup. Hosts of earlier releases send no details. */
 export interface FoundActor extends ActorId {
