@@ -95,7 +95,8 @@ export declare class ActorDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_ACTOR_DIED";
   readonly task: string;
   readonly pid: number;
-  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
+  readonly node?: string | undefined;
+  constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
 /** The status of a live actor. */
@@ -665,7 +666,8 @@ export declare class TaskCancelledError extends PlasmidError implements TaskPlac
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
   readonly task: string;
   readonly pid: number;
-  constructor(what: string, { task, pid }: TaskPlace);
+  readonly node?: string | undefined;
+  constructor(what: string, place: TaskPlace);
 }
 
 /**
@@ -706,7 +708,8 @@ export declare class TaskError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK";
   readonly task: string;
   readonly pid: number;
-  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
+  readonly node?: string | undefined;
+  constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
 /** Options of a task definition. */
@@ -743,6 +746,8 @@ export interface TaskPlace {
   readonly task: string;
   /** The process ID, or 0 if the task never ran. */
   readonly pid: number;
+  /** In a cluster, the name of the node on which the task ran, if it is known. */
+  readonly node?: string | undefined;
 }
 
 /** The pool's `queue` limit is reached. Use `submitAsync` to wait for space. */
@@ -756,7 +761,8 @@ export declare class TaskUnknownError extends PlasmidError implements TaskPlace 
   readonly code: "ERR_PLASMID_TASK_UNKNOWN";
   readonly task: string;
   readonly pid: number;
-  constructor(what: string, { task, pid }: TaskPlace, cause?: unknown);
+  readonly node?: string | undefined;
+  constructor(what: string, place: TaskPlace, cause?: unknown);
 }
 
 /** One task run, in the trace format of Chrome (`chrome://tracing`) and Perfetto. */
@@ -784,7 +790,8 @@ export declare class WorkerDiedError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_WORKER_DIED";
   readonly task: string;
   readonly pid: number;
-  constructor(what: string, { task, pid }: TaskPlace);
+  readonly node?: string | undefined;
+  constructor(what: string, place: TaskPlace);
 }
 
 /** A number of workers that follows the load. Workers start when tasks are queued, and exit when they are idle. */
