@@ -50,8 +50,12 @@ export function isHeapSmall(): boolean {
   return state.isHeapSmall;
 }
 
+/** Called before each collection, to drop refs that are held only for a while. They must not use a store's exchange area. */
+export const beforeCollecting = new Set<() => void>();
+
 /** Runs a collection that `decide` has allowed. */
 export function collect(generation: Generation, cause: Cause): Run {
+  for (const release of beforeCollecting) release();
   if (cause === "last-resort") awaitCompiler();
   const begin = now();
   const usage = process.cpuUsage();

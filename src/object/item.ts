@@ -138,7 +138,8 @@ export class Items {
 function packContained(refs: readonly ObjectRef[]): Int32Array {
   const words = packRefs(refs);
   for (let i = 0; i < refs.length; i++) {
-    const { slot, mayBeDead } = refs[i]!;
+    const { slot, mayBeDead, watcher } = refs[i]!;
+    watcher?.onUse();
     words[i * REF_WORDS] = mayBeDead ? slot | SLOT_MAY_BE_DEAD : slot & ~SLOT_MAY_BE_DEAD;
   }
   return words;

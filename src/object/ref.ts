@@ -28,6 +28,14 @@ export interface RefHome {
   release(target: ObjectRef): void;
 }
 
+/** Learns what the application does with a ref. */
+export interface RefWatcher {
+  /** The ref is being read, or passed on to where it can be read. */
+  onUse(): void;
+  /** The ref is about to be released. */
+  onDispose(): void;
+}
+
 /** Where an object was created. Other nodes fetch it from there. */
 export interface Origin {
   /** The node id, as 16 hexadecimal digits. */
@@ -124,6 +132,7 @@ export class ObjectRef<T = unknown> implements Disposable {
   #home: RefHome | null;
   #cachedViews: CachedViews | null = null;
   #mayBeDead = false;
+  #watcher: RefWatcher | null = null;
 
   /** @internal Applications get refs from a store or from `ObjectRef.parse`. */
   constructor(
@@ -185,6 +194,16 @@ export class ObjectRef<T = unknown> implements Disposable {
   /** @internal */
   set mayBeDead(mayBeDead: boolean) {
     this.#mayBeDead = mayBeDead;
+  }
+
+  /** @internal Set for the result of a task or an actor call. */
+  get watcher(): RefWatcher | null {
+    return this.#watcher;
+  }
+
+  /** @internal */
+  set watcher(watcher: RefWatcher | null) {
+    this.#watcher = watcher;
   }
 
   /**
@@ -253,8 +272,8 @@ export class ObjectRef<T = unknown> implements Disposable {
    * ```
    */
   toString(): string {
-    const origin = this.home === null || this.home.closed ? parsedOriginOf(this) : this.home.originOf(this);
-    return origin === undefined ? localText(this) : `plasmid:${idText(this)}@${origin.slot}/${origin.node}`;
+    this.watcher?.onUse();
+    return textOf(this);
   }
 
   /**
@@ -269,6 +288,7 @@ export class ObjectRef<T = unknown> implements Disposable {
    * ```
    */
   [Symbol.dispose](): void {
+    this.watcher?.onDispose();
     if (this.handle !== null) this.home?.release(this);
   }
 
@@ -295,7 +315,7 @@ export class ObjectRef<T = unknown> implements Disposable {
 
   /** Returns the text for console.log, without pinning the object. */
   [INSPECT](): string {
-    return `ObjectRef(${this.toString()})`;
+    return `ObjectRef(${textOf(this)})`;
   }
 
   get [Symbol.toStringTag](): string {
@@ -342,7 +362,13 @@ export function deadCopyOf({ a, b }: Pick<RefId, "a" | "b">): ObjectRef {
   return ref;
 }
 
+function textOf(ref: ObjectRef): string {
+  const origin = ref.home === null || ref.home.closed ? parsedOriginOf(ref) : ref.home.originOf(ref);
+  return origin === undefined ? localText(ref) : `plasmid:${idText(ref)}@${origin.slot}/${origin.node}`;
+}
+
 function unboundCopyOf(ref: ObjectRef): ObjectRef {
+  ref.watcher?.onUse();
   const copy = weakCopyOf(ref);
   copy.mayBeDead = ref.mayBeDead;
   const origin = parsedOrigins.get(ref);

@@ -1,5 +1,5 @@
 import { processKey } from "../../base/process-id.ts";
-import { Waits } from "../../native/code.ts";
+import { Code, Waits } from "../../native/code.ts";
 import { processAt, u64, WaitRow } from "../../native/layout.ts";
 import { REF_WORDS } from "../../native/ref-id.ts";
 import type { Segment, SpillSettings } from "../../native/segment.ts";
@@ -77,6 +77,21 @@ export class Inspector {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.referencesOf(ref));
     const code = this.#segment.byRef.leaseNonblocking(ref);
     return this.#segment.checkLock(code) < 0 ? undefined : this.#codec.leasedRefs();
+  }
+
+  /** The first `bytes` of an object's encoded value, as Latin-1. Empty if it is shorter, or not in memory. */
+  headOf(ref: ObjectRef, bytes: number): string {
+    if (this.#codec.busy) return this.#codec.reentrant(() => this.headOf(ref, bytes));
+    const { byRef, data } = this.#segment;
+    const textOf = (from: Uint8Array, length: number) =>
+      length < bytes ? "" : Buffer.from(from.buffer, from.byteOffset, bytes).toString("latin1");
+    const code = byRef.peek(ref);
+    if (code >= 0) return textOf(data, code);
+    if (code !== Code.LARGE || this.#segment.checkLock(byRef.leaseNonblocking(ref)) < 0) return "";
+    const message = this.#codec.leasedMessage();
+    const head = textOf(message.inband, message.inband.length);
+    this.#codec.release(message);
+    return head;
   }
 
   /** The total size of the parts that `partsOf` finds. */

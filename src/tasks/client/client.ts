@@ -243,6 +243,7 @@ export abstract class PoolClient implements TaskPool {
         onEnd,
       });
       const [first, second] = results as [ObjectRef, ObjectRef];
+      if (held === undefined && !each) this.shutdown.unread.watch(first, results);
       if (signal !== undefined) this.#signals.watch(signal, first);
       if (returns !== undefined) return results;
       if (!isStream) return first;
@@ -256,7 +257,9 @@ export abstract class PoolClient implements TaskPool {
   callActor(actor: ActorId, method: string, args: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
-    return this.actorCalls.call(actor, method, args, needsRef);
+    const result = this.actorCalls.call(actor, method, args, needsRef);
+    if (needsRef) this.shutdown.unread.watch(result as ObjectRef);
+    return result;
   }
 
   /** @internal Stops an actor. The calls that are held here get the same grace period as the others. */

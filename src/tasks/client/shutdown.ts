@@ -7,6 +7,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import { DRAIN_POLL_MS } from "../timeouts.ts";
 import { taskContext } from "./context.ts";
+import { UnreadFailures } from "./unread-failures.ts";
 
 /** Options for `pool.close`. */
 export interface CloseOptions {
@@ -35,6 +36,7 @@ export interface Closable {
 
 /** Closes a pool, at once or after its work has finished. */
 export class Shutdown {
+  readonly unread = new UnreadFailures();
   /** The number of calls that were accepted, but may still hand work to the host. */
   #pendingCount = 0;
   /** Exists from the start of a drain. Aborted at its end. */
@@ -71,6 +73,7 @@ export class Shutdown {
       const stopped = this.#stop(pool);
       if (stopped !== undefined) await stopped;
     } finally {
+      this.unread.close();
       pool.store().close();
     }
   }
@@ -90,6 +93,7 @@ export class Shutdown {
 
   #stop(pool: Closable): void | Promise<void> {
     this.#drain?.abort();
+    this.unread.onStop();
     this.#stopped ??= { done: pool.stop(!this.#isClosed) };
     return this.#stopped.done;
   }

@@ -1,0 +1,169 @@
+/**
+ * Warns of failed calls whose results nothing reads. As with a promise, a result counts as handled once its ref has been
+ * read or passed on, so no other process has to report its reads.
+ */
+
+import { now, startTimeout, type Timeout } from "../../base/clock.ts";
+import { isStoredError } from "../../codec/wire/errors.ts";
+import { beforeCollecting } from "../../gc/thread.ts";
+import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { gateOf, inspectorOf, refsOf, storeOfRef } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
+import { isPending, isStored } from "../protocol/arguments.ts";
+import { ActorDiedError, TaskCancelledError, type TaskError } from "../protocol/errors.ts";
+import { errorTextOf, failureOf } from "../protocol/failure.ts";
+import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
+
+/** A pool warns of at most this many tasks. */
+const MAX_WARNINGS = 100;
+/** A program may never yield to the timer, so every this many calls read the clock. */
+const CALLS_PER_CLOCK_READ = 1024;
+/** An encoded failure is longer than this, and names `failedTask` within it. */
+const HEAD_BYTES = 64;
+
+const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
+
+/** Whether the program has brought this error about by cancelling a call or stopping an actor. */
+function isRequested(error: unknown): boolean {
+  if (error instanceof ActorDiedError) return error.message.includes("or its pool closed");
+  return error instanceof TaskCancelledError && !/" was cancelled(: its? (took|module)| by )/.test(error.message);
+}
+
+/** The results of one call. */
+class Watch implements RefWatcher {
+  /** Undefined once there is nothing to warn of. Retains the result until it is checked, or it would be freed unseen. */
+  result: ObjectRef | undefined;
+  /** The call's further results, which retain nothing. */
+  others: ObjectRef[] | undefined;
+  failure: { readonly task: string; readonly message: string; readonly stack: string | null } | undefined;
+
+  constructor(result: ObjectRef) {
+    this.result = result;
+  }
+
+  onUse(): void {
+    this.result = undefined;
+  }
+
+  onDispose(): void {
+    this.check();
+  }
+
+  /** Finds out how the call has ended, if it has. */
+  check(): void {
+    const store = this.failure === undefined && this.result && storeOfRef(this.result);
+    // The next check tries again if the lock is stuck.
+    if (store) gateOf(store).orElse(store => this.#check(store, this.result!), ignore);
+  }
+
+  #check(store: Store, ref: ObjectRef): void {
+    // A large result of another node stays pending here, and must not be retained for good.
+    if (isPending(store, ref) && (refsOf(store).originOf(ref)?.isHere ?? true)) return;
+    const hasFailed = !store.closed && inspectorOf(store).headOf(ref, HEAD_BYTES).includes("failedTask");
+    this.result = undefined;
+    try {
+      if (hasFailed) store.peek(weaken(ref));
+    } catch (error) {
+      if (!isStoredError(error) || isRequested(error)) return;
+      const { task = "", name, message } = error as Partial<TaskError>;
+      const { stack } = errorTextOf(failureOf(error, { task, pid: 0 }));
+      this.failure = { task, message: `${name}: ${message}`, stack };
+      this.result = weaken(ref);
+    }
+  }
+
+  /** A result is freed with its last ref. */
+  get isDropped(): boolean {
+    return ![this.result!, ...(this.others ?? [])].some(ref => isStored(storeOfRef(ref)!, ref));
+  }
+}
+
+/** The results of a pool's calls that are not known to have been read, or to have succeeded. */
+export class UnreadFailures {
+  #watches: Watch[] = [];
+  #checkedAt = 0;
+  #timer: Timeout | undefined;
+  readonly #warned = new Set<string>();
+
+  /** Watches the results of a call. The first one is stored last. */
+  watch(result: ObjectRef, all?: readonly ObjectRef[]): void {
+    const watch = new Watch(result);
+    result.watcher = watch;
+    if (all !== undefined && all.length > 1) {
+      watch.others = all.slice(1).map(weaken);
+      for (const other of all) other.watcher = watch;
+    }
+    const watches = this.#watches;
+    if (watches.length > 0 && watches[watches.length - 1]!.result === undefined) watches.pop();
+    if (watches.push(watch) % CALLS_PER_CLOCK_READ === 0 && now() > this.#checkedAt + this.#intervalMs) this.#check();
+    if (this.#timer !== undefined) return;
+    this.#checkedAt = now();
+    beforeCollecting.add(this.#release);
+    // First, while the workers are alive.
+    if (watching.add(this).size === 1) process.prependListener("exit", closeAll);
+    this.#checkLater();
+  }
+
+  /** Forgets the unfinished calls, which fail because the pool stops. */
+  onStop(): void {
+    this.#check();
+    this.#watches = this.#watches.filter(({ failure }) => failure !== undefined);
+  }
+
+  /** Warns of all unread failures. */
+  close(): void {
+    this.#check(true);
+    this.#watches = [];
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    beforeCollecting.delete(this.#release);
+    if (watching.delete(this) && watching.size === 0) process.off("exit", closeAll);
+  }
+
+  get #intervalMs(): number {
+    return UNREAD_POLL_MS + this.#watches.length * UNREAD_POLL_MS_PER_RESULT;
+  }
+
+  #checkLater(): void {
+    const check = () => (this.#check() > 0 ? this.#checkLater() : this.close());
+    this.#timer = startTimeout(check, this.#intervalMs).unref();
+  }
+
+  // Returns the number of results that are left.
+  #check(isLast = false): number {
+    // Decoding an error and warning of it run application code, which may make further calls.
+    for (const watch of this.#watches.splice(0)) {
+      watch.check();
+      if (watch.result === undefined) continue;
+      if (watch.failure !== undefined && (isLast || watch.isDropped)) this.#warn(watch.failure);
+      else this.#watches.push(watch);
+    }
+    this.#checkedAt = now();
+    return this.#watches.length;
+  }
+
+  // A full store needs the space of dropped results now.
+  readonly #release = (): void => {
+    for (const watch of this.#watches) {
+      const { result } = watch;
+      if (result?.handle && !isPending(storeOfRef(result)!, result)) watch.result = weaken(result);
+    }
+  };
+
+  #warn({ task, message, stack }: NonNullable<Watch["failure"]>): void {
+    if (this.#warned.has(task) || this.#warned.size >= MAX_WARNINGS) return;
+    this.#warned.add(task);
+    const warning = new Error(`Nothing read the result of a call that failed. ${message}`);
+    const advice = "Read the result, or catch the error in the task. Further failures of this task are not reported.";
+    const detail = stack === null ? advice : `${stack}\n${advice}`;
+    // `emitWarning` waits for the next tick, which never comes at exit.
+    process.emit("warning", Object.assign(warning, { name: "PlasmidWarning", code: "PLASMID_UNREAD_FAILURE", detail }));
+  }
+}
+
+const watching = new Set<UnreadFailures>();
+
+function closeAll(): void {
+  for (const failures of watching) failures.close();
+}
