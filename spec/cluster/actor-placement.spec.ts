@@ -178,11 +178,12 @@ test.skipIf(withoutDirectory)(
     const models = await Promise.all(range(3).map(() => Model.create(options)));
     await cluster.add([...OPTIONS, "--resources", "gpu=2", "--node-name", "spare"]);
     const results = new Map<number, number>();
-    let [next, attempts, isEnough] = [0, 0, false];
+    let [next, attempts, retries, isEnough] = [0, 0, 0, false];
     const infer = async (model: (typeof models)[number], x: number): Promise<unknown> =>
-      model.infer(`call${attempts++}`, x).then(
-        value => results.set(x, value),
-        error => (error instanceof ActorDiedError ? infer(model, x) : Promise.reject(error)),
+      // Every other result is too large to travel with its report.
+      (x % 2 ? model.infer(`call${attempts++}`, x) : model.scale(new Float64Array(5000).fill(x))).then(
+        value => results.set(x, typeof value === "number" ? value : value[4999]!),
+        error => (error instanceof ActorDiedError && ++retries ? infer(model, x) : Promise.reject(error)),
       );
     const clients = [...models, ...models, ...models].map(async model => {
       while (!isEnough) await infer(model, next++);
@@ -200,7 +201,7 @@ test.skipIf(withoutDirectory)(
     expect(range(next).map(x => results.get(x))).toEqual(range(next).map(x => 3 * x));
     const started = linesOf(log).flatMap(line => (line.startsWith("call") ? line.split(" ", 1) : []));
     expect(new Set(started).size).toBe(started.length);
-    expect(attempts - next).toBeGreaterThan(0);
+    expect(retries).toBeGreaterThan(0);
   },
   120_000,
 );

@@ -26,6 +26,7 @@ export class GuestActor implements ActorJob {
   readonly #results = new Map<number, ObjectRef>();
   /** Undefined until the job has its slots and resources. */
   #actor: ActorHost | undefined;
+  #isEvicted = false;
   isLeaving = false;
 
   constructor(
@@ -45,6 +46,7 @@ export class GuestActor implements ActorJob {
     const { module, task: type, file, args } = job.call;
     const guest = {
       job,
+      isEvicted: () => this.#isEvicted,
       onStatus: (status: ActorReport["status"]) => this.#report({ status }),
       onExit: (exit: ActorExit) => void this.#onExit(exit),
     };
@@ -54,6 +56,7 @@ export class GuestActor implements ActorJob {
 
   // Its owner has given the calls their grace period, or has failed them.
   evict(): void {
+    this.#isEvicted = true;
     void this.#actor?.pause(0);
     this.#actor?.onEnd(0);
   }

@@ -1,6 +1,7 @@
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
 import type { PoolClient } from "./client.ts";
@@ -71,6 +72,16 @@ function rejectIteration(this: Promise<unknown>): never {
   throw new InvalidArgumentError("an actor method cannot be a generator", {}, advice);
 }
 
+// A large result stays on the actor's node until it is read. Callers retry on one error, however late that node is lost.
+function rethrowLoss(task: string, error: unknown): never {
+  if (!(error instanceof ObjectLostError || error instanceof NodeUnavailableError)) throw error;
+  throw new ActorDiedError(
+    `the actor of call "${task}" is gone, and so is the result: ${error.message}`,
+    { task, pid: 0 },
+    error,
+  );
+}
+
 /** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
 export const proxyCounts = { created: 0, live: 0 };
 
@@ -92,10 +103,13 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   const promiseMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
-      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } =
+      const read =
         limits === undefined
           ? (pool.callActor(actor, method, args, false) as Promise<unknown>)
           : pool.get(refMethod(method)(...args));
+      const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
+        ? read.catch(error => rethrowLoss(method, error))
+        : read;
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
     };

@@ -39,7 +39,12 @@ export interface ActorSettings extends ActorSource, ActorPlan {
   /** Set if the actor is placed like a task, by a job that then holds its slots and resources. */
   readonly placement?: ActorPlacement | undefined;
   /** Set if the actor belongs to another node, whose `job` it is. That node learns of each start. */
-  readonly guest?: { readonly job: Job; onStatus(status: ActorStatus): void; onExit(exit: ActorExit): void };
+  readonly guest?: {
+    readonly job: Job;
+    isEvicted(): boolean;
+    onStatus(status: ActorStatus): void;
+    onExit(exit: ActorExit): void;
+  };
 }
 
 /** What actors use of their `TaskHost`. */
@@ -164,10 +169,11 @@ export class ActorHost {
 
   /** Why the actor is stopping. */
   get exitReason(): ActorExit {
-    const usual = this.settings.guest
-      ? "it was disposed, or its node was drained or stopped"
-      : "it was disposed, its creator exited, or its pool closed";
-    return this.#exit ?? { why: usual, mayRestart: true };
+    const { guest } = this.settings;
+    if (this.#exit !== undefined) return this.#exit;
+    if (guest === undefined || guest.isEvicted())
+      return { why: "it was disposed, its creator exited, or its pool closed", mayRestart: false };
+    return { why: `node ${this.#services.workers.open.node} was drained or stopped`, mayRestart: true };
   }
 
   get endedActor(): EndedActor {

@@ -354,6 +354,11 @@ function isRetainedByCall({ host }: Entry): boolean {
   return !host.isAbandoned && host.callCount > 0;
 }
 
-function idOf({ number, hasWith, settings: { concurrency } }: ActorHost): ActorId {
-  return { number, ...(hasWith && { hasWith }), ...(concurrency > 1 && { concurrency }) };
+function idOf({ number, hasWith, settings: { concurrency, placement } }: ActorHost): ActorId {
+  return {
+    number,
+    ...(hasWith && { hasWith }),
+    ...(concurrency > 1 && { concurrency }),
+    ...(placement && { isPlaced: true }),
+  };
 }

@@ -388,6 +388,8 @@ export interface ActorId extends ActorAddress {
   readonly hasWith?: boolean;
   /** Default: 1. */
   readonly concurrency?: number;
+  /** Set if it has `cpus`, `resources` or `near`. */
+  readonly isPlaced?: boolean;
 }
 
 /** A request to create an actor. */
