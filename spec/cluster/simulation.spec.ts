@@ -803,6 +803,16 @@ describe("an actor", () => {
     expect(outcomes).toEqual([id, id, id, id]);
   });
 
+  test("runs a caller's later calls beside one that waits, if it has the concurrency", () => {
+    const actor = { concurrency: 2, calls: [{ tasks: [0] }, {}] };
+    expect(runActors(TWO, [actor], [SLOW]).outcomes).toEqual(["A", "A"]);
+  });
+
+  test("keeps a call that has waited for an argument when a later one crashes", () => {
+    const actor = { restarts: 1, calls: [{ tasks: [0] }, { caller: 2, ms: 900, crashes: true }] };
+    expect(runActors(TWO, [actor], [SLOW]).outcomes).toEqual(["A", "gone"]);
+  });
+
   test("loses only the running call when its process dies, and waits for a constructor that fails", () => {
     const actor: ActorSketch = { place: ON_B, restarts: Infinity, fates: [undefined, "throws", "throws"] };
     const { places, outcomes } = runActors(GPUS, [{ ...actor, calls: [{}, { crashes: true }, {}, {}] }]);
@@ -822,6 +832,11 @@ describe("an actor", () => {
       [loss],
     );
     expect({ places, outcomes }).toEqual({ places: ["BC"], outcomes: ["B", running, "C", "C"] });
+  });
+
+  test("leaves a draining node although it is never idle", () => {
+    const actor = { place: ON_B, restarts: 1, concurrency: 2, calls: [{ ms: 900 }, { at: 500 }] };
+    expect(runActors(GPUS, [actor], [], [incident(300, "drain", 1, 3000)]).outcomes).toEqual(["B", "C"]);
   });
 
   test.each([
@@ -847,6 +862,13 @@ describe("an actor", () => {
       const { runs } = runActors(nodes, [{ ...LONG, place: { ...GPU, near } }], [{ near, options: GPU, at: 200 }]);
       expect(runs[0]!.node).toBe("C");
       expect(runs[0]!.at).toBeLessThan(500);
+    });
+
+    test("a task of another node whose slot it has taken", () => {
+      const actor = { ...LONG, owner: 1, at: 400, place: { cpus: 1, near: 1 } };
+      const { runs } = runActors(TWO, [actor], [{ ...SLOW, owner: 1 }, { near: 1 }]);
+      expect(runs[1]!.node).toBe("A");
+      expect(runs[1]!.at).toBeLessThan(1200);
     });
 
     test("the tasks of other nodes, while a task of its own node needs its slots", () => {

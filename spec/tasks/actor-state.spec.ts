@@ -89,3 +89,10 @@ describe("the window of calls", () => {
     expect(send(state).map(({ number }) => number)).toEqual([8]);
   });
 });
+
+test("a cancelled call may have been dropped, so the next one may have started when the process died", () => {
+  const state = actorWith(3);
+  state.open("process", 0);
+  send(state)[0]!.isCancelled = true;
+  expect(state.close("died").map(({ number }) => number)).toEqual([1, 2]);
+});
