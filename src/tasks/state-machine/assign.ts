@@ -17,15 +17,16 @@ export const MAX_SOLITARY_JOBS = 8;
 
 export function dispatch(state: State, isUrgent = false): void {
   if (state.isClosed) return;
-  const readers = state.throttled.size + state.bytes.holders.size;
+  const start = state.effects.length;
   admit(state);
   let wanted = assign(state, isUrgent);
-  if (state.throttled.size > 0 && wanted === 0 && !canReleaseBytes(state)) {
-    admitFirst(state);
+  if (wanted === 0 && state.firstThrottled !== undefined && !canReleaseBytes(state)) {
+    admitJob(state, state.firstThrottled);
     wanted = assign(state, isUrgent);
   }
-  // An actor that has got its place is no longer charged for its inputs.
-  if (state.throttled.size > 0 && state.throttled.size + state.bytes.holders.size < readers) dispatch(state, isUrgent);
+  // An actor that has got its place is no longer charged for its inputs, and may crowd out the first throttled job.
+  if (state.throttled.size > 0 && state.effects.some((effect, at) => at >= start && effect.type === "host"))
+    dispatch(state, isUrgent);
   else scale(state, wanted);
 }
 
@@ -41,15 +42,10 @@ function assign(state: State, isUrgent: boolean): number {
 }
 
 function admit(state: State): void {
-  while (state.throttled.size > 0 && state.bytes.fits(firstThrottled(state))) admitFirst(state);
+  for (let job = state.firstThrottled; job && state.bytes.fits(job); job = state.firstThrottled) admitJob(state, job);
 }
 
-function firstThrottled({ throttled }: State): Job {
-  return throttled.plainJobs().next().value;
-}
-
-function admitFirst(state: State): void {
-  const job = firstThrottled(state);
+function admitJob(state: State, job: Job): void {
   const mustFetch = job.inputs.some(({ isRemote }) => isRemote);
   state.transition(job, mustFetch ? "fetching" : "ready");
   state.throttled.levels.find(({ priority }) => priority === job.priority)?.rotate(job.owner);

@@ -101,6 +101,12 @@ export class State {
     return slots;
   }
 
+  /** The next job to admit. One that must wait for an actor would hold its bytes, and those behind it, for that long. */
+  get firstThrottled(): Job | undefined {
+    if (this.throttled.size === 0) return undefined;
+    return this.throttled.plainJobs().find(({ call }) => !this.isCrowdedOut(call.options));
+  }
+
   /** Whether the pool has enough slots and resources in total to ever run a call. */
   canRun({ cpus = 1, resources }: { cpus?: number | undefined; resources?: Amounts }): boolean {
     return (cpus <= this.config.slots || this.config.isInline) && this.resources.lacking(resources) === undefined;
@@ -108,7 +114,7 @@ export class State {
 
   /** Whether actors hold so much that a call cannot start until one of them stops, which may be never. */
   isCrowdedOut({ cpus = 1, resources = {} }: { cpus?: number | undefined; resources?: Amounts }): boolean {
-    if (this.actorJobs.size === 0) return false;
+    if (this.actorJobs.size === 0 || this.config.isInline) return false;
     const lacks = ([name, amount]: [string, number]) => {
       let needed = amount;
       for (const { state, call } of this.actorJobs)

@@ -107,10 +107,10 @@ function* overdue(jobs: IteratorObject<Job>, waitedMs: number): Generator<Job> {
 
 // Runs jobs here that wait for another node, if this one has room. Returns whether there were any.
 function takeBack(state: State, backlog: Backlog): boolean {
-  const { throttled, bytes } = state.scheduler;
+  const { firstThrottled, bytes } = state.scheduler;
   if (backlog.groups.length === 0 || state.isDraining) return false;
   // Jobs that wait for space or for their arguments use no slot yet, but this node is not idle.
-  if (throttled.size > 0 || bytes.holders.values().some(job => job.state === "fetching")) return false;
+  if (firstThrottled !== undefined || bytes.holders.values().some(job => job.state === "fetching")) return false;
   const runnable = preferringOthers(state, backlog).filter(job => canRunHere(state, job));
   const jobs = [...runnable.take(freeRoom(state, backlog.sample.call.options))];
   for (const job of jobs) giveToScheduler(state, state.tasks.get(job)!);

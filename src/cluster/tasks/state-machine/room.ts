@@ -61,7 +61,7 @@ export function isIdle({ idleSince, isHelping, now }: State): boolean {
 /** The number of tasks to bid for. */
 export function roomFor(state: State, { offer, since }: HeldOffer): number {
   // A throttled job shows that the byte budget is used up.
-  if (state.scheduler.throttled.size > 0 || state.slots === 0) return 0;
+  if (state.scheduler.firstThrottled !== undefined || state.slots === 0) return 0;
   const cpus = slotsOf(offer);
   if (isOverflow(offer) && cpus > 0 && !isIdle(state)) return 0;
   let slots = freeSlots(state);

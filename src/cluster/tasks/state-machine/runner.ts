@@ -57,7 +57,7 @@ export function pull(state: State): void {
     return;
   }
   // A node whose own jobs wait for space makes no bids, and would only read the offers for those jobs.
-  const hasRoom = freeSlots(state) > 0 && state.scheduler.throttled.size === 0;
+  const hasRoom = freeSlots(state) > 0 && state.scheduler.firstThrottled === undefined;
   state.idleSince = hasRoom ? Math.min(state.idleSince, state.now) : Number.POSITIVE_INFINITY;
   if (state.held.size > 0) placeBids(state);
   // A node always reads its own stream, to tell the owners when it is busy.
@@ -224,13 +224,14 @@ export function recall(state: State): void {
  * whose resources another task has taken, or whose `holdMs` is over.
  */
 export function giveBackSurplus(state: State): void {
-  const { resources, usedSlots, heldSlots } = state.scheduler;
+  const { resources, usedSlots } = state.scheduler;
   // Moving is pointless if a slot is free here, or if this node's own overflow is already on offer to all others.
   const mayMove = usedSlots >= state.slots && state.overflows.get(PLAIN_OVERFLOW)?.nodes.length !== state.members.size;
   const isStale = ({ job, since, grant }: Guest, index: number) => {
-    if (job?.state !== "ready") return false;
-    const lacksSlots = job.cpus > state.slots - heldSlots;
-    if (index >= state.slots || lacksSlots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
+    if (job?.state !== "ready" && job?.state !== "throttled") return false;
+    if (state.scheduler.isCrowdedOut(job.call.options)) return state.now - since >= PREFETCH_HOLD_MS;
+    if (job.state === "throttled") return false;
+    if (index >= state.slots || !resources.fits(job)) return state.now - since >= PREFETCH_HOLD_MS;
     return mayMove && state.now - since >= (grant.holdMs ?? Number.POSITIVE_INFINITY);
   };
   for (const { node, guests, bids } of state.dialogs.values()) {
