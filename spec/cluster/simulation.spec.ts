@@ -880,6 +880,14 @@ describe("an actor", () => {
     });
   });
 
+  test("that holds a resource does not make its node fetch the arguments of all tasks that need it", () => {
+    const inputs = times(6, { near: 1, bytes: 60, ms: 1 });
+    const readers = inputs.map((_, index) => ({ needs: [index], near: 0, at: 500, options: GPU }));
+    const actor = { until: 2000, place: { cpus: 1, ...GPU } };
+    const { runs } = runActors([node({ slots: 6, resources: { gpu: 1 } }), node()], [actor], [...inputs, ...readers]);
+    expect(runs[6]!.at).toBeGreaterThan(2000);
+  });
+
   test("that holds up a task for long does not make the idle owner read its own offers", () => {
     const actor = { until: 3000, place: { cpus: 1, near: 1 } };
     const sketch = { module: "b", version: 2, near: 1, at: 200 };

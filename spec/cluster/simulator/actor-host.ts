@@ -177,12 +177,14 @@ export class ActorHost {
     this.onCalled(call);
   }
 
-  /** The job has ended, a microtask ago. With `isLost`, its node has not reported that. */
-  onJobEnd(isLost: boolean): void {
-    const { job, task } = this.placement!;
-    this.placement = undefined;
-    if (job.state === "done") this.#onLoss("left", task.mayRestart);
-    else this.#onLoss("lost", isLost || !this.isStarting);
+  /** With `isLost`, the job's node has not reported its end. */
+  onJobEnd({ job, task }: ServerCall, isLost: boolean): void {
+    this.state.target = undefined;
+    this.server.after(0, () => {
+      this.placement = undefined;
+      if (job.state === "done") this.#onLoss("left", task.mayRestart);
+      else this.#onLoss("lost", isLost || !this.isStarting);
+    });
   }
 
   #onLoss(how: "died" | "lost" | "left", mayRestart: boolean): void {

@@ -54,7 +54,7 @@ export function checkBid(server: Server, { offer, since }: HeldOffer, room: numb
   const { state, queue, node, now } = server;
   const fail = (why: string) => () => `greedy: ${node.id} bids for ${room} tasks of ${offer.owner}, although ${why}`;
   check(!queue.state.isDraining && queue.state.slots > 0, fail("it takes none"));
-  check(state.throttled.size === 0, fail("its byte budget is used up"));
+  check(!lacksBytes(server), fail("its byte budget is used up"));
   if (state.workers.values().some(({ ahead }) => ahead > 1)) return;
   for (const [name, amount] of Object.entries(offer.resources ?? {})) {
     const needed = (state.resources.used.get(name) ?? 0) + room * amount;
@@ -69,9 +69,14 @@ export function checkBid(server: Server, { offer, since }: HeldOffer, room: numb
 export function checkTakenBack(server: Server, jobs: readonly Job[]): void {
   const { state, queue, node } = server;
   const cpus = jobs.reduce((sum, job) => sum + job.cpus, 0);
-  const lacksSpace = state.throttled.size > 0 || state.jobs.values().some(job => job.state === "fetching");
+  const lacksSpace = lacksBytes(server) || state.jobs.values().some(job => job.state === "fetching");
   const isIdle = !lacksSpace && !queue.state.isDraining && (cpus === 0 || cpus <= unusedSlotsOf(server));
   check(isIdle, () => `greedy: ${node.id} takes back ${jobs.map(({ call }) => call.task)}, although it is busy`);
+}
+
+/** Whether a job waits for the byte budget, and not for an actor. */
+export function lacksBytes(server: Server): boolean {
+  return server.state.throttled.plainJobs().some(job => !isCrowdedOut(server.callOf(job).task, server.node));
 }
 
 // The slots that no running task, no queued task and no recent guest needs.

@@ -7,7 +7,7 @@ import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Node } from "./node.ts";
-import { bestFor, transferMsOf } from "./placement.ts";
+import { bestFor, lacksBytes, transferMsOf } from "./placement.ts";
 import type { Server } from "./server.ts";
 import type { Task } from "./task.ts";
 
@@ -138,13 +138,12 @@ function hasRoomFor(server: Server, job: Job): boolean {
   if (state.usedSlots + job.cpus > queue.state.slots || !state.resources.fits(job)) return false;
   const isNext = (other: Job) =>
     other.state === "fetching" ||
-    other.state === "throttled" ||
     (other.state === "ready" && state.resources.fits(other) && other.cpus <= queue.state.slots - state.heldSlots);
   // A guest has a right to its resources, and for a while to a slot.
   const isExpected = ({ job: other, queuedAt, program }: ServerCall) =>
     !(isOnWorker(other?.state ?? "new") || other?.state === "hosting") &&
     (now - queuedAt < ARGUMENT_ARRIVAL_MS || (program.options.resources && job.call.options.resources));
-  return !state.jobs.values().some(isNext) && !queue.guests.values().some(isExpected);
+  return !lacksBytes(server) && !state.jobs.values().some(isNext) && !queue.guests.values().some(isExpected);
 }
 
 function* delaysOfGrant({ task, job, runner, streamsOn }: ServerCall): Generator<Delay> {

@@ -34,6 +34,7 @@ export class Admission extends Property {
       () => `${nameOf(job)} is ${to}, and its inputs are ${isHere ? "here" : "remote"}`,
     );
     if (job.state !== "throttled" && job.state !== "waiting") return;
+    check(this.world.roster.admissible.includes(job), () => `over budget: ${nameOf(job)} must wait for an actor`);
     if (!this.#fits(job)) {
       check(!this.#canProceed() && !this.#awaitsWorker(), () => `over budget: ${this.#bytesWith(job)} bytes`);
       this.#hasOverdrawn = true;
@@ -46,7 +47,7 @@ export class Admission extends Property {
   }
 
   override atRest(): void {
-    const throttled = this.world.jobsIn("throttled");
+    const throttled = this.world.roster.admissible;
     if (throttled.length === 0 || this.#hasOverdrawn) return;
     const { starting, mayStartWorkers } = this.world.roster;
     check(!throttled.every(job => this.#fits(job)), () => `idle: the inputs of ${nameOf(throttled[0]!)} would fit`);

@@ -80,7 +80,7 @@ export class Order extends Property {
   }
 
   #checkAdmission(job: Job): void {
-    for (const other of this.world.jobsIn("throttled")) {
+    for (const other of this.world.roster.admissible) {
       check(other.priority <= job.priority, () => `wrong order: ${nameOf(job)} is admitted before ${nameOf(other)}`);
       if (other !== job) this.#checkPlace(job, other);
     }

@@ -162,9 +162,14 @@ export class Roster extends Property {
     return isOpen && member.isReady && !member.isThreadBlocked;
   }
 
-  hasResources({ call: { options } }: Job): boolean {
+  /** The throttled jobs that fit beside the actors. */
+  get admissible(): Job[] {
+    return this.world.jobsIn("throttled").filter(job => job.cpus <= this.slots && this.hasResources(job, []));
+  }
+
+  hasResources({ call: { options } }: Job, members = this.all): boolean {
     if (options.resources === undefined) return true;
-    const holders = [...this.all.flatMap(({ jobs }) => jobs), ...this.world.jobsIn("hosting")];
+    const holders = [...members.flatMap(({ jobs }) => jobs), ...this.world.jobsIn("hosting")];
     return Object.entries(options.resources).every(([name, amount]) => {
       const used = sum(holders, ({ call }) => call.options.resources?.[name] ?? 0);
       return used + amount <= this.world.scenario.config.resources[name]! + 1e-6;
