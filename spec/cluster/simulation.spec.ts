@@ -834,9 +834,12 @@ describe("an actor", () => {
     expect({ places, outcomes }).toEqual({ places: ["BC"], outcomes: ["B", running, "C", "C"] });
   });
 
-  test("leaves a draining node although it is never idle", () => {
+  test("leaves a draining node before its tasks have ended", () => {
     const actor = { place: ON_B, restarts: 1, concurrency: 2, calls: [{ ms: 900 }, { at: 500 }] };
-    expect(runActors(GPUS, [actor], [], [incident(300, "drain", 1, 3000)]).outcomes).toEqual(["B", "C"]);
+    expect(runActors(GPUS, [actor], [{ near: 1, ms: 2000 }], [incident(300, "drain", 1, 3000)]).outcomes).toEqual([
+      "B",
+      "C",
+    ]);
   });
 
   test.each([
@@ -844,7 +847,8 @@ describe("an actor", () => {
     ["has nowhere to go", [node(), node(GPU), node({ ...GPU, isOld: true })], 1],
   ])("stays on a draining node if it %s", (_, nodes, restarts) => {
     const actor = { place: ON_B, restarts, calls: calls(4, { ms: 1000 }) };
-    expect(runActors(nodes, [actor], [], [incident(300, "drain", 1, 100)]).outcomes).toEqual(["B", "B", "B", "B"]);
+    const { outcomes } = runActors(nodes, [actor], [{ near: 1, ms: 3000 }], [incident(300, "drain", 1, 2000)]);
+    expect(outcomes).toEqual(["B", "B", "B", "B"]);
   });
 
   test("is not granted to a node of release 0.4, which still gets tasks with the same needs", () => {

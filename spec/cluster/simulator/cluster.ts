@@ -377,8 +377,7 @@ export class Cluster {
     const isEmpty = () => {
       if (!node.reachesRedis || server.taskCount > 0 || !isQuiet(queue.state)) return false;
       // The actors that cannot move end with the node.
-      const isBusy = server.actors.values().some(({ isLeaving, state }) => isLeaving || state.calls.size > 0);
-      if (!isBusy) for (const host of server.actors) host.end();
+      if (!server.actors.values().some(({ isLeaving }) => isLeaving)) for (const host of server.actors) host.end();
       return state.jobs.size === 0;
     };
     server.poll(isEmpty, ms, isDrained => {

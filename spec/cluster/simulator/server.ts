@@ -492,7 +492,7 @@ export class Server extends Pool<ServerCall> {
     complete(task.ended);
     const isLost = typeof cause === "object" && cause.kind === "died";
     task.actor?.onJobEnd(call, isLost);
-    task.actor?.host!.onJobEnd(call, isLost);
+    task.actor?.host?.onJobEnd(call, isLost);
     task.isLeftRunning = job.hasLeftResults && !resubmits;
     if (this.queue.state.tasks.has(job)) this.queue.emit({ type: "closed", job, isKept: task.isLeftRunning });
     if (job.parent !== undefined && this.exited.has(job.owner))
