@@ -132,7 +132,7 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     await untilGone();
     const model = await Model.create({ args: [newFile()], ...GPU, restarts: 5 });
     const node = cluster.nodes[Number((await model.place()).node!.slice(1))]!;
-    const [{ id }] = (await reportOf(node)).actors as [{ id: string }];
+    const { id } = (await reportOf(node)).actors[0]!;
     await node.server.fetch(`/v1/stores/main/actors/${id}`, { method: "DELETE" });
     await untilGone();
     expect((await errorOf(model.get())).message).toContain("stopped by an operator");
