@@ -72,6 +72,7 @@ export class ActorHost {
   }
 
   start(): void {
+    this.#restartTimer = undefined;
     const { server, actor } = this;
     if (this.isStopping) return;
     if (actor.setup.program !== undefined && this.placement === undefined) this.#place();
@@ -102,6 +103,7 @@ export class ActorHost {
     if (this.#restartTimer !== undefined) this.#restartTimer.work = undefined;
     this.#flush();
     this.#drain(graceMs, () => {
+      this.#pause();
       this.process?.stop();
       this.#wait(
         () => this.process === undefined,
@@ -117,6 +119,10 @@ export class ActorHost {
     if (this.isLeaving || !this.state.hasRestartsLeft) return;
     this.isLeaving = true;
     this.#pause();
+    if (this.process === undefined && this.#restartTimer?.work !== undefined) {
+      this.#restartTimer.work = undefined;
+      this.#report({ restarts: --this.state.restarts, isOpen: false });
+    }
     this.#drain(ACTOR_MOVE_GRACE_MS, () => this.end(0));
   }
 
@@ -194,8 +200,11 @@ export class ActorHost {
     for (const call of state.close(how)) this.#fail(call, "gone");
     for (const call of [...state.calls.values()]) if (call.isCancelled) this.#fail(call, "cancelled");
     if (!this.isStopping && mayRestart && state.hasRestartsLeft) {
-      this.#restartTimer = server.after(state.restart(server.now, server.random(100) / 100), () => this.start());
-      this.#report({ restarts: state.restarts, isOpen: false });
+      // An actor that is leaving its node restarts on the next one.
+      if (!this.isPaused) {
+        this.#restartTimer = server.after(state.restart(server.now, server.random(100) / 100), () => this.start());
+        this.#report({ restarts: state.restarts, isOpen: false });
+      }
     } else if (!this.isStopping) {
       this.#mayRestart = false;
       if (this.guest === undefined) this.actor.onGivenUp(this);

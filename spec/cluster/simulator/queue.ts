@@ -236,6 +236,11 @@ export class Queue {
       const { job, failure } = effect;
       const { task, runner, streamsOn } = server.callOf(job);
       task.checkLostAttempt(runner!, failure);
+      for (const command of (effect.unsent ?? []) as Command[]) {
+        if (!("call" in command)) continue;
+        task.commanded.splice(task.commanded.indexOf(command.invocation), 1);
+        server.callOf(job).host!.state.markUnsent(command.call);
+      }
       server.emit({ type: "lost", job, isSpent: streamsOn !== undefined, failure });
       if (job.state === "away") this.emit({ type: "submit", job, node: server.node.id });
     } else if (effect.type === "disconnect") {

@@ -267,6 +267,8 @@ export class TaskQueue implements ClusterQueue {
         this.#onReport(effect.job, effect.node, effect.body as ActorReport, effect.results as SentResults | undefined);
         break;
       case "lose":
+        for (const command of (effect.unsent ?? []) as ActorCommand[])
+          if ("call" in command) effect.job.call.actor!.onUnsent?.(command.call);
         if (host.scheduler.retryLost(effect.job, effect.failure))
           this.emit({ type: "submit", job: effect.job, node: node.number });
         break;

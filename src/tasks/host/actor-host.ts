@@ -182,6 +182,7 @@ export class ActorHost {
 
   start(): void {
     const start = (store: Store) => {
+      this.#restartTimer = undefined;
       if (this.#isStopping) return;
       if (this.settings.placement === undefined || this.#job !== undefined) this.#spawn(store);
       else this.#place(store);
@@ -219,6 +220,12 @@ export class ActorHost {
   async pause(timeoutMs: number): Promise<void> {
     this.#isPaused = true;
     this.#state.target = undefined;
+    if (this.#process === undefined && this.#restartTimer !== undefined) {
+      // The restart that was due happens on the next node.
+      this.#restartTimer.cancel();
+      this.#restartTimer = undefined;
+      this.settings.guest?.onStatus({ pid: 0, restarts: --this.#state.restarts });
+    }
     await this.#drain(timeoutMs);
   }
 
@@ -226,10 +233,10 @@ export class ActorHost {
   async dispose(why?: string, graceMs = ACTOR_STOP_GRACE_MS): Promise<void> {
     if (why !== undefined) this.#exit = { why, mayRestart: false };
     this.#isStopping = true;
-    this.#restartTimer?.cancel();
     this.queue.flush();
     // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
     await Promise.all([this.#drain(graceMs), race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
+    await this.pause(0);
     await this.#process?.dispose();
   }
 
@@ -374,7 +381,8 @@ export class ActorHost {
     for (const call of this.#state.close(how)) this.#fail(call, this.#exit ?? exit);
     for (const call of this.#state.calls.values()) if (call.isCancelled) this.queue.drop(call);
     this.#draining.set(0);
-    if (this.#isStopping) return;
+    // An actor that is leaving its node restarts on the next one.
+    if (this.#isStopping || (this.#isPaused && willRestart)) return;
     if (!willRestart) {
       this.#exit = { ...exit, mayRestart: false };
       this.onEnd();
@@ -429,6 +437,7 @@ export class ActorHost {
         this.#open("node", { hasWith });
         if (this.#isAbandoned) this.abandon();
       },
+      onUnsent: number => this.#state.markUnsent(number),
       onCalled: (number, collect) => {
         const call = this.#state.calls.get(number);
         if (call?.state !== "sent") return;

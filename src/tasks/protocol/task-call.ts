@@ -82,5 +82,7 @@ export interface ActorJob {
   evict(): void;
   /** Reports of the node that has been granted the job. `collect` stores the call's result. */
   onStatus?(status: ActorStatus): void;
+  /** The node is lost, and this call had not left for it. */
+  onUnsent?(number: number): void;
   onCalled?(number: number, collect: (call: MethodCall) => void): void;
 }

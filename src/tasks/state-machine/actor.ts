@@ -105,6 +105,12 @@ export class ActorState<Call extends QueuedCall> {
     else if (lane.waiting + lane.sent === 0) this.#lanes.delete(call.caller);
   }
 
+  /** A sent call is known not to have reached its instance, which is about to be closed. */
+  markUnsent(number: number): void {
+    const call = this.calls.get(number);
+    if (call !== undefined) call.sequence = 0;
+  }
+
   /** An instance has been constructed. */
   open(target: Target, now: number): void {
     this.target = target;
@@ -165,7 +171,9 @@ export class ActorState<Call extends QueuedCall> {
    */
   close(how: "died" | "lost" | "left"): Call[] {
     const calls = [...this.calls.values()];
-    const sent = calls.filter(({ state }) => state === "sent").sort((a, b) => a.sequence - b.sequence);
+    const sent = calls
+      .filter(({ state, sequence }) => state === "sent" && sequence > 0)
+      .sort((a, b) => a.sequence - b.sequence);
     let places = how === "died" ? this.#limits.concurrency : how === "lost" ? sent.length : 0;
     // The process may have dropped a cancelled call, which then took no place.
     const started = sent.filter(({ isCancelled }) => places > 0 && (isCancelled || places-- > 0));

@@ -193,8 +193,8 @@ export type Effect =
   | { type: "streaming"; job: Job; node: string }
   /** Stores the results, or records that they are on `node`. `results` is undefined if the task is still running. */
   | { type: "collect"; job: Job; node: string; results: unknown }
-  /** The scheduler's event "lost". If the job is still away afterwards, submit it again. */
-  | { type: "lose"; job: Job; failure: JobFailure }
+  /** The scheduler's event "lost". If the job is still away afterwards, submit it again. The `unsent` commands never left this node. */
+  | { type: "lose"; job: Job; failure: JobFailure; unsent?: readonly unknown[] }
   | { type: "print"; client: number; lines: Printed }
   | { type: "report"; job: Job; node: string; body: unknown; results: unknown }
   // About guests.

@@ -36,7 +36,10 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   tick,
   drain: (state, { isDraining }) => {
     state.isDraining = isDraining;
-    if (isDraining) runner.recall(state);
+    if (!isDraining) return;
+    runner.recall(state);
+    // At once, because the drain may check in this turn whether anything is left.
+    runner.moveActors(state);
   },
   recalled: runner.giveBackSurplus,
   member: onMember,

@@ -190,10 +190,12 @@ function onUnfetched(state: State, task: Task, message: string): void {
 export function lose(state: State, task: Task, why: string): void {
   const { job } = task;
   const node = task.dialog && state.nameOf(task.dialog.node);
+  const outbox = job.call.actor === undefined ? [] : task.dialog!.outbox;
+  const unsent = outbox.flatMap(one => (one.type === "command" && one.number === job.number ? [one.body] : []));
   state.transition(task, "gone");
   const message = job.call.actor === undefined ? `${why} while it ran task "${job.call.task}"` : why;
   const failure = { kind: "died", message, pid: 0, node } as const;
-  state.effects.push({ type: "lose", job, failure });
+  state.effects.push({ type: "lose", job, failure, unsent });
 }
 
 /** Ends the tasks on a silent node that are cancelled or past their timeout, which that node would otherwise enforce. */
