@@ -17,8 +17,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { version } from "../package.json" with { type: "json" };
 import { run } from "../scripts/command.ts";
+import { installNode } from "../scripts/node/install.ts";
 import { root } from "../scripts/paths.ts";
-import { installPackage } from "./support/package.ts";
+import { copyPackage, installPackage } from "./support/package.ts";
 import { until } from "./support/until.ts";
 
 const base = mkdtempSync(join(tmpdir(), "plasmid-spec-prebundled-"));
@@ -42,8 +43,7 @@ beforeAll(async () => {
      export const cacheDirectory = task(import.meta, "cacheDirectory", () =>
        [require("node:module").getCompileCacheDir(), process.env.NODE_COMPILE_CACHE]);`,
   );
-  await outputOf('import "plasmid-store";');
-  await untilCompiled(caches);
+  await fill(caches);
 }, 120_000);
 
 afterAll(() => rmSync(base, { recursive: true, force: true }));
@@ -57,6 +57,14 @@ async function bun(...args: string[]): Promise<string> {
 async function outputOf(program: string, ...flags: string[]): Promise<string> {
   await Bun.write(join(application, "main.ts"), program);
   return await bun(...flags, "./main.ts");
+}
+
+/** Runs a command that loads the codec and the store, and so starts the compiler if the cache lacks them. */
+const runCommand = () => bun(join(installed, "src", "cli", "plasmid.js"), "ls", "--directory", application);
+
+async function fill(caches: string): Promise<void> {
+  await runCommand();
+  await untilCompiled(caches);
 }
 
 const OPEN = '("prebundled-" + process.pid, { lifetime: "last-close", capacity: "8MiB", workers: 1 })';
@@ -162,6 +170,42 @@ test("workers load the same pre-bundled code as their tasks", async () => {
   expect(await outputOf(program)).toBe("node_modules/plasmid-store/src/tasks/worker/main.ts");
 });
 
+describe("importing every subpath starts no process, writes no file and does not load the core", () => {
+  // A child that has already exited shows in the page faults of this process's children.
+  const PROGRAM = `
+    import { readdirSync, readFileSync } from "node:fs";
+    import manifest from "plasmid-store/package.json" with { type: "json" };
+    const statOf = pid => { try { return readFileSync("/proc/" + pid + "/stat", "latin1").split(") ").at(-1).split(" "); } catch { return []; } };
+    const [PARENT, CHILD_FAULTS] = [1, 8];
+    const faults = statOf("self")[CHILD_FAULTS];
+    for (const subpath of Object.keys(manifest.exports).filter(path => !/json|capture/.test(path)))
+      await import("plasmid-store" + subpath.slice(1));
+    console.log(JSON.stringify({
+      running: readdirSync("/proc").filter(pid => statOf(pid)[PARENT] === String(process.pid)),
+      hasExitedChild: statOf("self")[CHILD_FAULTS] !== faults,
+      hasCore: readFileSync("/proc/self/maps", "latin1").includes("libplasmid"),
+    }));`;
+
+  test.each([
+    ["pre-bundled, on Bun", async () => process.execPath, installPackage],
+    ["pre-bundled, on Node.js", () => installNode(), installPackage],
+    ["from the sources, on Bun", async () => process.execPath, copyPackage],
+  ])("%s", async (_, runtime, install) => {
+    const home = mkdtempSync(join(base, "home-"));
+    await install(join(home, "node_modules", "plasmid-store"));
+    writeFileSync(join(home, "main.mjs"), PROGRAM);
+    const files = () => ["", ...readdirSync(home, { recursive: true, encoding: "utf8" })].sort();
+    const stamps = () => files().map(file => `${file} ${statSync(join(home, file)).mtimeMs}`);
+    const before = stamps();
+    const directories = ["HOME", "TMPDIR", "XDG_CACHE_HOME", "XDG_RUNTIME_DIR", "PLASMID_DIRECTORY"];
+    // Bun's own cache of transpiled files is not Plasmid's doing.
+    const variables = [...directories.map(name => `${name}=${home}`), "BUN_RUNTIME_TRANSPILER_CACHE_PATH=0"];
+    const { output } = await run(["env", "-i", ...variables, await runtime(), "main.mjs"], { cwd: home });
+    expect(output).toBe('{"running":[],"hasExitedChild":false,"hasCore":false}\n');
+    expect(stamps()).toEqual(before);
+  });
+});
+
 describe("the code cache", () => {
   /** Prints how many of the files that it has loaded come from the cache. */
   const PROGRAM = `
@@ -213,7 +257,7 @@ describe("the code cache", () => {
     using cache = ownCache();
     damage(join(cache.path, codecChunk() + extension));
     expect(await outputOf(PROGRAM)).toBe("1");
-    await untilCompiled(cache.caches);
+    await fill(cache.caches);
     expect(await outputOf(PROGRAM)).toBe("2");
   });
 
@@ -224,7 +268,7 @@ describe("the code cache", () => {
     using _restore = { [Symbol.dispose]: () => writeFileSync(file, original) };
     writeFileSync(file, original.replace('"use strict";', '"use strict"; console.log("patched");'));
     expect(await outputOf(PROGRAM)).toBe("patched\n1");
-    await untilCompiled(cache.caches);
+    await fill(cache.caches);
     expect(await outputOf(PROGRAM)).toBe("patched\n2");
   });
 
@@ -236,8 +280,7 @@ describe("the code cache", () => {
     rmSync(map);
     rmSync(join(cache.path, codecChunk()));
     writeFileSync(join(cache.path, "partial.tmp"), "");
-    await outputOf('import "plasmid-store";');
-    await untilCompiled(cache.caches);
+    await fill(cache.caches);
     expect(await outputOf(PROGRAM)).toBe("2");
     expect(existsSync(join(cache.path, "partial.tmp"))).toBe(false);
   });
@@ -247,12 +290,26 @@ describe("the code cache", () => {
     const [sum, marker] = [join(cache.path, `${codecChunk()}.sum`), join(cache.path, "compiling")];
     rmSync(sum);
     writeFileSync(marker, "running");
-    expect(await outputOf(PROGRAM)).toBe("1");
+    await runCommand();
     expect(readFileSync(marker, "utf8")).toBe("running");
     utimesSync(marker, 0, 0);
-    await outputOf(PROGRAM);
-    await until(() => existsSync(sum));
+    await fill(cache.caches);
+    expect(existsSync(sum)).toBe(true);
+  });
+
+  test("is filled by a pool's worker, but not by the application", async () => {
+    using cache = ownCache();
+    rmSync(join(cache.path, `${codecChunk()}.sum`));
+    utimesSync(cache.path, 0, 0);
+    expect(await outputOf(PROGRAM)).toBe("1");
+    expect(statSync(cache.path).mtimeMs).toBe(0);
+    await outputOf(`
+      import { Pool } from "plasmid-store/tasks";
+      import { call } from "./tasks.ts";
+      await using pool = await Pool.open${OPEN};
+      await pool.run(call, new Map());`);
     await untilCompiled(cache.caches);
+    expect(await outputOf(PROGRAM)).toBe("2");
   });
 
   test("is ignored if others can write to it, if it cannot be created, or if it is disabled", async () => {

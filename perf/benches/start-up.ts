@@ -81,8 +81,8 @@ function compare(what: string, program: Program, peer: Program, goal?: number, c
   });
 }
 
-// The first start fills the code cache in the background.
-run("store");
+// A worker fills the code cache in the background.
+run("pool");
 const markers = new Bun.Glob("**/compiling");
 for (const end = Date.now() + 60_000; [...markers.scanSync(codeCache)].length > 0; await Bun.sleep(50))
   if (Date.now() > end) throw new Error("the code cache is not filled after a minute");
@@ -90,4 +90,6 @@ for (const end = Date.now() + 60_000; [...markers.scanSync(codeCache)].length > 
 compare("a process that opens a store, puts and peeks", "store", "lmdb", 1.25);
 compare("the same without the code cache", "store", "lmdb", undefined, "");
 compare("a process that encodes and decodes", "codec", "msgpackr", 1.43);
+compare("encoding and decoding without the code cache", "codec", "msgpackr", undefined, "");
 compare("from a process's start to its pool's first result", "pool", "piscina", 0.67);
+compare("a pool's first result without the code cache", "pool", "piscina", undefined, "");

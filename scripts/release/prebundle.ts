@@ -9,10 +9,13 @@ import { readFileSync, realpathSync, rmSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { aliasModule, buildChunks, entriesOf, HOME } from "./chunks.ts";
 
+/** Workers and the command line load this entry point first, and applications never do. It lets a process fill the cache. */
+const OWN_PROCESS_ENTRY = "src/code-cache/compile-cache.js";
+
 /** Entry points that the package loads by path. They must share their classes and state with the subpaths. */
 const INTERNAL_ENTRIES = [
   "src/cli/main.js",
-  "src/code-cache/compile-cache.js",
+  OWN_PROCESS_ENTRY,
   "src/codec/functions/runtime.js",
   "src/server/housekeeping-worker.js",
   "src/server/memory-worker-main.js",
@@ -74,7 +77,7 @@ ${traceHint(pathTo(TRACED))}`,
     [join(directory, "main.js")]: `// @bun
 export const { ${aliases} } = typeof require === "function" && require !== globalThis.require
   ? require("./module.js")
-  : import.meta.require("../load.cjs").load(import.meta.dir, "${chunk}");\n`,
+  : import.meta.require("../load.cjs").load(import.meta.dir, "${chunk}", ${entry === OWN_PROCESS_ENTRY});\n`,
   };
 }
 

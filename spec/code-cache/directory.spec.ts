@@ -16,7 +16,7 @@ test("nothing is created below a directory that others control", () => {
   using folder = temporaryFolder("code-cache");
   chmodSync(folder.path, 0o777);
   process.env.PLASMID_CODE_CACHE = join(folder.path, "cache", "code");
-  expect(codeCacheDirectory("/app")).toBeUndefined();
+  expect(codeCacheDirectory("/app", true)).toBeUndefined();
   expect(readdirSync(folder.path)).toEqual([]);
 });
 
@@ -27,14 +27,14 @@ test("a new installation removes the least recently used caches beyond the limit
   mkdirSync(other, { recursive: true });
   utimesSync(other, 0, 0);
   const caches = Array.from({ length: MAX_CACHES + 2 }, (_, i) => {
-    const cache = codeCacheDirectory(`/releases/${i}`)!;
+    const cache = codeCacheDirectory(`/releases/${i}`, true)!;
     utimesSync(cache, i + 1, i + 1);
     return cache;
   });
   expect(caches.filter(existsSync)).toEqual(caches.slice(2));
   expect(readdirSync(dirname(other))).toHaveLength(MAX_CACHES + 1);
-  expect(codeCacheDirectory("/releases/2")).toBe(caches[2]!);
-  codeCacheDirectory("/releases/next");
+  expect(codeCacheDirectory("/releases/2", true)).toBe(caches[2]!);
+  codeCacheDirectory("/releases/next", true);
   expect(caches.slice(2, 5).map(existsSync)).toEqual([true, false, true]);
 });
 
@@ -42,7 +42,7 @@ test("the cache is in the user's cache directory by default, and a relative path
   using folder = temporaryFolder("code-cache");
   process.env.XDG_CACHE_HOME = folder.path;
   delete process.env.PLASMID_CODE_CACHE;
-  expect(codeCacheDirectory("/app")).toStartWith(join(folder.path, "plasmid", "code"));
+  expect(codeCacheDirectory("/app", true)).toStartWith(join(folder.path, "plasmid", "code"));
   process.env.PLASMID_CODE_CACHE = "relative";
-  expect(codeCacheDirectory("/app")).toBeUndefined();
+  expect(codeCacheDirectory("/app", true)).toBeUndefined();
 });

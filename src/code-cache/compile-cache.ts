@@ -8,6 +8,6 @@ import { codeCacheDirectory } from "./directory.ts";
  * chosen with NODE_COMPILE_CACHE takes precedence.
  */
 export function enableCompileCache(): void {
-  const directory = codeCacheDirectory(PACKAGE_ROOT);
+  const directory = codeCacheDirectory(PACKAGE_ROOT, true);
   if (directory !== undefined) process.getBuiltinModule("node:module").enableCompileCache(join(directory, "modules"));
 }

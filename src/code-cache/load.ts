@@ -12,9 +12,12 @@ const RETRY_MS = 60_000;
 const MIN_MEMORY_BYTES = 2 ** 29;
 
 let loader: ChunkLoader | undefined;
+/** Only workers and the command line fill the cache. An application just reads it. */
+let mayWrite = false;
 
 /** Returns the exports of a chunk. `caller` is an entry point's directory, which is beside the chunks. */
-export function load(caller: string, name: string): object {
+export function load(caller: string, name: string, isOwnProcess: boolean): object {
+  mayWrite ||= isOwnProcess;
   const home = dirname(caller);
   loader ??= chunkLoader(home, chunk => compiledCopy(home, chunk) ?? join(home, chunk));
   return loader(name);
@@ -24,10 +27,10 @@ export function load(caller: string, name: string): object {
 function compiledCopy(home: string, name: string): string | undefined {
   if (!isWorthCompiling(join(home, name))) return undefined;
   // Checked for each chunk: in a long life, the directory may be removed, and created again by another user.
-  const cache = codeCacheDirectory(dirname(dirname(home)));
+  const cache = codeCacheDirectory(dirname(dirname(home)), mayWrite);
   if (cache === undefined) return undefined;
   const copy = join(cache, name);
-  if (!isCompiled(join(home, name), copy)) return void startCompiler(home, cache);
+  if (!isCompiled(join(home, name), copy)) return mayWrite ? void startCompiler(home, cache) : undefined;
   try {
     // This only defines the chunk's function.
     require(copy);

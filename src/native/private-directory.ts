@@ -14,14 +14,14 @@ import { dirname, isAbsolute, join } from "node:path";
 import { nearestExisting } from "../base/nearest-existing.ts";
 
 /**
- * Creates the directory if needed. Returns its real path if only this user and root can modify or replace it. The
- * preload script has a similar function, because it must be a single file.
+ * Returns the directory's real path if only this user and root can modify or replace it. The preload script has a
+ * similar function, because it must be a single file.
  */
-export function privateDirectory(directory: string): string | undefined {
+export function privateDirectory(directory: string, mayCreate = true): string | undefined {
   try {
     if (!existsSync(directory)) {
       // Checked first, or root would leave a directory of its own in the home of the user who ran sudo.
-      if (!isTrusted(realpathSync(nearestExisting(directory)))) return undefined;
+      if (!mayCreate || !isTrusted(realpathSync(nearestExisting(directory)))) return undefined;
       mkdirSync(directory, { recursive: true, mode: 0o700 });
     }
     const real = realpathSync(directory);
@@ -59,12 +59,13 @@ type CacheKind = "core" | "code";
 export function* cacheDirectories(
   kind: CacheKind,
   environment: Record<string, string | undefined> = process.env,
+  mayCreate = true,
 ): Generator<string, void> {
   const { XDG_CACHE_HOME: caches, XDG_RUNTIME_DIR: runtime } = environment;
   const own = home();
   const bases = [caches, own && join(own, ".cache"), runtime].filter(path => path !== undefined && isAbsolute(path));
   for (const path of [...bases.map(base => join(base!, "plasmid", kind)), temporaryCache(kind)]) {
-    const directory = privateDirectory(path);
+    const directory = privateDirectory(path, mayCreate);
     if (directory !== undefined) yield directory;
   }
 }
