@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { type Duration, parseDuration, parseTime, parseWholeMs } from "../src/base/duration.ts";
 import { InvalidArgumentError } from "../src/base/errors.ts";
+import { type Duration, parseDuration, parseTime, parseWholeMs } from "../src/base/units/duration.ts";
 
 test("a duration is a number of milliseconds, or text with a unit", () => {
   const cases: [Duration, number][] = [

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { hidePassword } from "../src/base/hide-password.ts";
+import { hidePassword } from "../src/base/text/hide-password.ts";
 import { Connector } from "../src/cluster/directory/connector.ts";
 import { collectSettings, printSettings, resolveSettings, shownSettings } from "../src/server/settings/resolve.ts";
 import fc from "./support/fast-check.ts";

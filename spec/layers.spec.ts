@@ -59,7 +59,7 @@ describe("this repository", () => {
     const portable = typeScriptSources(join(root, "src")).filter(({ path }) => isPortable(path));
     const usingBun = portable.filter(({ path }) => usesBun(readFileSync(join(root, "src", path), "utf8")));
     // Only the collector of Bun imports this one.
-    expect(usingBun.map(({ path }) => path)).toEqual(["runtime/jit-roots.ts"]);
+    expect(usingBun.map(({ path }) => path)).toEqual(["runtime/collector/jit-roots.ts"]);
     const usedOnBun = portable.flatMap(({ path, uses }) =>
       uses
         .filter(

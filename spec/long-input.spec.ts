@@ -1,7 +1,7 @@
 // In more than linear time, each of these inputs takes minutes, or makes the regex engine give up and report no match.
 import { expect, test } from "bun:test";
 import { join } from "node:path";
-import { parseSize } from "../src/base/size.ts";
+import { parseSize } from "../src/base/units/size.ts";
 import { attributedImports, rewrite, stripDocComments } from "../src/capture/rewrite.ts";
 import { collectSettings, resolveSettings } from "../src/server/settings/resolve.ts";
 import { temporaryFolder } from "./support/program.ts";

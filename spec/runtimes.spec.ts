@@ -7,7 +7,7 @@ import { installNode } from "../scripts/node/install.ts";
 import { root } from "../scripts/paths.ts";
 import { PlatformError } from "../src/index.ts";
 import { checkRuntime } from "../src/native/platform.ts";
-import { nativeCoreObstacle, OLDEST_BUN } from "../src/runtime/process.ts";
+import { nativeCoreObstacle, OLDEST_BUN } from "../src/runtime/process/process.ts";
 import { runText, temporaryFolder, well } from "./support/program.ts";
 
 const command = join(root, "src", "cli", "plasmid.js");

@@ -1,7 +1,7 @@
-export type { Duration } from "./base/duration.ts";
 export * from "./base/errors.ts";
-export type { ProcessId } from "./base/process-id.ts";
-export type { Size } from "./base/size.ts";
+export type { ProcessId } from "./base/system/process-id.ts";
+export type { Duration } from "./base/units/duration.ts";
+export type { Size } from "./base/units/size.ts";
 export {
   capture,
   DecodeError,

@@ -1,5 +1,5 @@
 /** Compares a put that must evict with one that finds free space, for small objects and for page-aligned ones. */
-import { formatBytes } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import { destroyStore, newStore } from "../run/bench.ts";
 import { report } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";

@@ -7,7 +7,7 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { formatBytes } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import { openLmdb } from "../peers/lmdb.ts";
 import { RedisServer } from "../peers/redis.ts";
 import { type Arrival, type Notice, sumOfPages, type Transport } from "../peers/transports.ts";

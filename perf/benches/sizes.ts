@@ -6,7 +6,7 @@
 
 import { ptr } from "bun:ffi";
 import { do_not_optimize } from "mitata";
-import { formatBytes } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import { destroyStore, newStore, quick } from "../run/bench.ts";
 import { copy } from "../run/limits.ts";
 import { report } from "../run/report.ts";

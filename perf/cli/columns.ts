@@ -1,4 +1,4 @@
-import { formatTable } from "../../src/base/table.ts";
+import { formatTable } from "../../src/base/text/table.ts";
 
 /** Formats a table in the style of all perf reports, with underlined headings. */
 export function columns(heads: readonly string[], rows: readonly (readonly string[])[]): string[] {

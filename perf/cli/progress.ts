@@ -1,4 +1,4 @@
-import { ProgressLine, progressBar } from "../../src/base/progress-line.ts";
+import { ProgressLine, progressBar } from "../../src/base/text/progress-line.ts";
 
 const WIDTH = 24;
 

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { do_not_optimize } from "mitata";
-import { formatBytes } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import type { OpenOptions, Store } from "../../src/index.ts";
 import type { Batch } from "../run/slice.ts";
 import type { Probe, Tree } from "./probe.ts";

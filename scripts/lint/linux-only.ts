@@ -8,11 +8,11 @@ const LINUX_ONLY = /\/proc\/|\/dev\/shm|\/sys\/fs|\bprocess\.get(?:e?[ug]id|grou
 /** Files that may use Linux features, because they run only with the native core or with several processes. */
 const ALLOWED = [
   "src/native/{library,memory-file,platform,private-directory,symbols}.ts",
-  "src/runtime/{addon.node,ffi,launch}.ts",
+  "src/runtime/{core/addon.node,core/ffi,process/launch}.ts",
   "src/store/admin/{directory,memory-limit,site-file}.ts", // unused by in-process stores
-  "src/base/{errors,procfs}.ts", // error hints for Linux; reading other processes' command lines
-  "src/runtime/process.node.ts", // error hints for Linux
-  "src/runtime/thread.ts", // only for the server and the CLI
+  "src/base/{errors,system/procfs}.ts", // error hints for Linux; reading other processes' command lines
+  "src/runtime/process/process.node.ts", // error hints for Linux
+  "src/runtime/process/thread.ts", // only for the server and the CLI
   "src/code-cache/compile.ts", // ignores the failure on other systems
   "src/capture/start.ts", // has a fallback for systems without user ids
   "src/{server,cluster,cli}/**",

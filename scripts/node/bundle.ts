@@ -48,9 +48,10 @@ export function variantForNode(path: string): string {
 export const variants: BunPlugin = {
   name: "node",
   setup: ({ onResolve }) =>
-    void onResolve({ filter: /\/runtime\/[\w-]+\.ts$/ }, ({ path, resolveDir }) => ({
-      path: variantForNode(resolve(resolveDir, path)),
-    })),
+    void onResolve({ filter: /^\..*\.ts$/ }, ({ path, resolveDir }) => {
+      const variant = variantForNode(resolve(resolveDir, path));
+      return variant.endsWith(".node.ts") ? { path: variant } : undefined;
+    }),
 };
 
 const WRAPPER: Wrapper = {

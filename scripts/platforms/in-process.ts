@@ -162,6 +162,7 @@ const TESTS: ExceptedTests = {
     [DISK, "a store that spills"],
   ],
   "spec/snapshot/channels.spec.ts": [[OTHERS, "a save during traffic", "a series of killed loaders"]],
+  "spec/snapshot/objects.spec.ts": [[DISK, "objects on disk"]],
   "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects", "found a pinned object lost"]],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [

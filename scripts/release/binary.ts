@@ -1,7 +1,7 @@
 import { copyFileSync, mkdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { formatBytes } from "../../src/base/size-text.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
 import { setUpOrExit } from "../build/setup.ts";
 import { builtLibrary, root } from "../paths.ts";

@@ -14,17 +14,17 @@ import type { Environment } from "./environment.ts";
 
 /** The internal modules that child processes of specs import. */
 const INTERNAL_MODULES = [
-  "src/base/clock.ts",
+  "src/runtime/time/clock.ts",
   "src/base/errors.ts",
   "src/base/timeouts.ts",
-  "src/base/write-all.ts",
+  "src/base/system/write-all.ts",
   "src/cluster/directory/directory.ts",
   "src/cluster/link/link-client.ts",
   "src/cluster/tasks/module-bundles.ts",
-  "src/engine/call-site.ts",
-  "src/engine/empty-context.ts",
+  "src/runtime/context/call-site.ts",
+  "src/runtime/context/empty-context.ts",
   "src/gc/thread.ts",
-  "src/engine/hot-reload.ts",
+  "src/runtime/modules/hot-reload.ts",
   "src/native/backend.ts",
   "src/native/segment.ts",
   "src/store/admin/directory.ts",

@@ -12,7 +12,9 @@ if (directory && !process.execArgv.includes("--hot")) {
   const load = chunkLoader(`${root}src/prebundled`, name => `${directory}/${name}`);
   Object.defineProperty(globalThis, Symbol.for("plasmid.spec.load"), { value: load });
   // The tarball runs these from their sources too.
-  const filter = new RegExp(`^${RegExp.escape(root)}src/(?!capture/|engine/module-loader|tasks/worker/main).*\\.ts$`);
+  const filter = new RegExp(
+    `^${RegExp.escape(root)}src/(?!capture/|runtime/modules/module-loader|tasks/worker/main).*\\.ts$`,
+  );
   Bun.plugin({
     name: "child-code",
     setup: ({ onLoad }) =>

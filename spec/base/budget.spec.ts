@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Budget } from "../../src/base/budget.ts";
+import { Budget } from "../../src/base/async/budget.ts";
 
 /** Starts a transfer that ends when the test calls `end`. */
 function transfer(budget: Budget, log: string[], name: string, bytes: number, priority = 2) {

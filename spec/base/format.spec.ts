@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { ProgressLine, progressBar } from "../../src/base/progress-line.ts";
-import { formatBytes } from "../../src/base/size-text.ts";
-import { formatTable } from "../../src/base/table.ts";
+import { ProgressLine, progressBar } from "../../src/base/text/progress-line.ts";
+import { formatTable } from "../../src/base/text/table.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import sources from "../../src/server/page/sources.js";
 
 const SIZES: [bytes: number, long: string, short: string][] = [

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { getEventListeners } from "node:events";
-import { useClock } from "../../src/base/clock.ts";
-import { race } from "../../src/base/race.ts";
+import { race } from "../../src/base/async/race.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 
 const never = new Promise<never>(() => {});

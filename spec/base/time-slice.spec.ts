@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { useClock } from "../../src/base/clock.ts";
-import { TimeSlice } from "../../src/base/time-slice.ts";
+import { TimeSlice } from "../../src/base/async/time-slice.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 
 test("a time slice expires after its duration, and yielding starts a new one", async () => {

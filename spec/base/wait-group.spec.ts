@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { useClock } from "../../src/base/clock.ts";
-import { WaitGroup } from "../../src/base/wait-group.ts";
+import { WaitGroup } from "../../src/base/async/wait-group.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 
 function startWait(group: WaitGroup, timeoutMs?: number): { isOver: boolean } {

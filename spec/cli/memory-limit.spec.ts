@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { chunksIn, openInput } from "../../src/formats/chunks.ts";
 import { readCollection } from "../../src/formats/read-collection.ts";
-import { START, wordOf } from "../../src/transfer/save-format.ts";
+import { START, wordOf } from "../../src/snapshot/format/save-format.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { node, output, run } from "./plasmid.ts";

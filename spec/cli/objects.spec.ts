@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
-import { decodeText } from "../../src/base/text-file.ts";
+import { decodeText } from "../../src/base/text/text-file.ts";
 import { decode, encode, register, unregister } from "../../src/codec/index.ts";
 import { Store } from "../../src/index.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";

@@ -3,10 +3,10 @@ import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { Entries } from "../../src/cache/entries.ts";
 import { Cache } from "../../src/cache/index.ts";
-import { loadCacheState, saveCacheState } from "../../src/cache/saved-state.ts";
+import { loadCacheState, saveCacheState } from "../../src/snapshot/caches/saved-state.ts";
+import { ByteWriter } from "../../src/snapshot/format/bytes.ts";
+import { saveStore } from "../../src/snapshot/objects/save-store.ts";
 import { openMessages } from "../../src/store/store.ts";
-import { ByteWriter } from "../../src/transfer/bytes.ts";
-import { saveStore } from "../../src/transfer/save.ts";
 import { TestFolder } from "../server/serve.ts";
 import { run } from "./plasmid.ts";
 

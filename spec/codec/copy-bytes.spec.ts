@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { copyBytes } from "../../src/runtime/copy-bytes.ts";
+import { copyBytes } from "../../src/runtime/core/copy-bytes.ts";
 
 const PAGE = 4096;
 

@@ -1,6 +1,6 @@
 // Damaged layers and envelopes. These tests also run with in-process stores.
 import { expect, test } from "bun:test";
-import { runSteps } from "../../src/base/steps.ts";
+import { runSteps } from "../../src/base/async/steps.ts";
 import { decode, encode } from "../../src/codec/index.ts";
 import { enclose, envelopeOf } from "../../src/codec/wire/envelope.ts";
 import type { Layout } from "../../src/collections/format.ts";

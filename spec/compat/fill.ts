@@ -1,5 +1,6 @@
 // Run by make.ts: `bun fill.ts COMMIT CHECKOUT DIRECTORY NAME`. Fills one of the recorded stores with the code of a release, and prints the
 // facts that the specs need.
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import {
@@ -266,9 +267,11 @@ async function fillQueues(): Promise<void> {
 
 async function fillLimits(): Promise<void> {
   const { RateLimiter } = (await load("sync")) as typeof import("../../src/sync/index.ts");
+  // Release 0.4 has the file in the first of these directories.
+  const paths = ["base", "runtime/time"].map(home => join(checkout, "src", home, "fake-time.ts"));
   const { SharedClock } = (await import(
-    join(checkout, "src", "base", "fake-time.ts")
-  )) as typeof import("../../src/base/fake-time.ts");
+    paths.find(existsSync)!
+  )) as typeof import("../../src/runtime/time/fake-time.ts");
   // Uses record the time since boot. The spec sets the same clock.
   SharedClock.prototype.fakeTime = () => LIMITER.time;
   using store = Store.open(name, { capacity: "8MiB", maxObjects: 1024, directory });

@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { processKey } from "../../src/base/process-id.ts";
+import { processKey } from "../../src/base/system/process-id.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Store } from "../../src/index.ts";
 import { listLocks } from "../../src/sync/index.ts";

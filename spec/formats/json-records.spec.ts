@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { decodeTextStream } from "../../src/base/text-file.ts";
+import { decodeTextStream } from "../../src/base/text/text-file.ts";
 import { type InputRecord, JsonRecordReader } from "../../src/formats/json-records.ts";
 import fc from "../support/fast-check.ts";
 

@@ -95,7 +95,7 @@ test("an asynchronous put delays a slow collection, and collections for proxies 
 test("only the governor forces collections", () => {
   const sources = [...new Glob("src/**/*.{ts,js}").scanSync(root)].sort();
   const filesWith = (pattern: RegExp) => sources.filter(file => pattern.test(readFileSync(`${root}/${file}`, "utf8")));
-  const collectors = ["src/runtime/collector.node.ts", "src/runtime/collector.ts"];
+  const collectors = ["src/runtime/collector/collector.node.ts", "src/runtime/collector/collector.ts"];
   expect(filesWith(/Bun\.(gc|shrink)\b|edenGC|fullGC|gcAndSweep|globalThis\.gc\b|"--expose-gc"/)).toEqual(collectors);
   expect(filesWith(/\bcollect(All|Young)\b[^;]*\/collector\.ts"/)).toEqual(["src/gc/thread.ts"]);
 });

@@ -2,8 +2,8 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import * as forNode from "../../src/runtime/hash.node.ts";
-import * as forBun from "../../src/runtime/hash.ts";
+import * as forNode from "../../src/runtime/values/hash.node.ts";
+import * as forBun from "../../src/runtime/values/hash.ts";
 import fc from "../support/fast-check.ts";
 
 const hex = (hash: number | bigint) => hash.toString(16).padStart(typeof hash === "number" ? 8 : 16, "0");

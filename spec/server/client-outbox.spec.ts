@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { useClock } from "../../src/base/clock.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
 import { ClientOutbox } from "../../src/server/tasks/client-outbox.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 

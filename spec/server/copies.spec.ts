@@ -1,6 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
-import { Budget, type Release } from "../../src/base/budget.ts";
+import { Budget, type Release } from "../../src/base/async/budget.ts";
 import { decode } from "../../src/codec/index.ts";
 import { AbortedError, Store } from "../../src/index.ts";
 import { Bodies } from "../../src/server/bodies.ts";

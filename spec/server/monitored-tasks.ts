@@ -1,6 +1,6 @@
 /** Tasks for the tests of the server's record of recent tasks. */
 import { existsSync } from "node:fs";
-import { writeAll } from "../../src/base/write-all.ts";
+import { writeAll } from "../../src/base/system/write-all.ts";
 import { actor, task } from "../tasks/package.ts";
 
 /** Prints its lines, the last one as a warning. Then it waits for a time or for a file, and throws if `error` is set. */

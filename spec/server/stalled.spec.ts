@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { Budget } from "../../src/base/budget.ts";
+import { Budget } from "../../src/base/async/budget.ts";
 import { Store } from "../../src/index.ts";
 import { sendLargeJson } from "../../src/server/http/send.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";

@@ -1,9 +1,9 @@
 import { afterEach, expect, spyOn, test } from "bun:test";
 import { Entries } from "../../src/cache/entries.ts";
 import { Cache } from "../../src/cache/index.ts";
-import { SavedEntries } from "../../src/cache/saved-entries.ts";
 import { decode, encode, register } from "../../src/codec/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
+import { SavedEntries } from "../../src/snapshot/caches/saved-entries.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { snapshotPath } from "./support.ts";

@@ -1,8 +1,8 @@
 import { describe, expect, jest, setSystemTime, test } from "bun:test";
-import { inNextTurn, startTimeout } from "../../src/base/clock.ts";
 import { Cache } from "../../src/cache/index.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
+import { inNextTurn, startTimeout } from "../../src/runtime/time/clock.ts";
 import { Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { plasmidDriver } from "../../src/unstorage/index.ts";

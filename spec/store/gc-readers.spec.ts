@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { useClock } from "../../src/base/clock.ts";
-import { realClock } from "../../src/base/real-clock.ts";
 import { type Store, StoreFullError } from "../../src/index.ts";
 import { HeldBy } from "../../src/native/code.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
+import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { type Body, type Child, startProcess } from "./process.ts";

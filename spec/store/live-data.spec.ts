@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
-import { now, useClock } from "../../src/base/clock.ts";
-import { realClock } from "../../src/base/real-clock.ts";
 import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts";
+import { now, useClock } from "../../src/runtime/time/clock.ts";
+import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { longOnly } from "../support/long-only.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collectOnNode, freshStore } from "./fresh.ts";

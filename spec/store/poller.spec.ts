@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Clock } from "../../src/base/clock.ts";
+import type { Clock } from "../../src/runtime/time/clock.ts";
 import { Poller } from "../../src/store/wait/poller.ts";
 import { cpuQuota, SpareCore } from "../../src/store/wait/spare-core.ts";
 import { temporaryFolder } from "../support/program.ts";

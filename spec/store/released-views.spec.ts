@@ -4,7 +4,7 @@ import { Cache } from "../../src/cache/index.ts";
 import { decode, Encoder, registerSerializer } from "../../src/codec/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { FreedError, RetiredError, type Store } from "../../src/index.ts";
-import { collectYoung } from "../../src/runtime/collector.ts";
+import { collectYoung } from "../../src/runtime/collector/collector.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { until } from "../support/until.ts";
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { parseSize } from "../../src/base/size.ts";
-import { formatBytes } from "../../src/base/size-text.ts";
+import { parseSize } from "../../src/base/units/size.ts";
+import { formatBytes } from "../../src/base/units/size-text.ts";
 import { InvalidArgumentError } from "../../src/index.ts";
 
 test("parseSize accepts numbers, and strings with common units", () => {

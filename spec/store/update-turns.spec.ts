@@ -1,7 +1,7 @@
 // When an update waits, queues and gives up. The clock and the core's answers are scripted, so all times are exact.
 import { describe, expect, spyOn, test } from "bun:test";
-import { now, useClock } from "../../src/base/clock.ts";
 import { AbortedError, type Store } from "../../src/index.ts";
+import { now, useClock } from "../../src/runtime/time/clock.ts";
 import { PUT_ASYNC_TIMEOUT_MS, TURN_MS, UPDATE_RETRY_MS } from "../../src/store/timeouts.ts";
 import { Turn, Turns } from "../../src/store/update/turn.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";

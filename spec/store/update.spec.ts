@@ -1,6 +1,4 @@
 import { describe, expect, test } from "bun:test";
-import { now, useClock } from "../../src/base/clock.ts";
-import { realClock } from "../../src/base/real-clock.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import {
   AbortedError,
@@ -15,6 +13,8 @@ import {
   TimedOutError,
   type UpdateOptions,
 } from "../../src/index.ts";
+import { now, useClock } from "../../src/runtime/time/clock.ts";
+import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();

@@ -1,5 +1,5 @@
-import type { Clock, Timeout } from "../../src/base/clock.ts";
-import { createTimeout } from "../../src/base/real-clock.ts";
+import type { Clock, Timeout } from "../../src/runtime/time/clock.ts";
+import { createTimeout } from "../../src/runtime/time/real-clock.ts";
 
 /** A clock for `useClock` that moves only in `advance`. */
 export class SimulatedClock implements Clock {

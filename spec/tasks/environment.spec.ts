@@ -2,7 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { parseBunFlags } from "../../src/runtime/bun-flags.ts";
+import { parseBunFlags } from "../../src/runtime/process/bun-flags.ts";
 import { ServeProcess } from "../server/serve.ts";
 import { AppFolder, report } from "./app-folder.ts";
 

@@ -2,8 +2,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { now, useClock } from "../../src/base/clock.ts";
-import { realClock } from "../../src/base/real-clock.ts";
+import { now, useClock } from "../../src/runtime/time/clock.ts";
+import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { Pool, type PoolOptions, TaskCancelledError, WorkerDiedError } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";

@@ -161,5 +161,9 @@ test("the state machine and everything that it imports use no I/O, clock, timer 
     }
   }
   const outside = [...files].filter(file => dirname(file) !== directory).map(file => relative(root, file));
-  expect(outside.sort()).toEqual(["src/base/backoff.ts", "src/tasks/protocol/pacing.ts", "src/tasks/timeouts.ts"]);
+  expect(outside.sort()).toEqual([
+    "src/base/async/backoff.ts",
+    "src/tasks/protocol/pacing.ts",
+    "src/tasks/timeouts.ts",
+  ]);
 });

@@ -1,4 +1,4 @@
-import { inspect } from "../runtime/values.ts";
+import { inspect } from "../runtime/values/values.ts";
 import { type FailureContext, InvalidArgumentError } from "./errors.ts";
 import type { OptionNames } from "./option-names.ts";
 

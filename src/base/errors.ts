@@ -2,8 +2,8 @@ import { ADVICE } from "./advice.ts";
 import { errorName, nameErrors, recognizeErrors } from "./error-names.ts";
 import * as exported from "./errors.ts";
 import { hideOwnFrames } from "./package-root.ts";
-import { type ProcessId, pidLabel } from "./process-id.ts";
-import { formatBytes } from "./size-text.ts";
+import { type ProcessId, pidLabel } from "./system/process-id.ts";
+import { formatBytes } from "./units/size-text.ts";
 
 /** Where an error occurred. A field is absent if its value is not known. */
 export interface FailureContext {

@@ -1,6 +1,6 @@
-import { startTimeout } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
-import { xxHash32 } from "../runtime/hash.ts";
+import { startTimeout } from "../runtime/time/clock.ts";
+import { xxHash32 } from "../runtime/values/hash.ts";
 import { type ClaimInfo, Claims, claimBytes } from "../store/shared/claims.ts";
 import { type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { DEADLOCK_SUSPICION_MS } from "./timeouts.ts";

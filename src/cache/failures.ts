@@ -1,8 +1,8 @@
 import { showValue } from "../base/arguments.ts";
-import { now } from "../base/clock.ts";
 import { StoreError } from "../base/errors.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError } from "../codec/wire/errors.ts";
+import { now } from "../runtime/time/clock.ts";
 import type { Entries } from "./entries.ts";
 import { type Entry, packEntry, unpackEntry } from "./entry.ts";
 import { failedName, isHashed } from "./names.ts";

@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { MAX_TIMER_MS, startTimeout, startUserTimeout, type Timeout } from "../base/clock.ts";
+import { race } from "../base/async/race.ts";
 import { AbortedError, DeadlockError, TimedOutError } from "../base/errors.ts";
-import { race } from "../base/race.ts";
 import { idText } from "../object/ref.ts";
-import { xxHash32 } from "../runtime/hash.ts";
+import { MAX_TIMER_MS, startTimeout, startUserTimeout, type Timeout } from "../runtime/time/clock.ts";
+import { xxHash32 } from "../runtime/values/hash.ts";
 import { type Claim, type ClaimRequest, Claims } from "../store/shared/claims.ts";
 import type { SharedStructure, SharedStructures } from "../store/shared/structures.ts";
 import { Dependencies, type WaitNode } from "./dependencies.ts";

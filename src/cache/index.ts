@@ -3,7 +3,7 @@
  *
  * @module
  */
-export type { Duration } from "../base/duration.ts";
+export type { Duration } from "../base/units/duration.ts";
 export { Cache, type CachedEntry } from "./cache.ts";
 export type { CacheOptions, ComputeContext, GetOrSetOptions, Jitter, SetOptions, TtlFunction } from "./options.ts";
 export type { CacheFigures, CacheStats } from "./stats.ts";

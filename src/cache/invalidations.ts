@@ -1,5 +1,5 @@
 import { arrayOver } from "../native/views.ts";
-import { xxHash32, xxHash64 } from "../runtime/hash.ts";
+import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
 import { namesAlong } from "./names.ts";
 

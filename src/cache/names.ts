@@ -1,7 +1,7 @@
 import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { NAME_BYTES } from "../native/layout.ts";
-import { sha256Hasher } from "../runtime/hash.ts";
+import { sha256Hasher } from "../runtime/values/hash.ts";
 
 /** Maximum UTF-8 bytes per UTF-16 code unit. */
 const MAX_BYTES_PER_UNIT = 3;

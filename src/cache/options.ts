@@ -1,8 +1,8 @@
 import { showValue } from "../base/arguments.ts";
-import { type Duration, parseDuration, tryParseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import type { Size } from "../base/size.ts";
+import { type Duration, parseDuration, tryParseDuration } from "../base/units/duration.ts";
+import type { Size } from "../base/units/size.ts";
 
 /** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;

@@ -1,4 +1,4 @@
-import { type ProcessId, processKey } from "../base/process-id.ts";
+import { type ProcessId, processKey } from "../base/system/process-id.ts";
 import { arrayOver } from "../native/views.ts";
 import { structuresOf } from "../store/access.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";

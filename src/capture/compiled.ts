@@ -1,7 +1,7 @@
 import { basename } from "node:path";
 import type { Comment, Position, Program, Token } from "acorn";
 import { applyEdits, blank } from "../codec/functions/edits.ts";
-import { TRANSPILED_PRAGMA } from "../engine/module-loader.ts";
+import { TRANSPILED_PRAGMA } from "../runtime/modules/module-loader.ts";
 
 /** Globals that Bun's transpiler never replaces. Flags and bunfig.toml can define or drop other globals. */
 const STANDARD_GLOBALS = new Set(

@@ -1,4 +1,4 @@
-import { HOOKED_SPECIFIER } from "../engine/module-loader.ts";
+import { HOOKED_SPECIFIER } from "../runtime/modules/module-loader.ts";
 import { loaderOf } from "./start.ts";
 
 /** Matches imports that can't be listed statically: a computed specifier, or `require` passed around as a value. */

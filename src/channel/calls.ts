@@ -1,5 +1,4 @@
 import { StoreError } from "../base/errors.ts";
-import { SharedClock } from "../base/fake-time.ts";
 import { Code, POSTPONED } from "../native/code.ts";
 import {
   CHANNEL_LEAD_AT,
@@ -16,6 +15,7 @@ import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
 import { arrayOver } from "../native/views.ts";
 import { idText, type ObjectRef, refAt } from "../object/ref.ts";
+import { SharedClock } from "../runtime/time/fake-time.ts";
 import { type SharedStructure, type SharedStructures, StructureKind } from "../store/shared/structures.ts";
 import { ChannelEndedError, ChannelFullError } from "./errors.ts";
 import { type ChannelOptions, channelBytes, initialBytes, optionsOf, rowsIn, statedBits, wordsOf } from "./options.ts";

@@ -6,11 +6,11 @@ import {
   throwPrivateConstructor,
   warnNotAdopted,
 } from "../base/arguments.ts";
+import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError, StoreClosedError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { TimeSlice } from "../base/time-slice.ts";
-import { COPY_NUMBER, hotReloads } from "../engine/hot-reload.ts";
+import { COPY_NUMBER, hotReloads } from "../runtime/modules/hot-reload.ts";
 import { structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";

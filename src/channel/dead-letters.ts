@@ -2,7 +2,7 @@ import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
 import { ItemFlag, POSTPONED } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { unixMs } from "../runtime/process.ts";
+import { unixMs } from "../runtime/process/process.ts";
 import { gateOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { bundleOf } from "./bundle.ts";

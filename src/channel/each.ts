@@ -1,10 +1,10 @@
 import { inspect } from "node:util";
 import { showValue } from "../base/arguments.ts";
-import type { Duration } from "../base/duration.ts";
+import { race, whenAborted } from "../base/async/race.ts";
+import { TimeSlice } from "../base/async/time-slice.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { race, whenAborted } from "../base/race.ts";
-import { TimeSlice } from "../base/time-slice.ts";
+import type { Duration } from "../base/units/duration.ts";
 import { checkSignal, checkWaitOptions, timeoutOf } from "../store/wait/wait-options.ts";
 import type { Inbox } from "./inbox.ts";
 import { Job, type Loop } from "./job.ts";

@@ -1,7 +1,7 @@
 import { isCount } from "../base/arguments.ts";
 import { StoreError } from "../base/errors.ts";
 import { CHANNEL_FAILURE_ROWS } from "../native/layout.ts";
-import { inspect } from "../runtime/values.ts";
+import { inspect } from "../runtime/values/values.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { ChannelCalls } from "./calls.ts";
 

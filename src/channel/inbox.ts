@@ -1,10 +1,10 @@
-import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../base/clock.ts";
 import { LockTimeoutError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
 import { isGone } from "../native/failure.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { gateOf, refsOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { BUNDLE_HEAD_BYTES } from "./bundle.ts";

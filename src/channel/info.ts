@@ -1,4 +1,4 @@
-import { unixMs } from "../runtime/process.ts";
+import { unixMs } from "../runtime/process/process.ts";
 import { inspectorOf, structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { StructureKind } from "../store/shared/structures.ts";

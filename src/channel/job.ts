@@ -1,5 +1,5 @@
 import { checkOptions } from "../base/arguments.ts";
-import { type Backoff, backoffDelay } from "../base/backoff.ts";
+import { type Backoff, backoffDelay } from "../base/async/backoff.ts";
 import { IDENTITY, newIdentity } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Failure } from "./failures.ts";

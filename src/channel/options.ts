@@ -1,9 +1,9 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
-import { MAX_TIMER_MS } from "../base/clock.ts";
-import { type Duration, parseDuration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { type Duration, parseDuration, parseWholeMs } from "../base/units/duration.ts";
 import { CHANNEL_UNCHOSEN_AT, ChannelHeader } from "../native/layout.ts";
+import { MAX_TIMER_MS } from "../runtime/time/clock.ts";
 import type { WaitOptions } from "../store/wait/wait-options.ts";
 
 /** A channel's fixed size and its size per message (`PLASMID_CHANNEL_FIXED` and `PLASMID_CHANNEL_ROW_BYTES` in C). */

@@ -1,5 +1,5 @@
+import { TimeSlice } from "../base/async/time-slice.ts";
 import { TimedOutError } from "../base/errors.ts";
-import { TimeSlice } from "../base/time-slice.ts";
 import { withPath } from "../codec/wire/errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import { NO_PIN } from "../native/ref-id.ts";

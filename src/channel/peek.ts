@@ -1,7 +1,7 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../base/arguments.ts";
+import { TimeSlice } from "../base/async/time-slice.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { TimeSlice } from "../base/time-slice.ts";
 import { DecodeError } from "../codec/index.ts";
 import { QueuedFlag } from "../native/code.ts";
 import { isGone } from "../native/failure.ts";

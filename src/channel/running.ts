@@ -1,10 +1,10 @@
 // What a receiver keeps for a message while its job is running. The public API calls such a message "leased".
 
-import { startUserTimeout, type Timeout } from "../base/clock.ts";
 import { TimedOutError } from "../base/errors.ts";
-import { startStopwatch } from "../base/fake-time.ts";
 import { ExportFlag } from "../native/code.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { startUserTimeout, type Timeout } from "../runtime/time/clock.ts";
+import { startStopwatch } from "../runtime/time/fake-time.ts";
 import { structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bun
 import { CommanderError } from "commander";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
-import { inspect } from "../runtime/values.ts";
+import { inspect } from "../runtime/values/values.ts";
 import { CONVERTER_FLAG } from "../server/converter-messages.ts";
 import { COMMANDS } from "./commands.ts";
 import { program } from "./program.ts";

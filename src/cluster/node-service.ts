@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { now, startInterval, type Timeout } from "../base/clock.ts";
+import { WaitGroup } from "../base/async/wait-group.ts";
 import { StoreDestroyedError } from "../base/errors.ts";
 import { timeouts } from "../base/timeouts.ts";
-import { WaitGroup } from "../base/wait-group.ts";
+import { now, startInterval, type Timeout } from "../runtime/time/clock.ts";
 import { attachmentOf, gateOf, nodeAccessOf } from "../store/access.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { type CloseOptions, Directory } from "./directory/directory.ts";

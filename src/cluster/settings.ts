@@ -1,5 +1,5 @@
+import type { Converted } from "../copy/convert.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import type { Converted } from "../transfer/convert.ts";
 import type { DirectoryTls } from "./directory/dialer.ts";
 import type { EventLog } from "./directory/membership-log.ts";
 

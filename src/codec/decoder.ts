@@ -1,7 +1,7 @@
 import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
-import { type Duration, tryParseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { type Duration, tryParseDuration } from "../base/units/duration.ts";
 import type { Callable, Name } from "./classes/callable.ts";
 import { showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";

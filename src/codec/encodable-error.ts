@@ -1,5 +1,5 @@
 import { isMap, isSet } from "node:util/types";
-import { inspect } from "../runtime/values.ts";
+import { inspect } from "../runtime/values/values.ts";
 import { customOf } from "./classes/serializers.ts";
 import { nativeAncestor } from "./classes/unsupported-reasons.ts";
 import { Encoder, type EncoderOptions } from "./encoder.ts";

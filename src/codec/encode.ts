@@ -1,6 +1,6 @@
 import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import { OptionNames } from "../base/option-names.ts";
-import type { Size } from "../base/size.ts";
+import type { Size } from "../base/units/size.ts";
 import { Blobs } from "./blobs.ts";
 import { BufferList } from "./buffers/buffer-list.ts";
 import { checkFormat, ENCODING_NAMES, Encoder, thresholdOf } from "./encoder.ts";

@@ -1,7 +1,7 @@
 import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { type Size, tryParseSize } from "../base/size.ts";
+import { type Size, tryParseSize } from "../base/units/size.ts";
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
 import { findHidden } from "./graph/hidden.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";

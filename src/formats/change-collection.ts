@@ -1,10 +1,10 @@
 /** The changes that the CLI and the server make to the map or set of a name. Each is the function of an update. */
 
 import { showValue } from "../base/arguments.ts";
-import { nextTurn } from "../base/clock.ts";
 import { ObjectNotFoundError, PlasmidError } from "../base/errors.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { isSameKey, type Key } from "../collections/keys.ts";
+import { nextTurn } from "../runtime/time/clock.ts";
 import { findKey, keyMatcher } from "./entry.ts";
 
 /** How many entries are applied before the event loop runs. */

@@ -1,4 +1,4 @@
-import { decodeText } from "../base/text-file.ts";
+import { decodeText } from "../base/text/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
 import { decode, EncodeError, encode, type MessageFormat } from "../codec/index.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";

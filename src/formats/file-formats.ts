@@ -1,4 +1,4 @@
-import { decodeText, encodingOf } from "../base/text-file.ts";
+import { decodeText, encodingOf } from "../base/text/text-file.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
 import type { DataFormat } from "./data-formats.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";

@@ -1,4 +1,4 @@
-import { decodeText } from "../base/text-file.ts";
+import { decodeText } from "../base/text/text-file.ts";
 import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 
 /** Matches a line. Splitting at carriage returns is safe, because JSON strings cannot contain them unescaped. */

@@ -1,7 +1,7 @@
 /** Builds a collection from a file of records, for `plasmid put` and for PUT requests. */
 
 import type { Table } from "@uwdata/flechette";
-import { decodeTextStream } from "../base/text-file.ts";
+import { decodeTextStream } from "../base/text/text-file.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";

@@ -1,7 +1,7 @@
-import { now, startTimeout, type Timeout } from "../base/clock.ts";
 import { HeldBy } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
-import { IS_DELAYED_BY_VIEWS, type Weak, weakRef } from "../runtime/collector.ts";
+import { IS_DELAYED_BY_VIEWS, type Weak, weakRef } from "../runtime/collector/collector.ts";
+import { now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { NewViews } from "./new-views.ts";
 import { type Cause, decide, type GcMode, type Generation, MIN_LARGE_BYTES, type Situation } from "./policy.ts";
 import { collect, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";

@@ -1,7 +1,6 @@
 // Runs the collections of this thread, whose stores all share one heap. No other module may force one.
 
 import { showValue, warnOnce } from "../base/arguments.ts";
-import { now, startInterval } from "../base/clock.ts";
 import type { Segment } from "../native/segment.ts";
 import {
   awaitCompiler,
@@ -11,7 +10,8 @@ import {
   IS_DELAYED_BY_VIEWS,
   type Weak,
   weakRef,
-} from "../runtime/collector.ts";
+} from "../runtime/collector/collector.ts";
+import { now, startInterval } from "../runtime/time/clock.ts";
 import { type Cause, decide, GC_MODES, type GcMode, type Generation, type Run, type Situation } from "./policy.ts";
 
 /** A full collection of a heap below this size takes 5 to 25 ms. */
@@ -91,7 +91,7 @@ export function collectIfDue(generation: Generation, cause: Cause, facts?: Parti
 /**
  * Records an estimate of short-lived allocations. JavaScriptCore collects once a program has allocated a multiple of its
  * heap size, and counts buffers in shared memory as heap. So a loop that reads a collection of 100 MB would pile up
- * 300 MB of decoded records first. The canary is in spec/engine/gc-pacing.spec.ts.
+ * 300 MB of decoded records first. The canary is in spec/runtime/gc-pacing.spec.ts.
  */
 export function noteGarbage(bytes: number): void {
   if (!IS_DELAYED_BY_VIEWS) return;

@@ -11,9 +11,9 @@ import {
 } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join, relative, sep } from "node:path";
-import { now } from "../base/clock.ts";
 import { PlatformError } from "../base/errors.ts";
-import { sha256Hasher } from "../runtime/hash.ts";
+import { now } from "../runtime/time/clock.ts";
+import { sha256Hasher } from "../runtime/values/hash.ts";
 import { coreInMemory } from "./memory-file.ts";
 import { cacheDirectories, openTemporaryCache } from "./private-directory.ts";
 

@@ -2,7 +2,7 @@ import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PlatformError } from "../base/errors.ts";
 import { bundledCore } from "../runtime/bundle.ts";
-import { sha256 } from "../runtime/hash.ts";
+import { sha256 } from "../runtime/values/hash.ts";
 import { coreInMemory } from "./memory-file.ts";
 
 /**

@@ -1,5 +1,5 @@
 /** Byte offsets of the structs in plasmid.h. `spec/native/layout.spec.ts` checks them against the C compiler. */
-import { type ProcessId, processId } from "../base/process-id.ts";
+import { type ProcessId, processId } from "../base/system/process-id.ts";
 
 /** Byte offsets of the fields of the C struct `plasmid_options`, and its total `size`. */
 export const Options = {

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { PlatformError } from "../base/errors.ts";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { isBundled } from "../runtime/bundle.ts";
-import { nativeCoreObstacle } from "../runtime/process.ts";
+import { nativeCoreObstacle } from "../runtime/process/process.ts";
 import { embeddedLibraries } from "./embedded.ts";
 import { checkRuntime, hostTarget, packagedName, targetName } from "./platform.ts";
 

@@ -1,7 +1,7 @@
 /** Anonymous in-memory files (memfd). They need no file system, and other users cannot open them. */
 
 import { closeSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
-import { createMemoryFile } from "../runtime/ffi.ts";
+import { createMemoryFile } from "../runtime/core/ffi.ts";
 
 const CORE = "libplasmid.so";
 

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { PlatformError } from "../base/errors.ts";
-import type { Obstacle } from "../runtime/process.ts";
+import type { Obstacle } from "../runtime/process/process.ts";
 
 const PT_INTERP = 3;
 /** Upper bound on the length of a loader's path. */

@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
-import { nearestExisting } from "../base/nearest-existing.ts";
+import { nearestExisting } from "../base/system/nearest-existing.ts";
 
 /**
  * Returns the directory's real path if only this user and root can modify or replace it. The preload script has a

@@ -1,4 +1,4 @@
-import { ptr } from "../runtime/ffi.ts";
+import { ptr } from "../runtime/core/ffi.ts";
 import { ReceiveFlag } from "./code.ts";
 import { Received, Receive as ReceiveLayout, Span, setU64, u64 } from "./layout.ts";
 import type { Segment } from "./segment.ts";

@@ -1,4 +1,4 @@
-import type { Pointer } from "../runtime/ffi.ts";
+import type { Pointer } from "../runtime/core/ffi.ts";
 import type { PinName, RefId } from "./ref-id.ts";
 import type { Symbols } from "./symbols.ts";
 

@@ -1,4 +1,4 @@
-import { ptr } from "../runtime/ffi.ts";
+import { ptr } from "../runtime/core/ffi.ts";
 import { Send as SendLayout, setU64, u64 } from "./layout.ts";
 import { spansOf } from "./receive.ts";
 import type { Segment } from "./segment.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { warnOnce } from "../base/arguments.ts";
 import { PlatformError } from "../base/errors.ts";
-import { openCore, type Pointer } from "../runtime/ffi.ts";
+import { openCore, type Pointer } from "../runtime/core/ffi.ts";
 import { isInProcess, memoryCorePath } from "./backend.ts";
 import { libraryPaths } from "./library.ts";
 import type { MemoryHost } from "./memory/core.ts";

@@ -1,7 +1,7 @@
 // The lifetime of the buffers over leased memory. On Node.js, I/O may use the address of any buffer that it was given,
 // even after a transfer. So there, a buffer that the application has seen is released only when its object is collected.
 
-import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../runtime/ffi.ts";
+import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../runtime/core/ffi.ts";
 import type { Symbols } from "./symbols.ts";
 
 interface Links {

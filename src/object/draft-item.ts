@@ -4,7 +4,7 @@ import { wholeViewMessage } from "../codec/types/views.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
 import type { RefId } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
-import { type Pointer, placeholderBuffer } from "../runtime/ffi.ts";
+import { type Pointer, placeholderBuffer } from "../runtime/core/ffi.ts";
 import { argumentOf, setPointer } from "./item.ts";
 import { refAt } from "./ref.ts";
 

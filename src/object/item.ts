@@ -3,7 +3,7 @@ import { ItemFlag, SLOT_MAY_BE_DEAD } from "../native/code.ts";
 import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
 import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import { symbols } from "../native/symbols.ts";
-import { type Pointer, ptr } from "../runtime/ffi.ts";
+import { type Pointer, ptr } from "../runtime/core/ffi.ts";
 import type { ObjectRef } from "./ref.ts";
 
 /** A value as the core stores it. */

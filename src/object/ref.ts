@@ -1,11 +1,11 @@
 import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
-import type { Duration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import type { Duration } from "../base/units/duration.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
-import { isOfClass, markClass } from "../engine/hot-reload.ts";
 import { DEAD_ID_WORD } from "../native/code.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
+import { isOfClass, markClass } from "../runtime/modules/hot-reload.ts";
 import type { CachedViews } from "./cached-views.ts";
 
 /** The functions of a store that its refs call. */

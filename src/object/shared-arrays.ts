@@ -1,8 +1,8 @@
 import { isTypedArray } from "node:util/types";
-import { now } from "../base/clock.ts";
 import { bufferOf, type DecodedViews } from "../codec/tables/decoded-views.ts";
 import { retainBytes } from "../native/views.ts";
-import { GUARDS_IO } from "../runtime/ffi.ts";
+import { GUARDS_IO } from "../runtime/core/ffi.ts";
+import { now } from "../runtime/time/clock.ts";
 
 /** V8 keeps arrays up to this size in its heap, and a buffer for each would multiply their memory. */
 const MAX_IN_HEAP_BYTES = 64;

@@ -1,5 +1,5 @@
 import { isPlainObject } from "../codec/registry/select.ts";
-import { type Weak, weakRef } from "../runtime/collector.ts";
+import { type Weak, weakRef } from "../runtime/collector/collector.ts";
 import type { EncodedValue } from "./item.ts";
 import { isRef, type ObjectRef } from "./ref.ts";
 

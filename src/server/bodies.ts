@@ -1,4 +1,4 @@
-import { Budget, type Release } from "../base/budget.ts";
+import { Budget, type Release } from "../base/async/budget.ts";
 import type { Converted } from "./converter-messages.ts";
 import type { Body } from "./http/response-formats.ts";
 

@@ -1,10 +1,10 @@
 import { availableParallelism } from "node:os";
-import { Budget } from "../base/budget.ts";
-import { startTimeout, type Timeout } from "../base/clock.ts";
+import { Budget } from "../base/async/budget.ts";
+import { whenAborted } from "../base/async/race.ts";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
-import { whenAborted } from "../base/race.ts";
 import { cutPieces } from "../formats/pieces.ts";
-import { launchOf } from "../runtime/launch.ts";
+import { launchOf } from "../runtime/process/launch.ts";
+import { startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { ownBundle } from "../tasks/process/bundle.ts";
 import { CONVERTER_FLAG, type Converted, type Job, OVER_LIMIT_EXIT_CODE, type Reply } from "./converter-messages.ts";
 import { copyChunk } from "./http/body.ts";

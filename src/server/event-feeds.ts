@@ -1,4 +1,4 @@
-import { startTimeout, type Timeout } from "../base/clock.ts";
+import { startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreEvent } from "../store/wait/events.ts";
 import { FEED_LINGER_MS } from "./timeouts.ts";

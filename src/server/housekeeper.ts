@@ -1,7 +1,7 @@
-import { MAX_TIMER_MS, now, startInterval, type Timeout } from "../base/clock.ts";
 import { Code, OpenFlag } from "../native/code.ts";
 import { Stats, u64 } from "../native/layout.ts";
 import { Segment } from "../native/segment.ts";
+import { MAX_TIMER_MS, now, startInterval, type Timeout } from "../runtime/time/clock.ts";
 import { holderRows } from "../store/admin/holders.ts";
 import { verifyPayloads } from "../store/admin/payloads.ts";
 import { statsOf } from "../store/admin/stats.ts";

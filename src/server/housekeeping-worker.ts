@@ -1,16 +1,16 @@
 /** The housekeeping thread. It also evicts, converts and lists objects, because these can be slow. */
 
-import { startInterval, startTimeout } from "../base/clock.ts";
 import { PlasmidError, StoreNotFoundError } from "../base/errors.ts";
 import { channelReports } from "../channel/tools.ts";
+import { type Converted, convertMessage, memoryOf } from "../copy/convert.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
+import { startInterval, startTimeout } from "../runtime/time/clock.ts";
 import { maintenanceOf } from "../store/access.ts";
 import { sweepStores } from "../store/admin/sweep.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
-import { type Converted, convertMessage, memoryOf } from "../transfer/convert.ts";
 import { Housekeeper } from "./housekeeper.ts";
 import type { Activity, Commands, Report, StoreConfig, Sweep } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";

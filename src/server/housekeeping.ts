@@ -1,8 +1,8 @@
-import { Budget } from "../base/budget.ts";
+import { Budget } from "../base/async/budget.ts";
+import type { Converted } from "../copy/convert.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
 import { dispatcher } from "../rpc/dispatch.ts";
 import { directoryOf } from "../store/admin/directory.ts";
-import type { Converted } from "../transfer/convert.ts";
 import { entryPoint } from "./entry-point.ts";
 import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
 import { HttpError } from "./http/http-error.ts";

@@ -1,4 +1,4 @@
-import { printable, printableLines } from "../base/printable.ts";
+import { printable, printableLines } from "../base/text/printable.ts";
 
 /** Beyond this many characters that the log's reader has not taken, the output of workers is dropped. */
 const MAX_BACKLOG = 16 * 2 ** 20;

@@ -1,6 +1,6 @@
 import { Worker } from "node:worker_threads";
-import { formatBytes } from "../base/size-text.ts";
-import { threadScript } from "../runtime/thread.ts";
+import { formatBytes } from "../base/units/size-text.ts";
+import { threadScript } from "../runtime/process/thread.ts";
 import { privateMemory } from "../tasks/worker/private-memory.ts";
 import { entryPoint } from "./entry-point.ts";
 import type { MemoryWatch } from "./memory-worker-main.ts";

@@ -1,8 +1,8 @@
 /** The thread of a `MemoryLimit`. It can act while the main thread is inside a native call such as `JSON.parse`. */
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
-import { startInterval } from "../base/clock.ts";
-import { exitFromThread } from "../runtime/thread.ts";
+import { exitFromThread } from "../runtime/process/thread.ts";
+import { startInterval } from "../runtime/time/clock.ts";
 import { privateMemory } from "../tasks/worker/private-memory.ts";
 import { MEMORY_POLL_MS } from "./timeouts.ts";
 

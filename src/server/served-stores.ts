@@ -1,7 +1,7 @@
-import { startInterval } from "../base/clock.ts";
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
-import { pidLabel } from "../base/process-id.ts";
-import { formatBytes } from "../base/size-text.ts";
+import { pidLabel } from "../base/system/process-id.ts";
+import { formatBytes } from "../base/units/size-text.ts";
+import { startInterval } from "../runtime/time/clock.ts";
 import { gateOf, maintenanceOf } from "../store/access.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import type { CreationDefaults } from "../store/options.ts";

@@ -1,9 +1,9 @@
 import type { RequestListener } from "node:http";
 import { messageFor } from "../base/advice.ts";
-import { now } from "../base/clock.ts";
-import { WaitGroup } from "../base/wait-group.ts";
+import { WaitGroup } from "../base/async/wait-group.ts";
 import { Drain } from "../cluster/drain/drain.ts";
 import { loadArrow } from "../formats/arrow.ts";
+import { now } from "../runtime/time/clock.ts";
 import { Bodies } from "./bodies.ts";
 import type { ServerContext, ServerRoute } from "./context.ts";
 import { Converters } from "./converters.ts";

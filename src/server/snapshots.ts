@@ -1,6 +1,6 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { now, startTimeout, type Timeout } from "../base/clock.ts";
+import { now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { load, SaveFileError } from "../snapshot/index.ts";
 import { missingText, saveFile } from "../snapshot/save.ts";
 import type { Store } from "../store/store.ts";

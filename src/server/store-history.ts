@@ -1,8 +1,8 @@
-import { now, startInterval, type Timeout } from "../base/clock.ts";
+import { Ring } from "../base/arrays/ring.ts";
 import { PlasmidError } from "../base/errors.ts";
-import { Ring } from "../base/ring.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
+import { now, startInterval, type Timeout } from "../runtime/time/clock.ts";
 import { gateOf, inspectorOf } from "../store/access.ts";
 import type { HeldBytes } from "../store/admin/held-bytes.ts";
 import type { StoreStats } from "../store/admin/stats.ts";

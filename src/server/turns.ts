@@ -1,5 +1,5 @@
+import { TimeSlice } from "../base/async/time-slice.ts";
 import { AbortedError } from "../base/errors.ts";
-import { TimeSlice } from "../base/time-slice.ts";
 import { TIME_SLICE_MS } from "./timeouts.ts";
 
 /** Runs `steps` to completion, yielding to the event loop periodically, and returns its result. @throws AbortedError */

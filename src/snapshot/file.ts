@@ -1,10 +1,10 @@
 import { closeSync, constants, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { xxHash32, xxHash64 } from "../runtime/hash.ts";
-import { ByteReader } from "../transfer/bytes.ts";
-import { SavedStore } from "../transfer/load.ts";
-import type { PinnedRecords } from "../transfer/pinned-records.ts";
-import { decodeHeader, readWord, SaveFileError, START, type StoreHeader } from "../transfer/save-format.ts";
+import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
+import { ByteReader } from "./format/bytes.ts";
+import type { PinnedRecords } from "./format/pinned-records.ts";
+import { decodeHeader, readWord, SaveFileError, START, type StoreHeader } from "./format/save-format.ts";
+import { SavedStore } from "./objects/saved-store.ts";
 import { checkRecord } from "./records.ts";
 
 /** What a pass over the whole file has found. */

@@ -4,13 +4,13 @@ import { basename } from "node:path";
 import { REF_WORDS, writeRef } from "../native/ref-id.ts";
 import { arrayOver, type LiveBytes } from "../native/views.ts";
 import { type ObjectRef, refAt } from "../object/ref.ts";
-import { xxHash64 } from "../runtime/hash.ts";
+import { xxHash64 } from "../runtime/values/hash.ts";
 import { inspectorOf, refsOf, structuresOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
-import type { Journal } from "../transfer/load-objects.ts";
 import { placeOf, SnapshotFile } from "./file.ts";
+import type { Journal } from "./objects/load-objects.ts";
 
 export const LoadState = {
   NONE: 0,

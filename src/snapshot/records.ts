@@ -3,7 +3,7 @@
 import { isCount, isIntegerIn } from "../base/arguments.ts";
 import { type ChannelOptions, MAX_CAPACITY, wordsOf } from "../channel/options.ts";
 import { bytesOfStructure, StructureKind } from "../store/structure-name.ts";
-import { SaveFileError } from "../transfer/save-format.ts";
+import { SaveFileError } from "./format/save-format.ts";
 
 /** A message up to this size, without buffers or refs, is part of its record. */
 export const INLINE_BYTES = 16384;

@@ -2,18 +2,18 @@ import { copyFileSync, existsSync, linkSync, mkdirSync, statSync } from "node:fs
 import { dirname } from "node:path";
 import { warnOnce } from "../base/arguments.ts";
 import type { Cache } from "../cache/cache.ts";
-import { saveCacheState } from "../cache/saved-state.ts";
-import { xxHash64 } from "../runtime/hash.ts";
-import { unixMs } from "../runtime/process.ts";
+import { unixMs } from "../runtime/process/process.ts";
+import { xxHash64 } from "../runtime/values/hash.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
-import type { ByteWriter } from "../transfer/bytes.ts";
-import { canonicalPath, replaceFile } from "../transfer/replace-file.ts";
-import { type SaveResult, saveStore } from "../transfer/save.ts";
-import { SaveFileError, type StoreHeader } from "../transfer/save-format.ts";
+import { saveCacheState } from "./caches/saved-state.ts";
 import { placeOf, SnapshotFile, withFile } from "./file.ts";
+import type { ByteWriter } from "./format/bytes.ts";
+import { canonicalPath, replaceFile } from "./format/replace-file.ts";
+import { SaveFileError, type StoreHeader } from "./format/save-format.ts";
 import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
+import { type SaveResult, saveStore } from "./objects/save-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { STRUCTURES } from "./structures.ts";
 

@@ -3,11 +3,11 @@ import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT, Counter, counterValueOf } from "../sync/counter.ts";
-import type { Restorer, StoreHeader, StructureCounts, StructureRecord, Structures } from "../transfer/save-format.ts";
-import { ChannelLoader } from "./load-channel.ts";
+import { ChannelLoader } from "./channels/load-channel.ts";
+import { channelRecords } from "./channels/save-channels.ts";
+import type { Restorer, StoreHeader, StructureCounts, StructureRecord, Structures } from "./format/save-format.ts";
 import { Mark, takeTurn } from "./marks.ts";
 import type { ChannelRecord, CounterRecord } from "./records.ts";
-import { channelRecords } from "./save-channels.ts";
 
 /** Not the lock of `once`, which the loader may hold already. */
 const LOCK_NAME = "plasmid load channels and counters";

@@ -1,6 +1,6 @@
 import { showValue } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { isOfClass, isOfOtherCopy } from "../engine/hot-reload.ts";
+import { isOfClass, isOfOtherCopy } from "../runtime/modules/hot-reload.ts";
 import { Store } from "./store.ts";
 
 /** @throws InvalidArgumentError if the argument is not a Store. */

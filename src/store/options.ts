@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
 import { checkChoice, checkInteger, showValue, warnOnce } from "../base/arguments.ts";
-import { type Duration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { parseSize, type Size } from "../base/size.ts";
+import { type Duration, parseWholeMs } from "../base/units/duration.ts";
+import { parseSize, type Size } from "../base/units/size.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import type { StoredFormat } from "../codec/wire/header.ts";
 import { GC_MODES, type GcMode } from "../gc/policy.ts";

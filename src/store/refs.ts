@@ -1,6 +1,5 @@
 import { showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { isOfOtherCopy } from "../engine/hot-reload.ts";
 import { Code } from "../native/code.ts";
 import { isGone } from "../native/failure.ts";
 import { type RefId, writeRef } from "../native/ref-id.ts";
@@ -8,6 +7,7 @@ import type { Segment } from "../native/segment.ts";
 import { BareRef } from "../object/bare-ref.ts";
 import { releaseLeases } from "../object/lease-rows.ts";
 import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome, refAt, weakCopyOf } from "../object/ref.ts";
+import { isOfOtherCopy } from "../runtime/modules/hot-reload.ts";
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
 import { RecentFrees } from "./remote/recent-frees.ts";

@@ -1,5 +1,5 @@
 /** Locks, semaphores, counters and rate limits that all processes of a store share. */
-export type { Duration } from "../base/duration.ts";
+export type { Duration } from "../base/units/duration.ts";
 export { Counter } from "./counter.ts";
 export { type LockInfo, type LockUser, listLocks } from "./list-locks.ts";
 export { Lock } from "./lock.ts";

@@ -1,4 +1,4 @@
-import type { ProcessId } from "../base/process-id.ts";
+import type { ProcessId } from "../base/system/process-id.ts";
 import { inspectorOf, structuresOf } from "../store/access.ts";
 import { checkStore } from "../store/check-store.ts";
 import { type ClaimInfo, Claims } from "../store/shared/claims.ts";

@@ -1,8 +1,8 @@
-import { coalesced, now } from "../base/clock.ts";
 import { FreedError, TimedOutError } from "../base/errors.ts";
-import { startStopwatch } from "../base/fake-time.ts";
-import { isThisProcess, pidLabel } from "../base/process-id.ts";
+import { isThisProcess, pidLabel } from "../base/system/process-id.ts";
 import { idText } from "../object/ref.ts";
+import { coalesced, now } from "../runtime/time/clock.ts";
+import { startStopwatch } from "../runtime/time/fake-time.ts";
 import { structuresOf } from "../store/access.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import type { SharedStructures, StructureKind } from "../store/shared/structures.ts";

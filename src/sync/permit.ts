@@ -1,9 +1,9 @@
 import { throwPrivateConstructor } from "../base/arguments.ts";
-import { startTimeout } from "../base/clock.ts";
 import { DeadlockError, TimedOutError } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
-import { hotReloads } from "../engine/hot-reload.ts";
-import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../runtime/await-flow.ts";
+import { currentFlow, type Flow, FlowPromise, newFlow, permitsIn } from "../runtime/context/await-flow.ts";
+import { hotReloads } from "../runtime/modules/hot-reload.ts";
+import { startTimeout } from "../runtime/time/clock.ts";
 import type { Claim, ClaimRequest } from "../store/shared/claims.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
 import type { PermitQueue } from "./permit-queue.ts";

@@ -1,7 +1,8 @@
 /** What happens to locks and permits when `bun --hot` replaces the code that has acquired them. */
-import { now } from "../base/clock.ts";
+
 import { timeouts } from "../base/timeouts.ts";
-import type { Reloads, Resource } from "../engine/reloads.ts";
+import type { Reloads, Resource } from "../runtime/modules/reloads.ts";
+import { now } from "../runtime/time/clock.ts";
 
 interface Held extends Disposable {
   readonly held: boolean;

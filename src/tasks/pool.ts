@@ -1,14 +1,14 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
-import { type Duration, parseWholeMs } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { parseSize, type Size } from "../base/size.ts";
-import { isTerminal, STDERR } from "../base/write-all.ts";
-import { findEmptyContext } from "../engine/empty-context.ts";
+import { isTerminal, STDERR } from "../base/system/write-all.ts";
+import { type Duration, parseWholeMs } from "../base/units/duration.ts";
+import { parseSize, type Size } from "../base/units/size.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
+import { findEmptyContext } from "../runtime/context/empty-context.ts";
 import { attachmentOf } from "../store/access.ts";
 import { directoryOf } from "../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";

@@ -1,5 +1,5 @@
+import { checkNotRetired, isDetachedView } from "../base/arrays/retired.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
-import { checkNotRetired, isDetachedView } from "../base/retired.ts";
 import { arrayOf, type DType, dtypeOf, type ElementOf, type TensorData } from "./dtype.ts";
 import { checkShape, checkStrides, isLaidOut, reshaped, rowMajor, show, sizeOf, spanOf } from "./layout.ts";
 

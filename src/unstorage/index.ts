@@ -5,8 +5,8 @@
  */
 
 import { checkOptionsStrict, showValue, warnOnce } from "../base/arguments.ts";
-import { tryParseDuration } from "../base/duration.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { tryParseDuration } from "../base/units/duration.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 import { OPEN_OPTION_NAMES } from "../cache/options.ts";
 

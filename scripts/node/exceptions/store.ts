@@ -9,7 +9,6 @@ export const DIRECTORIES: readonly string[] = [
   "snapshot",
   "store",
   "sync",
-  "transfer",
   "unstorage",
 ];
 

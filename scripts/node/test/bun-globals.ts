@@ -35,7 +35,7 @@ const bun = {
     // Bun quotes strings its own way, except in the text that a custom inspector returns.
     const custom: unknown = Object(value)[inspect.custom]?.call(value, 2, {}, inspect);
     if (typeof custom === "string") return custom;
-    return load<typeof import("../../../src/runtime/values.ts")>("src/runtime/values.ts").inspect(value);
+    return load<typeof import("../../../src/runtime/values/values.ts")>("src/runtime/values/values.ts").inspect(value);
   },
   argv: process.argv,
   env: process.env,
@@ -45,7 +45,7 @@ const bun = {
   zstdDecompressSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").zstdDecompressSync(bytes),
   sleep: (ms: number) => new Promise(resolve => setTimeout(resolve, ms)),
   sleepSync: (ms: number) => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
-  gc: () => load<{ collectAll(isFromHook: true): void }>("src/runtime/collector.ts").collectAll(true),
+  gc: () => load<{ collectAll(isFromHook: true): void }>("src/runtime/collector/collector.ts").collectAll(true),
   peek: { status: (promise: Promise<unknown>) => /<(pending|rejected)>/.exec(inspect(promise))?.[1] ?? "fulfilled" },
   gunzipSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").gunzipSync(bytes),
   inflateSync: (bytes: Uint8Array) => process.getBuiltinModule("zlib").inflateRawSync(bytes),
@@ -53,10 +53,12 @@ const bun = {
     const descriptor = openSync(path, "r+");
     using _open = { [Symbol.dispose]: () => closeSync(descriptor) };
     load<typeof import("../../../src/native/symbols.ts")>("src/native/symbols.ts").symbols();
-    return new Uint8Array(load<typeof import("../../../src/runtime/ffi.ts")>("src/runtime/ffi.ts").mapFile(descriptor));
+    return new Uint8Array(
+      load<typeof import("../../../src/runtime/core/ffi.ts")>("src/runtime/core/ffi.ts").mapFile(descriptor),
+    );
   },
   get hash() {
-    const hashes = load<typeof import("../../../src/runtime/hash.ts")>("src/runtime/hash.ts");
+    const hashes = load<typeof import("../../../src/runtime/values/hash.ts")>("src/runtime/values/hash.ts");
     return Object.assign((data: Uint8Array) => BigInt(hashes.crc32(data)), hashes);
   },
   which: (name: string) =>

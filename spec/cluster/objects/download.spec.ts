@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { download } from "../../../src/cluster/objects/fetching/download.ts";
 import { chunksOf } from "../../../src/cluster/objects/serving/chunks.ts";
 import { CHUNK_BYTES } from "../../../src/native/layout.ts";
-import { ptr } from "../../../src/runtime/ffi.ts";
+import { ptr } from "../../../src/runtime/core/ffi.ts";
 import { nodeAccessOf } from "../../../src/store/access.ts";
 import { cleanUpAfterEach, freshStore } from "../../store/fresh.ts";
 

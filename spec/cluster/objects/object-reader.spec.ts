@@ -6,9 +6,9 @@ import { ObjectReader, type Payload } from "../../../src/cluster/objects/serving
 import { toFormat1 } from "../../../src/codec/convert.ts";
 import { decode, encode } from "../../../src/codec/index.ts";
 import { formatOf } from "../../../src/codec/wire/header.ts";
+import type { Converted } from "../../../src/copy/convert.ts";
 import type { ObjectRef } from "../../../src/index.ts";
 import { openMessages, Store } from "../../../src/store/store.ts";
-import type { Converted } from "../../../src/transfer/convert.ts";
 import { TestFolder } from "../../server/serve.ts";
 import { until } from "../../support/until.ts";
 

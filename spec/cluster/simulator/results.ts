@@ -1,6 +1,6 @@
 /** How a server fetches results from other nodes, and has them recomputed. Follows src/cluster/lineage. */
 
-import { backoffDelay } from "../../../src/base/backoff.ts";
+import { backoffDelay } from "../../../src/base/async/backoff.ts";
 import { type Derivation, LineageGraph, type Refusal } from "../../../src/cluster/lineage/graph.ts";
 import { FETCH_BACKOFF_MS } from "../../../src/cluster/timeouts.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";

@@ -1,6 +1,6 @@
 /** Counts and limits what the task queues cost the network, Redis and the event loops. */
 
-import { backoffDelay } from "../../../src/base/backoff.ts";
+import { backoffDelay } from "../../../src/base/async/backoff.ts";
 import type { Batch, Effect, Offer } from "../../../src/cluster/tasks/state-machine/events.ts";
 import { DIALOG_BACKOFF_MS } from "../../../src/cluster/timeouts.ts";
 import { check } from "../../tasks/simulator/pool.ts";

@@ -1,4 +1,4 @@
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
 import { hasBit } from "../bits.ts";
 import {

@@ -1,4 +1,4 @@
-import { xxHash32 } from "../../runtime/hash.ts";
+import { xxHash32 } from "../../runtime/values/hash.ts";
 import { check, viewOf } from "./flatbuffers.ts";
 
 // A decoder for the LZ4 frame format: https://github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { formatBytes } from "../../base/size-text.ts";
-import { deepEquals } from "../../runtime/values.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
+import { deepEquals } from "../../runtime/values/values.ts";
 import { bufferCount, hasValidity, isView, parseFormat, Type } from "../format.ts";
 import { emptyArray, type StoredArray, type StoredBatch, type StoredField, type StoredSchema } from "../stored.ts";
 import { toLittleEndian } from "./byte-order.ts";

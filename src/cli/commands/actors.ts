@@ -1,4 +1,4 @@
-import { printable } from "../../base/printable.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { StoppedActor } from "../../server/routes/stop-work.ts";
 import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { print, printJson } from "../shared/output.ts";

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { Option } from "commander";
-import { now } from "../../base/clock.ts";
-import { mainFile } from "../../runtime/process.ts";
+import { mainFile } from "../../runtime/process/process.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { Store } from "../../store/store.ts";
 import { type CommonOptions, command, DIRECTORY_OPTION, JSON_OPTION } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";

@@ -1,5 +1,5 @@
-import { printable } from "../../base/printable.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { Channel, MessageInfo } from "../../channel/index.ts";
 import { MESSAGE_STATES } from "../../channel/peek.ts";
 import {

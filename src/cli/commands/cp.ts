@@ -1,9 +1,9 @@
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
+import { ObjectCopier } from "../../copy/copy-objects.ts";
 import { deadCopyOf, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf } from "../../store/access.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import { parseTarget } from "../../store/target.ts";
-import { ObjectCopier } from "../../transfer/copy-objects.ts";
 import { command, DIRECTORY_OPTION, Failure, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { interruptible } from "../shared/interrupt.ts";
 import { printJson } from "../shared/output.ts";

@@ -1,9 +1,9 @@
-import { now } from "../../base/clock.ts";
-import { printable } from "../../base/printable.ts";
-import { ProgressLine } from "../../base/progress-line.ts";
-import { pause } from "../../base/race.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { pause } from "../../base/async/race.ts";
+import { printable } from "../../base/text/printable.ts";
+import { ProgressLine } from "../../base/text/progress-line.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { DrainStatus, EndingActor } from "../../cluster/drain/drain.ts";
+import { now } from "../../runtime/time/clock.ts";
 import type { LocalServer } from "../../store/cluster-client/local-server.ts";
 import { type ClusterOptions, clusterCommand, serverOf } from "../shared/cluster-server.ts";
 import { Failure, time } from "../shared/command.ts";

@@ -1,5 +1,5 @@
 import { CorruptError, type DamagedObject } from "../../base/errors.ts";
-import { printable } from "../../base/printable.ts";
+import { printable } from "../../base/text/printable.ts";
 import { maintenanceOf } from "../../store/access.ts";
 import type { CheckedPayloads } from "../../store/admin/payloads.ts";
 import type { Store } from "../../store/store.ts";

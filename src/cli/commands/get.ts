@@ -1,5 +1,5 @@
 import { BadNameError, NotSealedError } from "../../base/errors.ts";
-import { printable, printableLines } from "../../base/printable.ts";
+import { printable, printableLines } from "../../base/text/printable.ts";
 import { DecodeError } from "../../codec/index.ts";
 import { isTable, toArrow } from "../../formats/arrow.ts";
 import { isCollection } from "../../formats/collections.ts";

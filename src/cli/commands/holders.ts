@@ -1,6 +1,6 @@
-import { printable } from "../../base/printable.ts";
-import { isThisProcess, type ProcessId } from "../../base/process-id.ts";
-import { processCommand } from "../../base/procfs.ts";
+import { isThisProcess, type ProcessId } from "../../base/system/process-id.ts";
+import { processCommand } from "../../base/system/procfs.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";

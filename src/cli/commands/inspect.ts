@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { printable } from "../../base/printable.ts";
+import { printable } from "../../base/text/printable.ts";
 import { grouped, treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
@@ -9,7 +9,7 @@ import { SharedMap } from "../../collections/index.ts";
 import { describeCollection, isCollection } from "../../formats/collections.ts";
 import { isPlainObject } from "../../formats/entry.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
-import { ByteReader } from "../../transfer/bytes.ts";
+import { ByteReader } from "../../snapshot/format/bytes.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
 import { limitMemory, MAX_EXPANSION_OPTION, useCommandFor } from "../shared/files.ts";

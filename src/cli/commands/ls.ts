@@ -1,5 +1,5 @@
-import { printable } from "../../base/printable.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { unescape as unescapeUrl } from "node:querystring";
-import { now, timeoutSignal } from "../../base/clock.ts";
-import { hidePassword } from "../../base/hide-password.ts";
-import { printable } from "../../base/printable.ts";
-import { decodeText } from "../../base/text-file.ts";
-import { fetchFromSocket } from "../../runtime/fetch.ts";
+import { hidePassword } from "../../base/text/hide-password.ts";
+import { printable } from "../../base/text/printable.ts";
+import { decodeText } from "../../base/text/text-file.ts";
+import { fetchFromSocket } from "../../runtime/http/fetch.ts";
+import { now, timeoutSignal } from "../../runtime/time/clock.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import {
   type CommonOptions,

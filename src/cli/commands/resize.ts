@@ -1,5 +1,5 @@
-import { printable } from "../../base/printable.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { Store } from "../../store/store.ts";
 import { print, printJson } from "../shared/output.ts";
 import { parseStoreArguments, type StoreOptions, storeCommand } from "../shared/store-options.ts";

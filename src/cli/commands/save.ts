@@ -1,5 +1,5 @@
-import { printable } from "../../base/printable.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { missingText, saveFile, writeSnapshot } from "../../snapshot/save.ts";
 import { openMessages } from "../../store/store.ts";
 import { Failure } from "../shared/command.ts";

@@ -1,5 +1,5 @@
-import { printable } from "../../base/printable.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import { print, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand } from "../shared/store-options.ts";

@@ -1,5 +1,5 @@
 import { isAbsolute } from "node:path";
-import { printable } from "../../base/printable.ts";
+import { printable } from "../../base/text/printable.ts";
 import { sweepStores } from "../../store/admin/sweep.ts";
 import { type CommonOptions, collect, command, DIRECTORY_OPTION, JSON_OPTION, UsageError } from "../shared/command.ts";
 import { print, printJson } from "../shared/output.ts";

@@ -1,5 +1,5 @@
-import { printable } from "../../base/printable.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { CancelledTask } from "../../server/routes/stop-work.ts";
 import { reportOf, stopEach, type TaskOptions, taskCommand } from "../shared/cluster-server.ts";
 import { count, UsageError } from "../shared/command.ts";

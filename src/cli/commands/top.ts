@@ -1,7 +1,7 @@
-import { printable } from "../../base/printable.ts";
-import { isThisProcess, pidLabel, processKey } from "../../base/process-id.ts";
-import { pause } from "../../base/race.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { pause } from "../../base/async/race.ts";
+import { isThisProcess, pidLabel, processKey } from "../../base/system/process-id.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
 import { type CacheFigures, COUNTER_NAMES, cacheStatsOf } from "../../cache/stats.ts";
 import { inspectorOf } from "../../store/access.ts";

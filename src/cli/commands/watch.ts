@@ -1,4 +1,4 @@
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { StoreEvent } from "../../store/wait/events.ts";
 import { collect } from "../shared/command.ts";
 import { untilInterrupted } from "../shared/interrupt.ts";

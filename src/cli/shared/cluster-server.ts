@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { HostReport } from "../../tasks/host/task-host.ts";
 import {

@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { parseTime } from "../../base/duration.ts";
+import { parseTime } from "../../base/units/duration.ts";
 
 export interface Description {
   /** The argument synopsis, such as `NAME...`. */

@@ -1,8 +1,8 @@
 import { Decoder } from "../../codec/index.ts";
+import { type PartMessages, referenceTable, withParts } from "../../copy/stored-parts.ts";
 import { loadArrow } from "../../formats/arrow.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { Store } from "../../store/store.ts";
-import { type PartMessages, referenceTable, withParts } from "../../transfer/stored-parts.ts";
 
 /** Whether a message names a module of this package, or merely contains that text. */
 export function mentionsModule(message: Uint8Array, module: "arrow" | "collections"): boolean {

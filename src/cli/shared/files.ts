@@ -1,9 +1,9 @@
 import { closeSync, fstatSync, openSync, statSync } from "node:fs";
-import { printable } from "../../base/printable.ts";
+import { printable } from "../../base/text/printable.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
 import { DEFAULT_MAX_EXPANSION, expansionProblem, MemoryLimit } from "../../server/memory-limit.ts";
-import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
-import { replaceFile } from "../../transfer/replace-file.ts";
+import { ByteReader, ByteWriter } from "../../snapshot/format/bytes.ts";
+import { replaceFile } from "../../snapshot/format/replace-file.ts";
 import { count, Failure } from "./command.ts";
 
 export const MAX_EXPANSION_OPTION = [

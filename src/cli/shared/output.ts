@@ -1,8 +1,8 @@
 import { styleText } from "node:util";
 import { messageFor } from "../../base/advice.ts";
-import { hideRedisPassword } from "../../base/hide-password.ts";
-import { printable, printableLines } from "../../base/printable.ts";
-import { STDOUT, writeAll } from "../../base/write-all.ts";
+import { STDOUT, writeAll } from "../../base/system/write-all.ts";
+import { hideRedisPassword } from "../../base/text/hide-password.ts";
+import { printable, printableLines } from "../../base/text/printable.ts";
 
 /** Writes to standard output synchronously, so nothing is lost on exit. */
 export function write(bytes: Uint8Array): void {

@@ -1,5 +1,5 @@
 import { FreedError, ObjectNotFoundError } from "../../base/errors.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { Entries } from "../../cache/entries.ts";
 import { unpackEntry } from "../../cache/entry.ts";
 import { namesAlong, parseEntryName } from "../../cache/names.ts";

@@ -1,7 +1,7 @@
-import { now, startInterval } from "../../base/clock.ts";
-import { printable } from "../../base/printable.ts";
-import { ProgressLine } from "../../base/progress-line.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { printable } from "../../base/text/printable.ts";
+import { ProgressLine } from "../../base/text/progress-line.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
+import { now, startInterval } from "../../runtime/time/clock.ts";
 import type { SnapshotProgress } from "../../snapshot/options.ts";
 
 /** Delay before progress is shown, so that quick commands print nothing. */

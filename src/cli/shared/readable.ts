@@ -1,11 +1,11 @@
 import { type InspectOptions, inspect, types } from "node:util";
-import { printable, printableLines } from "../../base/printable.ts";
-import { padCells } from "../../base/table.ts";
+import { printable, printableLines } from "../../base/text/printable.ts";
+import { padCells } from "../../base/text/table.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
 import { cellText, elementAt, isTemporal, opaqueParts, primitiveText } from "../../formats/value-text.ts";
-import { inspect as inspectNatively, stringWidth } from "../../runtime/values.ts";
+import { inspect as inspectNatively, stringWidth } from "../../runtime/values/values.ts";
 import { Tensor } from "../../tensor/index.ts";
 
 const MAX_ROWS = 20;

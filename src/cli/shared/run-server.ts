@@ -1,5 +1,5 @@
-import { startTimeout } from "../../base/clock.ts";
-import { printableLines } from "../../base/printable.ts";
+import { printableLines } from "../../base/text/printable.ts";
+import { startTimeout } from "../../runtime/time/clock.ts";
 import { Log } from "../../server/log.ts";
 import { PlasmidServer } from "../../server/server.ts";
 import { keyOf, SETTINGS } from "../../server/settings/list.ts";

@@ -1,8 +1,8 @@
-import { printable } from "../../base/printable.ts";
-import type { ProcessId } from "../../base/process-id.ts";
-import { formatTable } from "../../base/table.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
+import { printable } from "../../base/text/printable.ts";
+import { formatTable } from "../../base/text/table.ts";
+import type { StructureCounts } from "../../snapshot/format/save-format.ts";
 import type { ObjectInfo } from "../../store/admin/object-info.ts";
-import type { StructureCounts } from "../../transfer/save-format.ts";
 
 /** Formats a duration in a single unit: `90 s`, `5 min`, `7 h`. */
 export function formatAge(ms: number): string {

@@ -1,4 +1,4 @@
-import { now } from "../../base/clock.ts";
+import { now } from "../../runtime/time/clock.ts";
 
 /**
  * The clock's resolution. Redis runs fewer scripts per millisecond than this, so versions don't get ahead of the clock.

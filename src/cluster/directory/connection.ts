@@ -1,7 +1,7 @@
 import { RedisClient } from "bun";
-import { now } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { DirectoryUnavailableError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { DIRECTORY_REPLY_GRACE_MS, DIRECTORY_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { ConnectionError, replyError, replyText, socketFault } from "./failure.ts";
 import { type Endpoint, formatEndpoint, type Server } from "./url.ts";

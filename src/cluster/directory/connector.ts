@@ -1,4 +1,4 @@
-import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { ADDRESS_RETURN_MS, PRIMARY_POLL_MS } from "../timeouts.ts";
 import type { Connection } from "./connection.ts";
 import { Dialer, type DialerOptions } from "./dialer.ts";

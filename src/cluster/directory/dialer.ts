@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
-import { now, startTimeout } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { DirectoryUnavailableError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
+import { now, startTimeout } from "../../runtime/time/clock.ts";
 import {
   DIAGNOSIS_REUSE_MS,
   DIAGNOSIS_TIMEOUT_MS,

@@ -1,7 +1,7 @@
-import { now, sleep } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { AbortedError, DirectoryUnavailableError, InvalidArgumentError, NameTakenError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { now, sleep } from "../../runtime/time/clock.ts";
 import { checkObjectName } from "../../store/name.ts";
 import { NAME_POLL_MS, SETTLING_RETRY_MS, SETTLING_TIMEOUT_MS } from "../timeouts.ts";
 import type { Connection } from "./connection.ts";

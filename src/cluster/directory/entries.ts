@@ -1,4 +1,4 @@
-import { nextTurn } from "../../base/clock.ts";
+import { nextTurn } from "../../runtime/time/clock.ts";
 import type { Script } from "./connection.ts";
 import { ADD, BATCH, LIST, READ, REMOVE, RESTORE } from "./scripts.ts";
 

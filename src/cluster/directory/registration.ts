@@ -1,6 +1,6 @@
-import { now, sleep } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
+import { now, sleep } from "../../runtime/time/clock.ts";
 import {
   DIRECTORY_OUTAGE_MS,
   DIRECTORY_REPLY_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 import { isIntegerIn } from "../../base/arguments.ts";
-import { race } from "../../base/race.ts";
+import { race } from "../../base/async/race.ts";
 import { SLOW_SENTINEL_WAIT_MS } from "../timeouts.ts";
 import type { Connection } from "./connection.ts";
 import type { Dialer } from "./dialer.ts";

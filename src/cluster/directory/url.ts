@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { hidePassword } from "../../base/hide-password.ts";
+import { hidePassword } from "../../base/text/hide-password.ts";
 
 /** A host name or IP address and a port, or the path of a Unix socket without a port. */
 export interface Endpoint {

@@ -1,8 +1,8 @@
-import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { FreedError, PlasmidError } from "../../base/errors.ts";
-import { isThisProcess } from "../../base/process-id.ts";
+import { isThisProcess } from "../../base/system/process-id.ts";
 import type { RefId } from "../../native/ref-id.ts";
 import { ObjectRef } from "../../object/ref.ts";
+import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import {
   type RefList,

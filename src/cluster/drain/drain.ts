@@ -1,4 +1,4 @@
-import { pause, race } from "../../base/race.ts";
+import { pause, race } from "../../base/async/race.ts";
 import type { EventLog } from "../directory/membership-log.ts";
 import { DRAIN_POLL_MS } from "../timeouts.ts";
 import { Adoption } from "./adoption.ts";

@@ -1,4 +1,4 @@
-import { race } from "../../base/race.ts";
+import { race } from "../../base/async/race.ts";
 import type { RefId } from "../../native/ref-id.ts";
 import { unpackRefs } from "../../object/ref.ts";
 import { nodeAccessOf, refsOf } from "../../store/access.ts";

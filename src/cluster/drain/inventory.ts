@@ -1,4 +1,4 @@
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../base/async/time-slice.ts";
 import type { RefId } from "../../native/ref-id.ts";
 import { ObjectRef, parsedOriginOf, weakCopyOf } from "../../object/ref.ts";
 import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";

@@ -1,4 +1,4 @@
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { Whereabouts } from "../objects/moves/object-search.ts";
 import type { Item } from "./inventory.ts";
 

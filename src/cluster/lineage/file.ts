@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { sha256 } from "../../runtime/hash.ts";
+import { sha256 } from "../../runtime/values/hash.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 
 /** The path of a store's lineage file. The name is hashed, because it may contain slashes and be long. */

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { inNextTurn } from "../../base/clock.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TimeSlice } from "../../base/async/time-slice.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
+import { inNextTurn } from "../../runtime/time/clock.ts";
 import type { ErrorLog } from "../settings.ts";
 import { JOURNAL_SLICE_MS } from "../timeouts.ts";
 import { isRecipe, type Recipe } from "./recipe.ts";

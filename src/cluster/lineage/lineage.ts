@@ -1,7 +1,7 @@
-import { coalesced, startTimeout } from "../../base/clock.ts";
 import { Code } from "../../native/code.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { coalesced, startTimeout } from "../../runtime/time/clock.ts";
 import { gateOf, maintenanceOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";

@@ -1,6 +1,6 @@
-import { backoffDelay } from "../../base/backoff.ts";
-import { now, sleep } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { now, sleep } from "../../runtime/time/clock.ts";
 import { gateOf } from "../../store/access.ts";
 import type { NodeService } from "../node-service.ts";
 import { RECOVERY_BACKOFF_MS } from "../timeouts.ts";

@@ -1,6 +1,6 @@
-import { startInterval, type Timeout } from "../../base/clock.ts";
 import { LockTimeoutError } from "../../base/errors.ts";
 import { idText, ObjectRef } from "../../object/ref.ts";
+import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServedCode } from "../../tasks/code/served-code.ts";

@@ -1,12 +1,12 @@
 import { createConnection, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { now, startTimeout, timeoutSignal } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { connect } from "../../rpc/connect.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import { now, startTimeout, timeoutSignal } from "../../runtime/time/clock.ts";
 import { LOGIN_REUSE_MS, PEER_REQUEST_TIMEOUT_MS, TUNNEL_CONNECT_TIMEOUT_MS, TUNNEL_RETRY_MS } from "../timeouts.ts";
 import {
   ANSWER_HEADER,

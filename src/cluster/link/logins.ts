@@ -1,4 +1,4 @@
-import { now } from "../../base/clock.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { FIRST_REQUEST_TIMEOUT_MS, LOGIN_IDLE_TIMEOUT_MS } from "../timeouts.ts";
 
 /** Number of recent request counters remembered, which limits how far out of order a request may arrive. */

@@ -1,9 +1,9 @@
-import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { NodeUnavailableError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { TUNNEL_POLL_MS, TUNNEL_REPLY_TIMEOUT_MS } from "../timeouts.ts";
 import { type Frame, FrameKind, FrameReader, frameOf } from "./signed-frames.ts";
 

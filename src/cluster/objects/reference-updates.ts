@@ -1,4 +1,4 @@
-import { nextTurn, now } from "../../base/clock.ts";
+import { nextTurn, now } from "../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf } from "../../store/access.ts";
 import type { SlotChange } from "../../store/cluster-node/slot-changes.ts";
 import type { Store } from "../../store/store.ts";

@@ -1,7 +1,7 @@
-import { inNextTurn, now, startTimeout } from "../../base/clock.ts";
-import { WaitGroup } from "../../base/wait-group.ts";
+import { WaitGroup } from "../../base/async/wait-group.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { inNextTurn, now, startTimeout } from "../../runtime/time/clock.ts";
 import { gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledCall, failureOf, rejectResults } from "../../tasks/protocol/failure.ts";

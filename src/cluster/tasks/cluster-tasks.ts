@@ -1,8 +1,8 @@
-import { backoffDelay } from "../../base/backoff.ts";
-import { now, sleep, startInterval, type Timeout } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
 import { DirectoryUnavailableError, NodeUnavailableError } from "../../base/errors.ts";
 import { localText, ObjectRef } from "../../object/ref.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
+import { now, sleep, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";

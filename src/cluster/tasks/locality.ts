@@ -1,4 +1,4 @@
-import { race } from "../../base/race.ts";
+import { race } from "../../base/async/race.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";

@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { procDirectory } from "../../base/procfs.ts";
+import { procDirectory } from "../../base/system/procfs.ts";
 import { graphOf } from "../../tasks/code/version.ts";
 
 /** This package's import name. Bundles leave it out, so that their tasks register with the worker's own copy. */

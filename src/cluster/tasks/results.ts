@@ -1,9 +1,9 @@
 /** The results of calls that run on one node for another. */
 
-import { now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";

@@ -1,6 +1,6 @@
-import { sleep } from "../../base/clock.ts";
 import { DirectoryUnavailableError } from "../../base/errors.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { sleep } from "../../runtime/time/clock.ts";
 import type { Connection } from "../directory/connection.ts";
 import { ReplyError } from "../directory/failure.ts";
 import { signaturesMatch, signOffer } from "../link/protocol.ts";

@@ -1,6 +1,6 @@
-import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import type { Handlers } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
+import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { refsOf } from "../../store/access.ts";
 import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { Store } from "../../store/store.ts";

@@ -1,6 +1,6 @@
-import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf } from "../../store/access.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";

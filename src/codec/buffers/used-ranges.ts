@@ -1,5 +1,5 @@
-import { partitionPoint } from "../../base/binary-search.ts";
-import { isPool } from "../../runtime/object-size.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
+import { isPool } from "../../runtime/values/object-size.ts";
 import { lengthOfAnyBuffer } from "./buffer-fields.ts";
 
 /** The largest element size. Starting ranges at multiples of it keeps every typed array aligned. */

@@ -1,5 +1,5 @@
 import * as errors from "../../base/errors.ts";
-import type { CallSite } from "../../engine/call-site.ts";
+import type { CallSite } from "../../runtime/context/call-site.ts";
 import { DecodeError, EncodeError } from "../wire/errors.ts";
 import type { Callable } from "./callable.ts";
 import { registerAt } from "./names.ts";

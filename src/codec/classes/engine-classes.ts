@@ -1,4 +1,4 @@
-import { RUNTIME_ERRORS } from "../../runtime/values.ts";
+import { RUNTIME_ERRORS } from "../../runtime/values/values.ts";
 import type { Callable, Name } from "./callable.ts";
 
 /** Messages refer to this function by name, so that decoded `searchParams` stay linked to their URL. */

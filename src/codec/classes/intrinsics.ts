@@ -1,4 +1,4 @@
-import { isNative } from "../../runtime/is-native.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
 
 // Built-in classes, getters and methods, captured at load time. They read internal slots, so own properties, subclasses
 // and globals that are replaced later can't affect their results.

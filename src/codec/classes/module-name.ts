@@ -1,4 +1,4 @@
-import { resolveFrom } from "../../runtime/process.ts";
+import { resolveFrom } from "../../runtime/process/process.ts";
 
 /** Matches this package's module specifiers, under its current name and its former name `plasmid`. */
 const OWN = /^plasmid(?:-store)?(?=\/|$)/;

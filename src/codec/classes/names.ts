@@ -1,7 +1,7 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { type CallSite, callSite, NEXT_MODULE } from "../../engine/call-site.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { type CallSite, callSite, NEXT_MODULE } from "../../runtime/context/call-site.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import type { Callable, Name } from "./callable.ts";
 import { engineClassName } from "./engine-classes.ts";
 import { isOwnName } from "./module-name.ts";

@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
-import { isNative } from "../../runtime/is-native.ts";
-import { isFromPackage } from "../../runtime/package-class.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
+import { isFromPackage } from "../../runtime/values/package-class.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { hasNamesake, nameOf, registeredClass } from "./names.ts";

@@ -1,4 +1,4 @@
-import { isNative } from "../../runtime/is-native.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { requireModule } from "../classes/module-name.ts";
 

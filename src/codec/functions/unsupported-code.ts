@@ -1,5 +1,5 @@
-import { isNative } from "../../runtime/is-native.ts";
-import { isFromPackage } from "../../runtime/package-class.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
+import { isFromPackage } from "../../runtime/values/package-class.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";

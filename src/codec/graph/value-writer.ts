@@ -1,5 +1,5 @@
-import { hasIndexes } from "../../runtime/index-keys.ts";
-import { shallowSizeOf } from "../../runtime/object-size.ts";
+import { hasIndexes } from "../../runtime/values/index-keys.ts";
+import { shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";

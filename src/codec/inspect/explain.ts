@@ -1,6 +1,6 @@
 import { checkOptions } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import type { Size } from "../../base/size.ts";
+import type { Size } from "../../base/units/size.ts";
 import { Encoder } from "../encoder.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
 import type { How } from "./item.ts";

@@ -1,4 +1,4 @@
-import { Ring } from "../../base/ring.ts";
+import { Ring } from "../../base/arrays/ring.ts";
 import * as c from "../wire/constants.ts";
 import type { Bytes } from "./bytes.ts";
 

@@ -1,4 +1,4 @@
-import { ownKeyCount } from "../../runtime/object-size.ts";
+import { ownKeyCount } from "../../runtime/values/object-size.ts";
 import type { ValueEncoder } from "../context.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import * as c from "../wire/constants.ts";

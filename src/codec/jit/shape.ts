@@ -1,4 +1,4 @@
-import { shallowSizeOf } from "../../runtime/object-size.ts";
+import { shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { BUILTIN, ordinarySize } from "../types/builtin-objects.ts";
 import { areSparse, hasNoExtraKeys, setProperty } from "../types/property.ts";
 import { makeCode, memoized, quoteKeys } from "./code.ts";

@@ -1,4 +1,4 @@
-import { isOrdinaryArray } from "../../runtime/object-size.ts";
+import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import { KIND_UINT8 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { undefinedOrHole } from "../types/sparse-array.ts";

@@ -1,4 +1,4 @@
-import { MAX_HASHED } from "../../runtime/object-size.ts";
+import { MAX_HASHED } from "../../runtime/values/object-size.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { sizeOfMap } from "../types/collections.ts";
 import * as c from "../wire/constants.ts";

@@ -1,4 +1,4 @@
-import { isOrdinaryAfterBufferRead } from "../../runtime/object-size.ts";
+import { isOrdinaryAfterBufferRead } from "../../runtime/values/object-size.ts";
 import { isArrayBuffer, isResizable, lengthOfBuffer } from "../buffers/buffer-fields.ts";
 import { isOfKind, kindOfPrototype } from "../buffers/typed-array.ts";
 import { isSerialized } from "../classes/serializers.ts";

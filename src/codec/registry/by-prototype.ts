@@ -1,4 +1,4 @@
-import { isHeadersLazy } from "../../runtime/native-class.ts";
+import { isHeadersLazy } from "../../runtime/values/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
 import { isObjectPrototype, ownConstructor } from "../classes/unsupported-reasons.ts";

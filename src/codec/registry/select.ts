@@ -1,5 +1,5 @@
-import { isNative } from "../../runtime/is-native.ts";
-import { isOrdinaryArray } from "../../runtime/object-size.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
+import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass } from "../classes/engine-classes.ts";
 import { nameOf, registeredName } from "../classes/names.ts";

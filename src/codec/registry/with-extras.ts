@@ -1,6 +1,6 @@
 import * as types from "node:util/types";
-import { isNative } from "../../runtime/is-native.ts";
-import { isStatsDetail } from "../../runtime/native-class.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
+import { isStatsDetail } from "../../runtime/values/native-class.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isEngineClass } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";

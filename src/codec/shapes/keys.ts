@@ -1,4 +1,4 @@
-import { hasIndexes } from "../../runtime/index-keys.ts";
+import { hasIndexes } from "../../runtime/values/index-keys.ts";
 import { MAX_SHAPE_KEY_LENGTH, MAX_SHAPE_KEYS } from "../wire/constants.ts";
 
 /** Whether an object with `count` properties defines a shape. */

@@ -1,4 +1,4 @@
-import { MAX_HASHED } from "../../runtime/object-size.ts";
+import { MAX_HASHED } from "../../runtime/values/object-size.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { type Layout, PendingList } from "./pending-list.ts";
 

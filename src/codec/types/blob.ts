@@ -1,4 +1,4 @@
-import { isBlobState } from "../../runtime/native-class.ts";
+import { isBlobState } from "../../runtime/values/native-class.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import { UnsupportedValue } from "../classes/unsupported-reasons.ts";
 import type { Composite } from "../extension.ts";

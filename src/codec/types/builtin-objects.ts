@@ -9,10 +9,10 @@ import {
   isEmptyObject,
   isNotBuiltin,
   MAX_SIZE,
-} from "../../runtime/builtin-size.ts";
-import { hasIndexes } from "../../runtime/index-keys.ts";
-import { nativeClassOf } from "../../runtime/native-class.ts";
-import { shallowSizeOf } from "../../runtime/object-size.ts";
+} from "../../runtime/values/builtin-size.ts";
+import { hasIndexes } from "../../runtime/values/index-keys.ts";
+import { nativeClassOf } from "../../runtime/values/native-class.ts";
+import { shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { getterOf } from "../classes/intrinsics.ts";
 import { ownConstructor, prototypeReason } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
@@ -27,7 +27,7 @@ import { isZonedDateTime, temporal } from "./temporal.ts";
 import { arrayBuffer, sharedBuffer, view } from "./views.ts";
 import { headers, searchParams, url } from "./web.ts";
 
-// Recognizes built-ins whose prototype was replaced. See runtime/builtin-size.ts for the size filter.
+// Recognizes built-ins whose prototype was replaced. See runtime/values/builtin-size.ts for the size filter.
 
 type Type = Leaf | Composite;
 

@@ -1,4 +1,4 @@
-import { isNative } from "../../runtime/is-native.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isSafeBuilder } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";

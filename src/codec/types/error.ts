@@ -1,5 +1,5 @@
-import { isPrototypeOfErrorCode, ORIGIN } from "../../runtime/error-codes.ts";
-import { isNative } from "../../runtime/is-native.ts";
+import { isPrototypeOfErrorCode, ORIGIN } from "../../runtime/values/error-codes.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
 import {
   accepts,
   currentClass,

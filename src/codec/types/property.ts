@@ -1,4 +1,4 @@
-import { ownKeyCount } from "../../runtime/object-size.ts";
+import { ownKeyCount } from "../../runtime/values/object-size.ts";
 import { NIL, STR8 } from "../wire/constants.ts";
 
 /** Integer keys below this cost no extra memory, because JavaScriptCore allocates that many element slots anyway. */

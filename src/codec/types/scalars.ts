@@ -1,4 +1,4 @@
-import { MAX_STRING_LENGTH } from "../../runtime/object-size.ts";
+import { MAX_STRING_LENGTH } from "../../runtime/values/object-size.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { PayloadReader } from "../extension.ts";
 import * as c from "../wire/constants.ts";

@@ -1,5 +1,5 @@
 import * as types from "node:util/types";
-import { isOrdinaryAfterBufferRead, isOrdinaryTypedArray } from "../../runtime/object-size.ts";
+import { isOrdinaryAfterBufferRead, isOrdinaryTypedArray } from "../../runtime/values/object-size.ts";
 import {
   isArrayBuffer,
   isDetached,

@@ -1,4 +1,4 @@
-import { isHeadersLazy, wrongReceiverTest } from "../../runtime/native-class.ts";
+import { isHeadersLazy, wrongReceiverTest } from "../../runtime/values/native-class.ts";
 import { searchParamsOf } from "../classes/engine-classes.ts";
 import { accepts, currentClass, engineClass, getterOf, isPolyfill } from "../classes/intrinsics.ts";
 import type { MessageState } from "../context.ts";

@@ -1,4 +1,4 @@
-import { copyBytes } from "../../runtime/copy-bytes.ts";
+import { copyBytes } from "../../runtime/core/copy-bytes.ts";
 import { MAX_MESSAGE_BYTES } from "./constants.ts";
 import { EncodeError } from "./errors.ts";
 

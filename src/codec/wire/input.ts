@@ -1,4 +1,4 @@
-import { MAX_ARRAY_LENGTH } from "../../runtime/object-size.ts";
+import { MAX_ARRAY_LENGTH } from "../../runtime/values/object-size.ts";
 import * as c from "./constants.ts";
 import { DecodeError } from "./errors.ts";
 import { locate, type PathContext } from "./locate.ts";

@@ -1,4 +1,4 @@
-import { partitionPoint } from "../../base/binary-search.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import * as c from "./constants.ts";
 import { versionOffset } from "./header.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";

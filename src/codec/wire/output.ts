@@ -1,4 +1,4 @@
-import { copyBytes } from "../../runtime/copy-bytes.ts";
+import { copyBytes } from "../../runtime/core/copy-bytes.ts";
 import * as c from "./constants.ts";
 import type { DeferredChunks } from "./deferred-chunks.ts";
 import { EncodeError } from "./errors.ts";

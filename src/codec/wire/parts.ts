@@ -61,7 +61,7 @@ export class Substitute {
 export function withPartValues(references: readonly object[]): readonly object[] {
   return references.map(ref => {
     if (!(ref instanceof Part)) return ref;
-    return (require("../../base/steps.ts") as typeof import("../../base/steps.ts")).runSteps(ref.build());
+    return (require("../../base/async/steps.ts") as typeof import("../../base/async/steps.ts")).runSteps(ref.build());
   });
 }
 

@@ -1,4 +1,4 @@
-import { partitionPoint } from "../../base/binary-search.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import type { Chunk, DeferredChunks } from "./deferred-chunks.ts";
 
 /** Up to this size, a loop is faster than creating a view for a native copy. */

@@ -1,4 +1,4 @@
-import { MAX_STRING_LENGTH } from "../../runtime/object-size.ts";
+import { MAX_STRING_LENGTH } from "../../runtime/values/object-size.ts";
 
 /**
  * Writes as much of a string as fits at `offset`, and returns the byte count. This Buffer method also accepts a plain

@@ -1,5 +1,5 @@
+import { checkNotRetired, isDetachedView } from "../../base/arrays/retired.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { checkNotRetired, isDetachedView } from "../../base/retired.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { latin1Slice, readText } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../gc/thread.ts";

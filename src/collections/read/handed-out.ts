@@ -1,5 +1,5 @@
 import { handOut, isLeased } from "../../native/views.ts";
-import { GUARDS_IO } from "../../runtime/ffi.ts";
+import { GUARDS_IO } from "../../runtime/core/ffi.ts";
 
 /** Bun cannot create a second buffer over ordinary memory, so it copies such a chunk, once for all reads. */
 const copies = new WeakMap<Uint8Array, Uint8Array<ArrayBuffer>>();

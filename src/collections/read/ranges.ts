@@ -1,7 +1,7 @@
 // The ordered queries of sorted maps and sets. They are binary searches, so they decode about log2(count) keys.
 
 import { checkOptions, isCount, isOptions, showValue } from "../../base/arguments.ts";
-import { partitionPoint } from "../../base/binary-search.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { compareKeys, hasPrefix, isArrayKey, isKey, isSameKind, KEY_TYPES, type Key } from "../keys.ts";

@@ -1,4 +1,4 @@
-import { partitionPoint } from "../../base/binary-search.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
 import { DELETED, type Layout, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";

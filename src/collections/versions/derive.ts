@@ -1,7 +1,7 @@
 // `with` and `without`. Each adds one layer, so it takes time in proportion to the changes.
 
-import { partitionPoint } from "../../base/binary-search.ts";
-import { runSteps } from "../../base/steps.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
+import { runSteps } from "../../base/async/steps.ts";
 import { compareKeys, isKey, isSameKey, type Key } from "../keys.ts";
 import { Stack } from "../read/stack.ts";
 import { Table } from "../read/table.ts";

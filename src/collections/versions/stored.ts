@@ -1,6 +1,6 @@
 // Decides how a collection is stored: as one plain table, or as one `Part` per table, which other versions can share.
 
-import { runSteps } from "../../base/steps.ts";
+import { runSteps } from "../../base/async/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
 import { handOut } from "../../native/views.ts";

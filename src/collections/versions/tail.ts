@@ -1,7 +1,7 @@
 // Changes one entry of a version by rewriting its tail. A layer and a merge would give the same table, but their builders
 // and typed arrays cost several times as much as all the rest of an update.
 
-import { runSteps } from "../../base/steps.ts";
+import { runSteps } from "../../base/async/steps.ts";
 import { type Area, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";
 import { countBelow, translate } from "../read/positions.ts";
 import { Stack } from "../read/stack.ts";

@@ -1,6 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
+import { runSteps, runStepsAsync } from "../../base/async/steps.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { runSteps, runStepsAsync } from "../../base/steps.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep } from "../../codec/wire/path.ts";
 import * as f from "../format.ts";

@@ -1,5 +1,5 @@
 import { areSameKeys } from "../../codec/shapes/keys.ts";
-import { xxHash32 } from "../../runtime/hash.ts";
+import { xxHash32 } from "../../runtime/values/hash.ts";
 import * as f from "../format.ts";
 import { isSameKind, type Kind } from "../kind.ts";
 import { AreaBuilder } from "./area-builder.ts";

@@ -1,5 +1,5 @@
-import { MAX_TIMER_MS, startInterval, type Timeout } from "../../base/clock.ts";
-import { type Pointer, ptr, type ToArrayBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../../runtime/ffi.ts";
+import { type Pointer, ptr, type ToArrayBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../../runtime/core/ffi.ts";
+import { MAX_TIMER_MS, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { Item } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
 import { Instance } from "./instance.ts";

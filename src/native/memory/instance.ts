@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
-import { inNextTurn, MAX_TIMER_MS } from "../../base/clock.ts";
 import { PlatformError } from "../../base/errors.ts";
-import { unstoppable } from "../../base/real-clock.ts";
-import { sleepSync, uptimeMs } from "../../runtime/process.ts";
+import { sleepSync, uptimeMs } from "../../runtime/process/process.ts";
+import { inNextTurn, MAX_TIMER_MS } from "../../runtime/time/clock.ts";
+import { unstoppable } from "../../runtime/time/real-clock.ts";
 
 /** The exports of csrc/platform/wasm, and the functions of plasmid.h. */
 interface Exports {

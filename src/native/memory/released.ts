@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startInterval } from "../../base/clock.ts";
-import { releaseKeptObjects } from "../../runtime/collector.ts";
-import { cc, type Pointer, ptr, toArrayBuffer } from "../../runtime/ffi.ts";
+import { releaseKeptObjects } from "../../runtime/collector/collector.ts";
+import { cc, type Pointer, ptr, toArrayBuffer } from "../../runtime/core/ffi.ts";
+import { startInterval } from "../../runtime/time/clock.ts";
 import type { Instance } from "./instance.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { badBody, HttpError } from "./http-error.ts";
 import type { StallWatch } from "./stall-watch.ts";
 

@@ -1,6 +1,6 @@
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
-import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { IDLE_POLL_MS } from "../timeouts.ts";
 
 const shorterTimeouts = new WeakMap<Socket, number>();

@@ -1,4 +1,4 @@
-import { invalidText } from "../../base/text-file.ts";
+import { invalidText } from "../../base/text/text-file.ts";
 import { HttpError } from "./http-error.ts";
 
 /** Matches one element of a comma-separated header. The closing quote is optional, to avoid backtracking. */

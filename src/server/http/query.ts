@@ -1,5 +1,5 @@
 import { isIntegerIn } from "../../base/arguments.ts";
-import { parseTime } from "../../base/duration.ts";
+import { parseTime } from "../../base/units/duration.ts";
 import { badRequest } from "./http-error.ts";
 
 /** Parses a boolean parameter: `?pin`, `?pin=true` and `?pin=1` are true. `choices` appears in the error message. */

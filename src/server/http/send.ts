@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { inNextTurn, startTimeout } from "../../base/clock.ts";
 import { bytesIn, cutPieces, type Pieces } from "../../formats/pieces.ts";
+import { inNextTurn, startTimeout } from "../../runtime/time/clock.ts";
 import { BODY_DISCARD_TIMEOUT_MS } from "../timeouts.ts";
 import { discard, isPostponed } from "./body.ts";
 import { HttpError } from "./http-error.ts";

@@ -1,4 +1,4 @@
-import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { STALL_POLL_MS } from "../timeouts.ts";
 
 /** A transfer slower than this counts as stalled. */

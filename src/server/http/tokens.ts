@@ -1,6 +1,6 @@
 import { hash, timingSafeEqual } from "node:crypto";
 import { readFileSync, type Stats, statSync } from "node:fs";
-import { decodeText } from "../../base/text-file.ts";
+import { decodeText } from "../../base/text/text-file.ts";
 import { SettingsError } from "../settings/settings-error.ts";
 
 export type Access = "read" | "write";

@@ -32,8 +32,8 @@ const cache = new Map<string, Buffer>();
 /** Returns a file as served to the browser. TypeScript is transpiled on first request. */
 function fileOf(name: string): Buffer {
   if (!Object.hasOwn(sources, name)) throw new HttpError(404, "ERR_PLASMID_ROUTE", "the page has no such file");
-  // Rewrite imports from src/base, because the browser loads those modules from the same directory as the others.
-  const source = sources[name]!.replaceAll('"../../../base/', '"./');
+  // Rewrite imports from src/base/units, because the browser loads those modules from the same directory as the others.
+  const source = sources[name]!.replaceAll('"../../../base/units/', '"./');
   const isTyped = name.endsWith(".ts");
   const text = isTyped ? new Bun.Transpiler({ loader: "ts", target: "browser" }).transformSync(source) : source;
   return Buffer.from(text.replace("{{imports}}", IMPORTS));

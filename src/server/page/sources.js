@@ -1,5 +1,5 @@
 /** The page's source files, imported as text so that the compiled executable embeds them. */
-import * as sizes from "../../base/size-text.ts";
+import * as sizes from "../../base/units/size-text.ts";
 import uplot from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
 import api from "./client/api.ts" with { type: "text" };

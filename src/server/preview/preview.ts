@@ -2,6 +2,7 @@ import type { Table } from "@uwdata/flechette";
 import { DecodeError, decode } from "../../codec/index.ts";
 import { treeLines } from "../../codec/inspect/print-tree.ts";
 import { readTree } from "../../codec/inspect/tree.ts";
+import { type PartMessages, referenceTable } from "../../copy/stored-parts.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
 import { isCollection } from "../../formats/collections.ts";
@@ -11,7 +12,6 @@ import { cellText, elementAt, primitiveText } from "../../formats/value-text.ts"
 import type { EncodedValue } from "../../object/item.ts";
 import { bufferBytes, LONG_MESSAGE } from "../../object/long-text.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { type PartMessages, referenceTable } from "../../transfer/stored-parts.ts";
 import { withLongTables } from "../long-tables.ts";
 import { MAX_TEXT_LENGTH, treeOf, truncate } from "./tree.ts";
 import type { Histogram, Preview } from "./types.ts";

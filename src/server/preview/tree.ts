@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { Group, rowsOf } from "../../formats/cells.ts";

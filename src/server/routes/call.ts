@@ -1,4 +1,4 @@
-import type { Release } from "../../base/budget.ts";
+import type { Release } from "../../base/async/budget.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import type { ServerCall, ServerContext } from "../context.ts";

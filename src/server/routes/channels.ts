@@ -1,6 +1,6 @@
 import { MESSAGE_STATES } from "../../channel/peek.ts";
 import { channelReport, convertMessages, openExistingChannel } from "../../channel/tools.ts";
-import { withParts } from "../../transfer/stored-parts.ts";
+import { withParts } from "../../copy/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
-import { timeoutSignal } from "../../base/clock.ts";
-import { tryParseDuration } from "../../base/duration.ts";
 import { ObjectNotFoundError } from "../../base/errors.ts";
+import { tryParseDuration } from "../../base/units/duration.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
 import { codeOfNode } from "../../cluster/tasks/task-node.ts";
+import { timeoutSignal } from "../../runtime/time/clock.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
 import { badRequest, HttpError, stoppingError } from "../http/http-error.ts";

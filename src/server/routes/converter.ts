@@ -1,14 +1,14 @@
 /** The program of a converter process. It runs one job at a time, and exits when the server disconnects. */
 
 import { messageFor } from "../../base/advice.ts";
-import { startTimeout, type Timeout } from "../../base/clock.ts";
 import { loadArrow } from "../../formats/arrow.ts";
 import { bytesIn, type Pieces } from "../../formats/pieces.ts";
 import { collectIfDue } from "../../gc/thread.ts";
+import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { ByteReader, ByteWriter } from "../../snapshot/format/bytes.ts";
 import { valuesOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import { privateMemory } from "../../tasks/worker/private-memory.ts";
-import { ByteReader, ByteWriter } from "../../transfer/bytes.ts";
 import { type Job, OVER_LIMIT_EXIT_CODE, type Reply } from "../converter-messages.ts";
 import { httpErrorOf } from "../http/http-error.ts";
 import { MemoryLimit } from "../memory-limit.ts";

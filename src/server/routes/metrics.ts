@@ -1,5 +1,5 @@
 import type { Registry } from "prom-client";
-import { race } from "../../base/race.ts";
+import { race } from "../../base/async/race.ts";
 import type { LineageStats } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { inspectorOf } from "../../store/access.ts";

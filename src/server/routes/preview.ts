@@ -1,5 +1,6 @@
-import { processId } from "../../base/process-id.ts";
+import { processId } from "../../base/system/process-id.ts";
 import { channelReport } from "../../channel/tools.ts";
+import { partRefsOf, withParts } from "../../copy/stored-parts.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, structuresOf } from "../../store/access.ts";
@@ -8,7 +9,6 @@ import { siteSteps } from "../../store/admin/site-file.ts";
 import type { Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
 import { counterValueOf } from "../../sync/counter.ts";
-import { partRefsOf, withParts } from "../../transfer/stored-parts.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { badRequest, notFound } from "../http/http-error.ts";
 import { evaluatePreconditions } from "../http/preconditions.ts";

@@ -1,13 +1,13 @@
-import type { Release } from "../../base/budget.ts";
-import { timeoutSignal } from "../../base/clock.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import type { Release } from "../../base/async/budget.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { Encoder } from "../../codec/index.ts";
 import { StoredStream } from "../../formats/arrow.ts";
 import { isGzip } from "../../formats/chunks.ts";
 import { isArrow } from "../../formats/file-formats.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { placeholderBuffer } from "../../runtime/ffi.ts";
+import { placeholderBuffer } from "../../runtime/core/ffi.ts";
+import { timeoutSignal } from "../../runtime/time/clock.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";

@@ -1,5 +1,5 @@
 import { NameTakenError } from "../../base/errors.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
 import { type ArrowInput, openArrow } from "../../formats/arrow.ts";
 import { merged } from "../../formats/change-collection.ts";

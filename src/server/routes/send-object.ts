@@ -1,5 +1,4 @@
-import type { Release } from "../../base/budget.ts";
-import { now } from "../../base/clock.ts";
+import type { Release } from "../../base/async/budget.ts";
 import { NotSealedError } from "../../base/errors.ts";
 import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
 import { isTable } from "../../formats/arrow.ts";
@@ -8,6 +7,7 @@ import { entryAt } from "../../formats/entry.ts";
 import { bytesIn, type Pieces } from "../../formats/pieces.ts";
 import { bufferBytes, LONG_MESSAGE, LONG_MESSAGE_BYTES, LongText } from "../../object/long-text.ts";
 import { idText, isRef, localText, type ObjectRef } from "../../object/ref.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { inspectorOf, maintenanceOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";

@@ -1,7 +1,7 @@
 /** The routes with which an operator cancels a task or stops an actor. */
 
+import { race } from "../../base/async/race.ts";
 import { NodeUnavailableError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import { idText, isRefText, ObjectRef } from "../../object/ref.ts";
 import { gateOf } from "../../store/access.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";

@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { startInterval } from "../../base/clock.ts";
-import { isThisProcess, processKey } from "../../base/process-id.ts";
-import { processCommand } from "../../base/procfs.ts";
+import { isThisProcess, processKey } from "../../base/system/process-id.ts";
+import { processCommand } from "../../base/system/procfs.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
+import { startInterval } from "../../runtime/time/clock.ts";
 import { inspectorOf, refsOf } from "../../store/access.ts";
 import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";

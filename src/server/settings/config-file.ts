@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { parse, TomlError } from "smol-toml";
-import { decodeText } from "../../base/text-file.ts";
+import { decodeText } from "../../base/text/text-file.ts";
 import { SETTINGS, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
 

@@ -1,8 +1,8 @@
 import { isIntegerIn } from "../../base/arguments.ts";
-import { parseTime } from "../../base/duration.ts";
 import { PlasmidError } from "../../base/errors.ts";
-import { hideRedisPassword } from "../../base/hide-password.ts";
-import { parseSize } from "../../base/size.ts";
+import { hideRedisPassword } from "../../base/text/hide-password.ts";
+import { parseTime } from "../../base/units/duration.ts";
+import { parseSize } from "../../base/units/size.ts";
 import { parseDirectoryUrl } from "../../cluster/directory/url.ts";
 import { NODE_TIMEOUT_MS } from "../../cluster/timeouts.ts";
 import { normalizeAddress } from "./address.ts";

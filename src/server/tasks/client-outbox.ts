@@ -1,6 +1,6 @@
-import { coalesced } from "../../base/clock.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { jsonLineOf } from "../../rpc/json-lines.ts";
+import { coalesced } from "../../runtime/time/clock.ts";
 import type { ToClient } from "../../tasks/protocol/messages.ts";
 import { COUNT_REPORT_DELAY_MS } from "../../tasks/timeouts.ts";
 

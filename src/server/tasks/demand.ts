@@ -1,6 +1,6 @@
 /** What a host's tasks need, for autoscalers. It is computed on request, so calls pay only for a timestamp. */
 
-import { now } from "../../base/clock.ts";
+import { now } from "../../runtime/time/clock.ts";
 import type { Scheduler } from "../../tasks/scheduler/scheduler.ts";
 import { isCancelled } from "../../tasks/state-machine/cancel.ts";
 import { isOnWorker, type Job } from "../../tasks/state-machine/job.ts";

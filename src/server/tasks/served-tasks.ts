@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { hostname } from "node:os";
-import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
 import type { EndingActor } from "../../cluster/drain/drain.ts";
@@ -13,6 +12,7 @@ import { checkRequest, type TaskPath } from "../../cluster/tasks/task-messages.t
 import { TaskNode } from "../../cluster/tasks/task-node.ts";
 import { accept } from "../../rpc/accept.ts";
 import { checkRequestLine, jsonLineOf, readJsonLines } from "../../rpc/json-lines.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { directoryOf } from "../../store/admin/directory.ts";
 import type { Store } from "../../store/store.ts";
 import { ModuleRules } from "../../tasks/code/module-rules.ts";

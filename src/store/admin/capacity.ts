@@ -1,7 +1,7 @@
 import { checkOptions, showValue } from "../../base/arguments.ts";
 import { CapacityError, InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { parseSize, type Size } from "../../base/size.ts";
+import { parseSize, type Size } from "../../base/units/size.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";

@@ -12,7 +12,7 @@ import {
 import { dirname, join } from "node:path";
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { inProcessDirectory, inProcessFiles } from "./in-process.ts";
 import { memoryLimit } from "./memory-limit.ts";

@@ -1,6 +1,6 @@
-import { coalesced } from "../../base/clock.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { Segment } from "../../native/segment.ts";
+import { coalesced } from "../../runtime/time/clock.ts";
 import { DROPPED_STORE_POLL_MS } from "../timeouts.ts";
 import { holderRows } from "./holders.ts";
 import { namePagesOf } from "./object-names.ts";

@@ -1,4 +1,4 @@
-import type { ProcessId } from "../../base/process-id.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
 import { GcRow, processAt, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { StoreStats } from "./stats.ts";

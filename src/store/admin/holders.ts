@@ -1,5 +1,5 @@
 import type { HolderSummary } from "../../base/errors.ts";
-import type { ProcessId } from "../../base/process-id.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
 import { HoldKind } from "../../native/code.ts";
 import { HolderRow, HoldRow, HoldSum, processAt, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";

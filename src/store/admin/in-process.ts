@@ -5,7 +5,7 @@ import type { GcMode } from "../../gc/policy.ts";
 import { collectIfDue } from "../../gc/thread.ts";
 import type { OpenSettings } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
-import { isMainThread } from "../../runtime/process.ts";
+import { isMainThread } from "../../runtime/process/process.ts";
 
 /** Default capacity. All in-process stores, including their tables, share a 4 GiB address space. */
 export const IN_PROCESS_CAPACITY = 2 ** 28;

@@ -1,4 +1,4 @@
-import { processKey } from "../../base/process-id.ts";
+import { processKey } from "../../base/system/process-id.ts";
 import { Code, Waits } from "../../native/code.ts";
 import { processAt, u64, WaitRow } from "../../native/layout.ts";
 import { REF_WORDS } from "../../native/ref-id.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { cgroupsOf, readOrEmpty } from "../../base/cgroup.ts";
+import { cgroupsOf, readOrEmpty } from "../../base/system/cgroup.ts";
 
 /**
  * Returns the smallest of the machine's memory and the limits of this process's cgroup and its ancestors, in bytes, or

@@ -8,12 +8,12 @@
  */
 
 import { closeSync, constants, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import type { ProcessId } from "../../base/process-id.ts";
-import { procDirectory } from "../../base/procfs.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
+import { procDirectory } from "../../base/system/procfs.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { descriptorsOf, isMemoryFile } from "../../native/memory-file.ts";
-import { createMemoryFile } from "../../runtime/ffi.ts";
-import { crc32, xxHash64 } from "../../runtime/hash.ts";
+import { createMemoryFile } from "../../runtime/core/ffi.ts";
+import { crc32, xxHash64 } from "../../runtime/values/hash.ts";
 
 /** The name by which readers find the memfd. Increment its number whenever the file layout changes. */
 const NAME = "plasmid-call-sites-1";

@@ -1,4 +1,4 @@
-import type { ProcessId } from "../../base/process-id.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { CallSites } from "./call-sites.ts";
 import type { HolderRowSummary, HoldSummary } from "./holders.ts";

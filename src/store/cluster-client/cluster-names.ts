@@ -1,7 +1,7 @@
-import { now } from "../../base/clock.ts";
 import { ObjectNotFoundError, StoreClosedError, TimedOutError } from "../../base/errors.ts";
 import { isGone } from "../../native/failure.ts";
 import { isRefText, type ObjectRef } from "../../object/ref.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { checkObjectName } from "../name.ts";
 import type { Target } from "../target.ts";
 import { NAME_WAIT_ROUND_MS } from "../timeouts.ts";

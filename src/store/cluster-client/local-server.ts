@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { MAX_TIMER_MS, timeoutSignal } from "../../base/clock.ts";
 import {
   AbortedError,
   DirectoryUnavailableError,
@@ -10,8 +9,9 @@ import {
   PlasmidError,
   TimedOutError,
 } from "../../base/errors.ts";
-import { fetchFromSocket } from "../../runtime/fetch.ts";
-import type { SocketResponse } from "../../runtime/http-request.ts";
+import { fetchFromSocket } from "../../runtime/http/fetch.ts";
+import type { SocketResponse } from "../../runtime/http/http-request.ts";
+import { MAX_TIMER_MS, timeoutSignal } from "../../runtime/time/clock.ts";
 import { directoryOf } from "../admin/directory.ts";
 import { LOCAL_SERVER_TIMEOUT_MS } from "../timeouts.ts";
 

@@ -1,4 +1,3 @@
-import { startTimeout } from "../../base/clock.ts";
 import { envelopeOf } from "../../codec/wire/envelope.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { Item, Span, u64 } from "../../native/layout.ts";
@@ -7,6 +6,7 @@ import { type RefId, writeRef } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
 import { Items } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { startTimeout } from "../../runtime/time/clock.ts";
 
 /** The layout of an object, as sent by another node. */
 export interface ArrivingLayout {

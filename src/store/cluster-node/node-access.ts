@@ -1,4 +1,3 @@
-import { MAX_TIMER_MS, startInterval } from "../../base/clock.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
 import { Exchange, Home, Item, setU64, u64 } from "../../native/layout.ts";
@@ -7,7 +6,8 @@ import { packRefs, REF_WORDS, type RefId, writeRef } from "../../native/ref-id.t
 import type { Segment } from "../../native/segment.ts";
 import { Send, type Upload } from "../../native/send.ts";
 import { type ObjectRef, type Origin, refAt } from "../../object/ref.ts";
-import { ptr } from "../../runtime/ffi.ts";
+import { ptr } from "../../runtime/core/ffi.ts";
+import { MAX_TIMER_MS, startInterval } from "../../runtime/time/clock.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
 import { nodeAt, packHome, type RemoteRef, RemoteRows, remoteRef, toRefList } from "../remote/remote-refs.ts";

@@ -1,6 +1,6 @@
-import type { Duration } from "../../base/duration.ts";
 import { LockTimeoutError } from "../../base/errors.ts";
 import { IDENTITY, newIdentity } from "../../base/identity.ts";
+import type { Duration } from "../../base/units/duration.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
 import { isGone } from "../../native/failure.ts";
 import type { RefCalls } from "../../native/ref-calls.ts";

@@ -1,10 +1,10 @@
-import { MAX_TIMER_MS } from "../../base/clock.ts";
-import { parseDuration } from "../../base/duration.ts";
+import { parseDuration } from "../../base/units/duration.ts";
 import { DecodedViews } from "../../codec/tables/decoded-views.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { SharedArrays } from "../../object/shared-arrays.ts";
-import { type Weak, weakRef } from "../../runtime/collector.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
+import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";

@@ -1,4 +1,4 @@
-import { weakRef } from "../../runtime/collector.ts";
+import { weakRef } from "../../runtime/collector/collector.ts";
 import type { Listener, WaitQueue } from "../wait/wait-queue.ts";
 
 const dropped = new FinalizationRegistry<() => void>(cleanUp => cleanUp());

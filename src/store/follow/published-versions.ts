@@ -1,7 +1,7 @@
-import { backoffDelay } from "../../base/backoff.ts";
-import { startTimeout } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
 import { isGone } from "../../native/failure.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { startTimeout } from "../../runtime/time/clock.ts";
 import type { ClusterNames, LocalReader } from "../cluster-client/cluster-names.ts";
 import { NAME_RETRY_BACKOFF_MS } from "../timeouts.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";

@@ -1,9 +1,9 @@
-import { now } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { aliasOf, retainWith } from "../../native/views.ts";
 import { releaseLeases } from "../../object/lease-rows.ts";
 import type { SharedValue } from "../../object/shared-arrays.ts";
-import { type Weak, weakRef } from "../../runtime/collector.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
+import { now } from "../../runtime/time/clock.ts";
 
 /** A full collection for each version that lasts this long takes only a small share of the time. */
 export const BRIEF_MS = 5000;

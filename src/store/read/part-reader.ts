@@ -1,4 +1,3 @@
-import { now } from "../../base/clock.ts";
 import { NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
@@ -11,7 +10,8 @@ import { releaseLeases } from "../../object/lease-rows.ts";
 import type { ObjectCodec, ValueWithBuffers } from "../../object/object-codec.ts";
 import { addLocation, type Unassembled } from "../../object/parts.ts";
 import { idText, isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { type Weak, weakRef } from "../../runtime/collector.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";

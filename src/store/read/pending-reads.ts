@@ -1,11 +1,11 @@
 import { isIntegerIn, showValue } from "../../base/arguments.ts";
-import { coalesced, now } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { coalesced, now } from "../../runtime/time/clock.ts";
 import { areRefs, formatTarget, type Target, targetOf } from "../target.ts";
 import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { Readiness } from "../wait/readiness.ts";

@@ -1,5 +1,5 @@
-import { startTimeout, type Timeout } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { REMOTE_FREE_HOLD_MS } from "../timeouts.ts";
 
 /** Maximum entries retained. Each takes a slot of the object table. */

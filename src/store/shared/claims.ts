@@ -1,4 +1,4 @@
-import type { ProcessId } from "../../base/process-id.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
 import { Code } from "../../native/code.ts";
 import { Claimed, ClaimRow, processAt, u64 } from "../../native/layout.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";

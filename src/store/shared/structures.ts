@@ -1,11 +1,11 @@
-import { coalesced } from "../../base/clock.ts";
-import type { ProcessId } from "../../base/process-id.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
 import { Process, processAt, Structure, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { LiveBytes } from "../../native/views.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { coalesced } from "../../runtime/time/clock.ts";
 import type { Refs } from "../refs.ts";
 import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
 import { STRUCTURE_POLL_MS, STRUCTURE_RESTORE_TIMEOUT_MS } from "../timeouts.ts";

@@ -1,8 +1,8 @@
-import { now } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { TimedOutError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import type { Governor } from "../../gc/governor.ts";
 import type { Segment } from "../../native/segment.ts";
+import { now } from "../../runtime/time/clock.ts";
 import type { Refs } from "../refs.ts";
 import { TURN_MS } from "../timeouts.ts";
 import { BlockingCall, countAsWait } from "../wait/thread-waits.ts";

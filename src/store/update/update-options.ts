@@ -1,7 +1,7 @@
 import { showValue } from "../../base/arguments.ts";
+import { isThenable } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { isThenable } from "../../base/race.ts";
 import { NO_TTL, type PutOptions, syncHints } from "../options.ts";
 import type { WaitOptions } from "../wait/wait-options.ts";
 

@@ -1,14 +1,14 @@
 import { checkOptionsStrict } from "../../base/arguments.ts";
-import { nextTurn, now } from "../../base/clock.ts";
+import { isThenable } from "../../base/async/race.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
-import { isThenable } from "../../base/race.ts";
 import { RECREATE, type Recreatable } from "../../codec/wire/parts.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isConflict } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { type Weak, weakRef } from "../../runtime/collector.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
+import { nextTurn, now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { PendingReads } from "../read/pending-reads.ts";
 import { ReadMode } from "../read/read-mode.ts";

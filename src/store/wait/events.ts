@@ -1,4 +1,4 @@
-import type { ProcessId } from "../../base/process-id.ts";
+import type { ProcessId } from "../../base/system/process-id.ts";
 import { EventKind } from "../../native/code.ts";
 import { EventRow, processAt, u64 } from "../../native/layout.ts";
 import { refAt } from "../../object/ref.ts";

@@ -1,8 +1,8 @@
-import { MAX_TIMER_MS, now, startInterval, startTimeout } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
 import { LockTimeoutError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
+import { MAX_TIMER_MS, now, startInterval, startTimeout } from "../../runtime/time/clock.ts";
 import { STUCK_LOCK_POLL_MS } from "../timeouts.ts";
 
 export interface LockListener {

@@ -2,9 +2,10 @@
  * Keeps a thread awake while it exchanges requests and replies in quick succession. Waking a sleeping process takes
  * longer than a short call, so after each request or reply the thread polls shared memory for a moment.
  */
-import { type Clock, realClock } from "../../base/real-clock.ts";
+
 import { timeouts } from "../../base/timeouts.ts";
 import { symbols } from "../../native/symbols.ts";
+import { type Clock, realClock } from "../../runtime/time/real-clock.ts";
 
 /** Something in shared memory through which a message can arrive. */
 export interface Pollable {

@@ -1,10 +1,10 @@
-import { coalesced, now } from "../../base/clock.ts";
 import { LockTimeoutError, SpillError, type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
-import { formatBytes } from "../../base/size-text.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, Shortage } from "../../native/code.ts";
 import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
+import { coalesced, now } from "../../runtime/time/clock.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";

@@ -1,8 +1,8 @@
-import { now, startTimeout } from "../../base/clock.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { GROWTH, URGENT_BYTES } from "../../gc/policy.ts";
 import { HeldBy } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
+import { now, startTimeout } from "../../runtime/time/clock.ts";
 import { MAX_BLOCKING_CALL_MS, MAX_REUSE_WAIT_MS } from "../timeouts.ts";
 
 const MIB = 2 ** 20;

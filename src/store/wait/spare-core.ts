@@ -1,7 +1,7 @@
 /** Whether a thread can spin without taking a core from other work. `system` is the file system root. */
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { cgroupsOf, readOrEmpty } from "../../base/cgroup.ts";
+import { cgroupsOf, readOrEmpty } from "../../base/system/cgroup.ts";
 import { timeouts } from "../../base/timeouts.ts";
 
 const SAMPLE_MS = 50;

@@ -5,7 +5,7 @@ import { OptionNames } from "../../base/option-names.ts";
 import { Code, EventKind } from "../../native/code.ts";
 import { EventRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import { weakRef } from "../../runtime/collector.ts";
+import { weakRef } from "../../runtime/collector/collector.ts";
 import { eventOf, type StoreEvent } from "./events.ts";
 import { signalOf } from "./wait-options.ts";
 import type { Listener, WaitQueue } from "./wait-queue.ts";

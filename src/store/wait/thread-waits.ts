@@ -1,7 +1,7 @@
 // What this thread is waiting for, across all of its stores. A task worker gives the slots of waiting tasks to others.
 
 import type { AsyncLocalStorage } from "node:async_hooks";
-import { now } from "../../base/clock.ts";
+import { now } from "../../runtime/time/clock.ts";
 
 export const threadWaits: {
   /** The number of calls that are waiting asynchronously for an object, space, a lock, a message or a cached value. */

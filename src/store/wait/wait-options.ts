@@ -1,9 +1,9 @@
 import { checkOptions, showValue, warnIgnoredOptions, warnOnce } from "../../base/arguments.ts";
-import { now } from "../../base/clock.ts";
-import { type Duration, parseDuration, tryParseDuration } from "../../base/duration.ts";
+import { race } from "../../base/async/race.ts";
 import { AbortedError, InvalidArgumentError, TimedOutError } from "../../base/errors.ts";
 import type { OptionNames } from "../../base/option-names.ts";
-import { race } from "../../base/race.ts";
+import { type Duration, parseDuration, tryParseDuration } from "../../base/units/duration.ts";
+import { now } from "../../runtime/time/clock.ts";
 
 /** Timeout and cancellation for a call that waits. */
 export interface WaitOptions {

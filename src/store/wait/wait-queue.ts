@@ -1,7 +1,7 @@
-import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../base/clock.ts";
+import { whenAborted } from "../../base/async/race.ts";
 import type { PlasmidError } from "../../base/errors.ts";
-import { whenAborted } from "../../base/race.ts";
-import type { Weak } from "../../runtime/collector.ts";
+import type { Weak } from "../../runtime/collector/collector.ts";
+import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import type { LockGate } from "./lock-gate.ts";
 import { poller } from "./poller.ts";
 import { beginWait } from "./thread-waits.ts";

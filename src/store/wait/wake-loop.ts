@@ -1,9 +1,9 @@
-import { now, startTimeout } from "../../base/clock.ts";
 import { type PlasmidError, SystemError } from "../../base/errors.ts";
-import { checkForReload } from "../../engine/hot-reload.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Event } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
+import { checkForReload } from "../../runtime/modules/hot-reload.ts";
+import { now, startTimeout } from "../../runtime/time/clock.ts";
 import type { WriteWarnings } from "../admin/write-warnings.ts";
 import type { Pollable } from "./poller.ts";
 import { WakeSocket, type WakeTarget } from "./wake-socket.ts";

@@ -1,9 +1,9 @@
 import { fstatSync } from "node:fs";
-import { coalesced } from "../../base/clock.ts";
 import type { Segment } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
-import { type Weak, weakRef } from "../../runtime/collector.ts";
-import { threadGlobal, type WatchedSocket, watchSocket } from "../../runtime/wake.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
+import { threadGlobal, type WatchedSocket, watchSocket } from "../../runtime/core/wake.ts";
+import { coalesced } from "../../runtime/time/clock.ts";
 import { WAKE_SOCKET_POLL_MS } from "../timeouts.ts";
 
 /** How a wake socket notifies a Store. Other copies of this package call these members, so keep their names. */

@@ -1,6 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
-import { parseWholeMs } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { parseWholeMs } from "../../base/units/duration.ts";
 import { ExportFlag } from "../../native/code.ts";
 import { NO_PIN, type PinName } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";

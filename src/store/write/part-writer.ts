@@ -1,5 +1,5 @@
-import { TIME_SLICE_MS } from "../../base/steps.ts";
-import { TimeSlice } from "../../base/time-slice.ts";
+import { TIME_SLICE_MS } from "../../base/async/steps.ts";
+import { TimeSlice } from "../../base/async/time-slice.ts";
 import { Encoder } from "../../codec/index.ts";
 import { enclose, envelopeOf } from "../../codec/wire/envelope.ts";
 import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";

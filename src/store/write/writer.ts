@@ -1,5 +1,4 @@
 import { showValue } from "../../base/arguments.ts";
-import { now } from "../../base/clock.ts";
 import { InvalidArgumentError, SpillError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
@@ -15,6 +14,7 @@ import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { privateCopy } from "../../object/snapshot.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";

@@ -1,7 +1,7 @@
 import { checkOptionsStrict } from "../../base/arguments.ts";
-import type { Duration } from "../../base/duration.ts";
+import { whenAborted } from "../../base/async/race.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { whenAborted } from "../../base/race.ts";
+import type { Duration } from "../../base/units/duration.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { pendingOf } from "../../store/access.ts";

@@ -1,9 +1,9 @@
-import { coalesced, nextTurn } from "../../base/clock.ts";
+import { pause, race } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { pause, race } from "../../base/race.ts";
 import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { coalesced, nextTurn } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";

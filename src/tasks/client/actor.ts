@@ -1,12 +1,12 @@
 import { basename } from "node:path";
 import { checkOptions, checkOptionsStrict, showValue, warnOnce } from "../../base/arguments.ts";
-import { backoffDelay } from "../../base/backoff.ts";
-import { now, sleep } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import { now, sleep } from "../../runtime/time/clock.ts";
 import {
   bundledMetaAdvice,
   Definitions,

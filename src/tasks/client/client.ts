@@ -1,8 +1,8 @@
 import { checkOptions } from "../../base/arguments.ts";
-import { now, sleep } from "../../base/clock.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { WaitGroup } from "../../base/wait-group.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { WaitGroup } from "../../base/async/wait-group.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { thisNode } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";

@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 

@@ -1,5 +1,5 @@
 import { isTypedArray } from "node:util/types";
-import { isThenable, whenAborted } from "../../base/race.ts";
+import { isThenable, whenAborted } from "../../base/async/race.ts";
 import { payloadBytes } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { isImmutable, type Preserved, Snapshot } from "../../object/snapshot.ts";

@@ -1,11 +1,11 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
-import { coalesced, now, startUserTimeout } from "../../base/clock.ts";
-import type { Duration } from "../../base/duration.ts";
+import { race, whenAborted } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { race, whenAborted } from "../../base/race.ts";
+import type { Duration } from "../../base/units/duration.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { coalesced, now, startUserTimeout } from "../../runtime/time/clock.ts";
 import { inspectorOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";

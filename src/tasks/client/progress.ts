@@ -1,5 +1,5 @@
-import { startInterval, type Timeout } from "../../base/clock.ts";
-import { ProgressLine, progressBar, type Terminal } from "../../base/progress-line.ts";
+import { ProgressLine, progressBar, type Terminal } from "../../base/text/progress-line.ts";
+import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
 
 /** A pool's task counts. */
 export interface Progress {

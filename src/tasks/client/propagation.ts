@@ -2,7 +2,7 @@
 
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { type TaskContext, taskContext } from "./context.ts";
 
 /** Carries one kind of context into tasks and actor calls. See `propagateContext`. */

@@ -3,9 +3,9 @@
  * all reuse the same buffer for their results.
  */
 
-import { nextTurn } from "../../base/clock.ts";
-import { isThenable } from "../../base/race.ts";
-import { isFulfilled, peek } from "../../runtime/values.ts";
+import { isThenable } from "../../base/async/race.ts";
+import { nextTurn } from "../../runtime/time/clock.ts";
+import { isFulfilled, peek } from "../../runtime/values/values.ts";
 
 /** Returned promises whose values have not been captured yet, and which may settle in the current turn. */
 const uncaptured = new Set<Promise<unknown>>();

@@ -1,8 +1,8 @@
 import { checkOptions, isOptions, showValue, warnOnce } from "../../base/arguments.ts";
-import { type Duration, parseDuration } from "../../base/duration.ts";
+import { pause, race } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { pause, race } from "../../base/race.ts";
+import { type Duration, parseDuration } from "../../base/units/duration.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import { DRAIN_POLL_MS } from "../timeouts.ts";

@@ -1,5 +1,5 @@
-import { startTimeout } from "../../base/clock.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { startTimeout } from "../../runtime/time/clock.ts";
 import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type RefWords, wordsOf } from "../protocol/messages.ts";

@@ -1,12 +1,12 @@
 /** Lets task modules finish asynchronous work, such as exporting spans, before their process exits. */
 
 import { showValue } from "../../base/arguments.ts";
-import { nextTurn } from "../../base/clock.ts";
+import { race } from "../../base/async/race.ts";
+import { WaitGroup } from "../../base/async/wait-group.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { WaitGroup } from "../../base/wait-group.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import { nextTurn } from "../../runtime/time/clock.ts";
 import { ABORTED_CALL_GRACE_MS } from "../timeouts.ts";
 import { abortedCalls } from "./context.ts";
 

@@ -1,8 +1,8 @@
 import { checkInteger, showValue } from "../../base/arguments.ts";
-import { MAX_TIMER_MS } from "../../base/clock.ts";
-import { type Duration, parseDuration } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { type Duration, parseDuration } from "../../base/units/duration.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
+import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import type { JobOptions } from "../protocol/messages.ts";
 import { retriesOf, type SubmitOptions, type TaskSettings } from "./task.ts";
 

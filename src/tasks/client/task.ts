@@ -1,11 +1,11 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
-import { startTimeout } from "../../base/clock.ts";
-import { type Duration, parseWholeMs } from "../../base/duration.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { type Duration, parseWholeMs } from "../../base/units/duration.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
-import { keptAcrossReloads } from "../../engine/hot-reload.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import { startTimeout } from "../../runtime/time/clock.ts";
 import {
   bundledMetaAdvice,
   Definitions,

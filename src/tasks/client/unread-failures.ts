@@ -3,11 +3,11 @@
  * read or passed on, so no other process has to report its reads.
  */
 
-import { now, startTimeout, type Timeout } from "../../base/clock.ts";
 import { isStoredError } from "../../codec/wire/errors.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
 import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, inspectorOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { isPending, isStored } from "../protocol/arguments.ts";

@@ -1,8 +1,8 @@
 import { statSync } from "node:fs";
-import { now } from "../../base/clock.ts";
 import { VersionError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import type { Graph } from "../../runtime/module-graph.ts";
+import type { Graph } from "../../runtime/modules/module-graph.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { EMBEDDED_ROOT } from "../process/bundle.ts";
 import { findWorkerProgram, type WorkerProgram } from "../process/child.ts";
 import type { Relocation } from "../protocol/definitions.ts";

@@ -4,9 +4,9 @@
  */
 
 import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
-import { parseBunFlags } from "../../runtime/bun-flags.ts";
-import { sha256 } from "../../runtime/hash.ts";
-import { type Graph, scanGraph } from "../../runtime/module-graph.ts";
+import { type Graph, scanGraph } from "../../runtime/modules/module-graph.ts";
+import { parseBunFlags } from "../../runtime/process/bun-flags.ts";
+import { sha256 } from "../../runtime/values/hash.ts";
 import { EMBEDDED_ROOT, ownBundle } from "../process/bundle.ts";
 import type { ClientExecutable } from "../protocol/messages.ts";
 import { MODULE_SCAN_TIMEOUT_MS } from "../timeouts.ts";

@@ -1,9 +1,9 @@
-import { now, startTimeout, type Timeout } from "../../base/clock.ts";
-import { race } from "../../base/race.ts";
+import { race } from "../../base/async/race.ts";
+import { WaitGroup } from "../../base/async/wait-group.ts";
 import { timeouts } from "../../base/timeouts.ts";
-import { WaitGroup } from "../../base/wait-group.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Child } from "../process/child.ts";

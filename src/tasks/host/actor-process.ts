@@ -1,4 +1,4 @@
-import { race } from "../../base/race.ts";
+import { race } from "../../base/async/race.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { isInProcess } from "../../native/backend.ts";
 import type { ObjectRef } from "../../object/ref.ts";

@@ -1,6 +1,6 @@
-import { now } from "../../base/clock.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { PendingResults } from "../client/signals.ts";

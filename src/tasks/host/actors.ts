@@ -1,7 +1,7 @@
 import { checkInteger } from "../../base/arguments.ts";
-import { startInterval, type Timeout } from "../../base/clock.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";

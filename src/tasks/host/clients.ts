@@ -1,4 +1,4 @@
-import { coalesced } from "../../base/clock.ts";
+import { coalesced } from "../../runtime/time/clock.ts";
 import { type ClientExecutable, isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
 import { isOnWorker, type Job } from "../state-machine/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";

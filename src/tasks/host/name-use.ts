@@ -2,8 +2,8 @@
 
 import { warnOnce } from "../../base/arguments.ts";
 import { PlasmidError } from "../../base/errors.ts";
-import { type ProcessId, pidLabel } from "../../base/process-id.ts";
-import { wyhash } from "../../runtime/hash.ts";
+import { type ProcessId, pidLabel } from "../../base/system/process-id.ts";
+import { wyhash } from "../../runtime/values/hash.ts";
 import { gateOf, maintenanceOf, structuresOf } from "../../store/access.ts";
 import { Claims, claimBytes } from "../../store/shared/claims.ts";
 import { StructureKind } from "../../store/shared/structures.ts";

@@ -2,7 +2,7 @@
  * A hot reload does not close the pools that are open. `bun --hot` evaluates all modules again, including this one. Vite
  * and Next.js evaluate only those of the application.
  */
-import { hotReloads, keptAcrossReloads } from "../../engine/hot-reload.ts";
+import { hotReloads, keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { whenTasksReload } from "../client/task.ts";
 
 interface Workers {

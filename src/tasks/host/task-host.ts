@@ -1,6 +1,6 @@
-import { now } from "../../base/clock.ts";
+import { WaitGroup } from "../../base/async/wait-group.ts";
 import { LockTimeoutError } from "../../base/errors.ts";
-import { WaitGroup } from "../../base/wait-group.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, type GatedStore, gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import "../client/names.ts";
 import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";

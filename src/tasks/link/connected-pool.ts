@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { type Duration, parseWholeMs } from "../../base/duration.ts";
+import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError, LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
-import { race } from "../../base/race.ts";
-import { isTerminal, STDERR } from "../../base/write-all.ts";
+import { isTerminal, STDERR } from "../../base/system/write-all.ts";
+import { type Duration, parseWholeMs } from "../../base/units/duration.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";

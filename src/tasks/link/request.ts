@@ -1,5 +1,5 @@
-import { now, startInterval, type Timeout } from "../../base/clock.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Failure, type FailureData, rejectResults } from "../protocol/failure.ts";

@@ -1,13 +1,13 @@
-import { backoffDelay } from "../../base/backoff.ts";
-import { now, sleep, startTimeout } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
+import { pause, whenAborted } from "../../base/async/race.ts";
 import { NodeUnavailableError, StoreNotFoundError, VersionError } from "../../base/errors.ts";
-import { pause, whenAborted } from "../../base/race.ts";
 import { connect } from "../../rpc/connect.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
-import { isExecutable } from "../../runtime/process.ts";
+import { isExecutable } from "../../runtime/process/process.ts";
+import { now, sleep, startTimeout } from "../../runtime/time/clock.ts";
 import { attachmentOf } from "../../store/access.ts";
 import { ClusterNames } from "../../store/cluster-client/cluster-names.ts";
 import { LocalServer } from "../../store/cluster-client/local-server.ts";

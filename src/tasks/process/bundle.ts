@@ -6,7 +6,7 @@
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { timeouts } from "../../base/timeouts.ts";
 import { hasOwnMeta, isBundled } from "../../runtime/bundle.ts";
-import { isExecutable, mainFile } from "../../runtime/process.ts";
+import { isExecutable, mainFile } from "../../runtime/process/process.ts";
 import { BUNDLE_START_FACTOR, MAX_BUNDLE_START_TIMEOUT_MS } from "../timeouts.ts";
 
 /** JavaScript that `bun build` wrote, or an executable that contains it. */

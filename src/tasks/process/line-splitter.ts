@@ -1,4 +1,4 @@
-import { startTimeout, type Timeout } from "../../base/clock.ts";
+import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { PARTIAL_LINE_MS } from "../timeouts.ts";
 
 /** A longer line comes in pieces, which bounds the memory here and the size of a log entry. */

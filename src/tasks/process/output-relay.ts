@@ -1,10 +1,10 @@
 import { readSync } from "node:fs";
-import { nextTurn } from "../../base/clock.ts";
-import { race } from "../../base/race.ts";
-import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
+import { race } from "../../base/async/race.ts";
+import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
-import { type DescriptorReader, readToEnd } from "../../runtime/subprocess.ts";
+import { type DescriptorReader, readToEnd } from "../../runtime/process/subprocess.ts";
+import { nextTurn } from "../../runtime/time/clock.ts";
 import { STDERR_DRAIN_TIMEOUT_MS } from "../timeouts.ts";
 import { LineSplitter } from "./line-splitter.ts";
 

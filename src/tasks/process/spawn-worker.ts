@@ -1,5 +1,5 @@
 import { availableParallelism } from "node:os";
-import { nearestExisting } from "../../base/nearest-existing.ts";
+import { nearestExisting } from "../../base/system/nearest-existing.ts";
 import { WorkerState } from "../protocol/worker-state.ts";
 import { Child, type WorkerProgram } from "./child.ts";
 import type { OutputListener } from "./output-relay.ts";

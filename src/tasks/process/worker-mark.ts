@@ -4,8 +4,8 @@
  */
 
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { wyhash } from "../../runtime/hash.ts";
-import { mainFile } from "../../runtime/process.ts";
+import { mainFile } from "../../runtime/process/process.ts";
+import { wyhash } from "../../runtime/values/hash.ts";
 
 /** Its value is the host's pid, then the command line hashes of all hosts above this process. Older hosts set "1". */
 export const WORKER_VARIABLE = "PLASMID_TASK_WORKER";

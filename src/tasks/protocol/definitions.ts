@@ -6,10 +6,10 @@
 
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import type { Callable } from "../../codec/index.ts";
-import { callSite } from "../../engine/call-site.ts";
 import { isBundled } from "../../runtime/bundle.ts";
-import { wyhash } from "../../runtime/hash.ts";
-import { isNodeExecutable } from "../../runtime/process.ts";
+import { callSite } from "../../runtime/context/call-site.ts";
+import { isNodeExecutable } from "../../runtime/process/process.ts";
+import { wyhash } from "../../runtime/values/hash.ts";
 
 /** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;

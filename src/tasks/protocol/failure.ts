@@ -1,4 +1,3 @@
-import { now, sleep } from "../../base/clock.ts";
 import {
   DirectoryUnavailableError,
   InvalidArgumentError,
@@ -14,7 +13,8 @@ import { storedError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
-import { inspect } from "../../runtime/values.ts";
+import { now, sleep } from "../../runtime/time/clock.ts";
+import { inspect } from "../../runtime/values/values.ts";
 import { type GatedStore, gateOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { FAILURE_RETRY_MS, FAILURE_SPACE_TIMEOUT_MS } from "../timeouts.ts";

@@ -1,6 +1,6 @@
 /** How fast tasks are sent and retried. Hosts and workers both compute this. */
 
-import { backoffDelay } from "../../base/backoff.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
 import { MAX_RETRY_DELAY_MS, RETRY_DELAY_MS, WORKER_POLL_MS } from "../timeouts.ts";
 
 /** Maximum number of short tasks in flight per worker. */

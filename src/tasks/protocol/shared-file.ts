@@ -2,7 +2,7 @@
 import { closeSync, constants, openSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { symbols } from "../../native/symbols.ts";
-import { mapFile } from "../../runtime/ffi.ts";
+import { mapFile } from "../../runtime/core/ffi.ts";
 
 /** The Linux `open` flag that creates an unnamed file. `fs.constants` does not define it. */
 const O_TMPFILE = constants.O_DIRECTORY | 0o20000000;

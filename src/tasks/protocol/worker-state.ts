@@ -1,5 +1,5 @@
 import { closeSync } from "node:fs";
-import { mapFile } from "../../runtime/ffi.ts";
+import { mapFile } from "../../runtime/core/ffi.ts";
 import { createSharedFile } from "./shared-file.ts";
 
 const BYTES = 16_384;

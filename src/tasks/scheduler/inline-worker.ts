@@ -1,5 +1,5 @@
-import { coalesced, now } from "../../base/clock.ts";
-import { inEmptyContext } from "../../engine/empty-context.ts";
+import { inEmptyContext } from "../../runtime/context/empty-context.ts";
+import { coalesced, now } from "../../runtime/time/clock.ts";
 import { attachmentOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { watchWaitsOf } from "../../store/wait/thread-waits.ts";

@@ -1,5 +1,5 @@
-import { now } from "../../base/clock.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";

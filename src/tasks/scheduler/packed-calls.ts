@@ -1,8 +1,8 @@
-import { now } from "../../base/clock.ts";
 import { isRefAt, REF_WORDS, writeRef } from "../../native/ref-id.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
-import { deepEquals } from "../../runtime/values.ts";
+import { now } from "../../runtime/time/clock.ts";
+import { deepEquals } from "../../runtime/values/values.ts";
 import { type GatedStore, type LockFreeRefs, refsOf } from "../../store/access.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import { Job, type Pack } from "../state-machine/job.ts";

@@ -1,8 +1,8 @@
 /** Takes over the order of a caller's jobs once their results may not fit in the store. Loaded on first use. */
 
-import { backoffDelay } from "../../base/backoff.ts";
-import { now, startInterval, type Timeout } from "../../base/clock.ts";
+import { backoffDelay } from "../../base/async/backoff.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import type { GatedStore } from "../../store/access.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";

@@ -1,7 +1,7 @@
-import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";

@@ -1,4 +1,4 @@
-import { Ring } from "../../base/ring.ts";
+import { Ring } from "../../base/arrays/ring.ts";
 import type { ErrorText, Failure } from "../protocol/failure.ts";
 import type { FinishedTask, TraceEvent } from "../protocol/trace.ts";
 import type { Job } from "../state-machine/job.ts";

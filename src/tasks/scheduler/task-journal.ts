@@ -1,4 +1,4 @@
-import { Ring } from "../../base/ring.ts";
+import { Ring } from "../../base/arrays/ring.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../protocol/failure.ts";
 import type { Printed } from "../protocol/messages.ts";

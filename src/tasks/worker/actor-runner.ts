@@ -1,7 +1,7 @@
-import { nextTurn, now, startTimeout, type Timeout } from "../../base/clock.ts";
-import { inEmptyContext } from "../../engine/empty-context.ts";
 import { refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { inEmptyContext } from "../../runtime/context/empty-context.ts";
+import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { actorProcess, definedActors } from "../client/actor.ts";

@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { isBundled, setMainFile } from "../../runtime/bundle.ts";
-import { STARTED_BUNDLE } from "../../runtime/launch.ts";
-import { isExecutable, isMainThread, mainFile } from "../../runtime/process.ts";
+import { STARTED_BUNDLE } from "../../runtime/process/launch.ts";
+import { isExecutable, isMainThread, mainFile } from "../../runtime/process/process.ts";
 import { setWorkerFile } from "../process/bundle.ts";
 import { isWorker, WORKER_SUFFIX } from "../process/worker-mark.ts";
 import { reportForeignBundle } from "../protocol/definitions.ts";

@@ -1,7 +1,7 @@
 import { fstatSync } from "node:fs";
 import type { Writable, WritableOptions } from "node:stream";
-import { now } from "../../base/clock.ts";
-import { STDERR, STDOUT, writeOutput } from "../../base/write-all.ts";
+import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import { thisNode } from "../protocol/failure.ts";
 import type { FromWorker } from "../protocol/messages.ts";

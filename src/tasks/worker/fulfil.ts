@@ -1,6 +1,6 @@
-import { startTimeout } from "../../base/clock.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { startTimeout } from "../../runtime/time/clock.ts";
 import { inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";

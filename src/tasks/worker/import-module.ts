@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { importFile } from "../../runtime/process.ts";
+import { importFile } from "../../runtime/process/process.ts";
 import { importInReplay } from "./replay.ts";
 
 const NOT_DEPLOYED =

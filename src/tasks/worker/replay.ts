@@ -5,10 +5,10 @@
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
-import { race } from "../../base/race.ts";
-import { STDERR, writeOutput } from "../../base/write-all.ts";
+import { race } from "../../base/async/race.ts";
+import { STDERR, writeOutput } from "../../base/system/write-all.ts";
 import { beforeListening } from "../../runtime/bundle.ts";
-import { inspect } from "../../runtime/values.ts";
+import { inspect } from "../../runtime/values/values.ts";
 import { taskContext } from "../client/context.ts";
 import { BUNDLE_SETTLE_MS } from "../timeouts.ts";
 

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { pause } from "../../base/race.ts";
+import { pause } from "../../base/async/race.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";

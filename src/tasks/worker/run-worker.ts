@@ -2,12 +2,12 @@
 
 import { closeSync } from "node:fs";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
-import { findEmptyContext, inEmptyContext } from "../../engine/empty-context.ts";
 import { symbols } from "../../native/symbols.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
-import { mapFile } from "../../runtime/ffi.ts";
-import { resolveFrom, runtimeFlags } from "../../runtime/process.ts";
-import { parentChannel } from "../../runtime/subprocess.ts";
+import { findEmptyContext, inEmptyContext } from "../../runtime/context/empty-context.ts";
+import { mapFile } from "../../runtime/core/ffi.ts";
+import { resolveFrom, runtimeFlags } from "../../runtime/process/process.ts";
+import { parentChannel } from "../../runtime/process/subprocess.ts";
 import { attachmentOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import { watchBlocking } from "../../store/wait/thread-waits.ts";
@@ -212,9 +212,9 @@ async function inherit(inherited: Inherited): Promise<void> {
   }
   if (bunOptions !== undefined) process.env.BUN_OPTIONS = bunOptions;
   if (sharesPackage)
-    (require("../../runtime/share-package.ts") as typeof import("../../runtime/share-package.ts")).sharePackage(
-      PACKAGE_ROOT,
-    );
+    (
+      require("../../runtime/modules/share-package.ts") as typeof import("../../runtime/modules/share-package.ts")
+    ).sharePackage(PACKAGE_ROOT);
   const start = process.cwd();
   for (const preload of preloads) {
     try {

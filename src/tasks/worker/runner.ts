@@ -1,6 +1,6 @@
-import { now, startTimeout, type Timeout } from "../../base/clock.ts";
-import { inEmptyContext } from "../../engine/empty-context.ts";
 import { refAt } from "../../object/ref.ts";
+import { inEmptyContext } from "../../runtime/context/empty-context.ts";
+import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { attachmentOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";

@@ -1,5 +1,5 @@
 import type uPlot from "uplot";
-import { formatBytes } from "../../../../src/base/size-text.ts";
+import { formatBytes } from "../../../../src/base/units/size-text.ts";
 import { environmentOf, type RecordedRow } from "../../../history/recording.ts";
 import { color, el, emptyState, heading } from "../elements.ts";
 import { axis, logAxis, plot } from "../plot.ts";

@@ -1,7 +1,7 @@
-import { startTimeout } from "../../../base/clock.ts";
 import { NodeUnavailableError } from "../../../base/errors.ts";
 import { CHUNK_BYTES } from "../../../native/layout.ts";
 import type { Destination } from "../../../native/receive.ts";
+import { startTimeout } from "../../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf } from "../../../store/access.ts";
 import { DOWNLOAD_STALL_TIMEOUT_MS } from "../../timeouts.ts";
 import { type PayloadRequest, SUM_BYTES } from "../messages.ts";

@@ -1,5 +1,5 @@
-import { backoffDelay } from "../../../base/backoff.ts";
-import { now, sleep, startTimeout } from "../../../base/clock.ts";
+import { backoffDelay } from "../../../base/async/backoff.ts";
+import { WaitGroup } from "../../../base/async/wait-group.ts";
 import {
   AbortedError,
   FreedError,
@@ -10,9 +10,9 @@ import {
   StoreFullError,
   TableFullError,
 } from "../../../base/errors.ts";
-import { WaitGroup } from "../../../base/wait-group.ts";
 import { Code } from "../../../native/code.ts";
 import type { ObjectRef } from "../../../object/ref.ts";
+import { now, sleep, startTimeout } from "../../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../../store/access.ts";
 import { forEachRef, type RefList, refKey, unpackRemoteRefs } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";

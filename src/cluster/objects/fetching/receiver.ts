@@ -1,9 +1,9 @@
-import { Budget } from "../../../base/budget.ts";
-import { now, sleep } from "../../../base/clock.ts";
+import { Budget } from "../../../base/async/budget.ts";
 import { AlreadySealedError, FreedError, NotSealedError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import { isFull } from "../../../native/failure.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
+import { now, sleep } from "../../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf, pendingOf } from "../../../store/access.ts";
 import type { ArrivingObject } from "../../../store/cluster-node/arriving-object.ts";
 import type { Store } from "../../../store/store.ts";

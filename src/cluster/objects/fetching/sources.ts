@@ -1,8 +1,8 @@
-import { now } from "../../../base/clock.ts";
 import { FreedError, NodeUnavailableError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { idText, weakCopyOf } from "../../../object/ref.ts";
+import { now } from "../../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf, pendingOf } from "../../../store/access.ts";
 import type { FetchRequest } from "../../../store/cluster-node/node-access.ts";
 import { refsHomedAt, remoteRef, toRefList } from "../../../store/remote/remote-refs.ts";

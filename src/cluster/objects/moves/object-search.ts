@@ -1,10 +1,10 @@
-import { nextTurn } from "../../../base/clock.ts";
-import { race } from "../../../base/race.ts";
+import { race } from "../../../base/async/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import type { RefId } from "../../../native/ref-id.ts";
 import type { Origin } from "../../../object/ref.ts";
 import { LinkError } from "../../../rpc/link-error.ts";
 import * as is from "../../../rpc/schema.ts";
+import { nextTurn } from "../../../runtime/time/clock.ts";
 import { toRefList } from "../../../store/remote/remote-refs.ts";
 import type { Peers } from "../peers/peers.ts";
 import { ClusterProtocolError, validator } from "../protocol-error.ts";

@@ -1,8 +1,8 @@
-import { nextTurn, now } from "../../../base/clock.ts";
 import { FreedError, NotSealedError, ObjectLostError } from "../../../base/errors.ts";
 import { isPart } from "../../../codec/wire/envelope.ts";
 import type { EncodedValue } from "../../../object/item.ts";
 import type { ObjectRef } from "../../../object/ref.ts";
+import { nextTurn, now } from "../../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../../store/access.ts";
 import type { SlotChange } from "../../../store/cluster-node/slot-changes.ts";
 import { type RemoteRef, refKey, remoteRef } from "../../../store/remote/remote-refs.ts";

@@ -1,6 +1,6 @@
-import { now } from "../../../base/clock.ts";
 import { Code } from "../../../native/code.ts";
 import { idText, ObjectRef, parsedOriginOf } from "../../../object/ref.ts";
+import { now } from "../../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { Store } from "../../../store/store.ts";
 import type { Directory } from "../../directory/directory.ts";

@@ -1,5 +1,5 @@
-import { now, startTimeout } from "../../../base/clock.ts";
 import { timeouts } from "../../../base/timeouts.ts";
+import { now, startTimeout } from "../../../runtime/time/clock.ts";
 import type { Peers } from "./peers.ts";
 
 /** Decides when to drop the refs of another node: once it is both unlisted and silent. */

@@ -1,4 +1,4 @@
-import { now } from "../../../base/clock.ts";
+import { now } from "../../../runtime/time/clock.ts";
 import { LOCKED_NOTICE_INTERVAL_MS, LOCKED_NOTICE_TTL_MS } from "../../timeouts.ts";
 import type { Peers } from "./peers.ts";
 

@@ -1,7 +1,7 @@
-import { now, sleep } from "../../../base/clock.ts";
+import { race } from "../../../base/async/race.ts";
 import { AbortedError, NodeUnavailableError } from "../../../base/errors.ts";
-import { race } from "../../../base/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
+import { now, sleep } from "../../../runtime/time/clock.ts";
 import type { Directory } from "../../directory/directory.ts";
 import type { MembershipEvent } from "../../directory/members.ts";
 import type { ClusterNode, NodeState } from "../../directory/node.ts";

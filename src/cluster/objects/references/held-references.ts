@@ -1,8 +1,8 @@
-import { backoffDelay } from "../../../base/backoff.ts";
-import { now } from "../../../base/clock.ts";
+import { backoffDelay } from "../../../base/async/backoff.ts";
 import { Code } from "../../../native/code.ts";
 import type { RefId } from "../../../native/ref-id.ts";
 import { type ObjectRef, weakCopyOf } from "../../../object/ref.ts";
+import { now } from "../../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf } from "../../../store/access.ts";
 import type { RemoteUse, SlotChange } from "../../../store/cluster-node/slot-changes.ts";
 import { forEachRef, type RefList, type RemoteRef, refKey, toRefList } from "../../../store/remote/remote-refs.ts";

@@ -1,10 +1,10 @@
-import { startTimeout, type Timeout } from "../../../base/clock.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { formatOf } from "../../../codec/wire/header.ts";
+import { applied, type Converted, convertMessage, memoryOf } from "../../../copy/convert.ts";
 import type { EncodedValue } from "../../../object/item.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
+import { startTimeout, type Timeout } from "../../../runtime/time/clock.ts";
 import type { Store } from "../../../store/store.ts";
-import { applied, type Converted, convertMessage, memoryOf } from "../../../transfer/convert.ts";
 import { CONVERSION_TTL_MS } from "../../timeouts.ts";
 
 /** Longer messages are converted on another thread, because they would delay this node's heartbeats. */

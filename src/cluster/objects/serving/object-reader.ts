@@ -1,4 +1,4 @@
-import { now, startTimeout } from "../../../base/clock.ts";
+import { race } from "../../../base/async/race.ts";
 import {
   FreedError,
   NotSealedError,
@@ -7,12 +7,12 @@ import {
   StoreDestroyedError,
   StoreFullError,
 } from "../../../base/errors.ts";
-import { race } from "../../../base/race.ts";
 import { timeouts } from "../../../base/timeouts.ts";
 import { ENVELOPE_FORMAT } from "../../../codec/wire/constants.ts";
 import { formatOf } from "../../../codec/wire/header.ts";
 import type { EncodedValue } from "../../../object/item.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
+import { now, startTimeout } from "../../../runtime/time/clock.ts";
 import { gateOf, inspectorOf, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import type { SpilledFile } from "../../../store/cluster-node/spilled-file.ts";
 import {

@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
-import { nextTurn, startTimeout } from "../../../base/clock.ts";
 import { InvalidArgumentError } from "../../../base/errors.ts";
-import { flushHeaders, plainEndpointsOf } from "../../../engine/response-socket.ts";
 import { CHUNK_BYTES, LENT_BYTES } from "../../../native/layout.ts";
+import { flushHeaders, plainEndpointsOf } from "../../../runtime/http/response-socket.ts";
+import { nextTurn, startTimeout } from "../../../runtime/time/clock.ts";
 import { type GatedStore, nodeAccessOf, refsOf } from "../../../store/access.ts";
 import { UPLOAD_STALL_TIMEOUT_MS } from "../../timeouts.ts";
 import { type PayloadRequest, SUM_BYTES } from "../messages.ts";

@@ -1,5 +1,5 @@
-import { now } from "../../../base/clock.ts";
 import type { ObjectRef } from "../../../object/ref.ts";
+import { now } from "../../../runtime/time/clock.ts";
 import { type GatedStore, gateOf } from "../../../store/access.ts";
 import { refKey, toRefList } from "../../../store/remote/remote-refs.ts";
 import { READY_NOTICE_TIMEOUT_MS, READY_WATCH_TIMEOUT_MS } from "../../timeouts.ts";

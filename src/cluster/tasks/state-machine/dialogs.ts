@@ -4,7 +4,7 @@
  * gives up too, so both agree on which grants are void.
  */
 
-import { backoffDelay } from "../../../base/backoff.ts";
+import { backoffDelay } from "../../../base/async/backoff.ts";
 import { DIALOG_BACKOFF_MS } from "../../timeouts.ts";
 import type { Batch, Message } from "./events.ts";
 import { Dialog, type State } from "./state.ts";

@@ -1,4 +1,4 @@
-import { formatBytes } from "../../../base/size-text.ts";
+import { formatBytes } from "../../../base/units/size-text.ts";
 import type { ProcessId } from "./data.ts";
 
 const number = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });

@@ -1,0 +1,32 @@
+// Canaries: if one fails, this Bun reveals native classes differently. Review src/runtime/values/native-class.ts.
+
+import { expect, test } from "bun:test";
+import { nativeClassOf, wrongReceiverTest } from "../../src/runtime/values/native-class.ts";
+
+test("jscDescribe names the native class, whatever the prototype", () => {
+  expect(nativeClassOf(Object.setPrototypeOf(new WeakMap(), null))).toBe("WeakMap");
+  expect(nativeClassOf(Object.setPrototypeOf(new Intl.Collator(), Object.prototype))).toBe("Intl");
+});
+
+test("objects without native state have no native class", () => {
+  for (const object of [{}, { a: 1 }, new (class {})(), new Proxy({}, {}), process.env, import.meta]) {
+    expect(nativeClassOf(object)).toBeNull();
+  }
+});
+
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
+test.each<[string, object]>([
+  ["URL", new URL("https://example.com/")],
+  ["URLSearchParams", new URLSearchParams("a=1")],
+])("a method of %s ignores a wrong receiver instead of throwing", (_, instance) => {
+  const isWrong = wrongReceiverTest(Reflect.get(instance, INSPECT));
+  expect(isWrong({})).toBe(true);
+  expect(isWrong(instance)).toBe(false);
+});
+
+test("Headers.getSetCookie ignores a wrong receiver only before Bun 1.5", () => {
+  const isWrong = wrongReceiverTest(Headers.prototype.getSetCookie);
+  expect(isWrong({})).toBe(Bun.semver.order(Bun.version.split("-")[0]!, "1.5.0") < 0);
+  expect(isWrong(new Headers())).toBe(false);
+});

@@ -1,0 +1,27 @@
+// Runs code without any AsyncLocalStorage value. There is no API for that: `exit` clears one storage, and `snapshot`
+// needs a context that is empty already. That of a module is not, if a preload has called `enterWith`, or a request has
+// loaded it with `require`.
+
+import { AsyncLocalStorage } from "node:async_hooks";
+import { realClock } from "../time/real-clock.ts";
+import { callWithoutContext } from "./no-context.ts";
+
+let enter = AsyncLocalStorage.snapshot();
+let found: Promise<void> | undefined;
+
+/** Calls `work` in an empty context. Until `findEmptyContext` has resolved, that of this module stands in for it. */
+export function inEmptyContext<T>(work: () => T): T {
+  return enter(work);
+}
+
+/** Resolves in the next turn of the event loop, because `enterWith` affects the rest of the current one. */
+export function findEmptyContext(): Promise<void> {
+  found ??= new Promise(resolve =>
+    realClock.inNextTurn(() =>
+      callWithoutContext(() => {
+        enter = AsyncLocalStorage.snapshot();
+      }).then(resolve),
+    ),
+  );
+  return found;
+}

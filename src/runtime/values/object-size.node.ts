@@ -1,0 +1,85 @@
+import { constants } from "node:buffer";
+import { inspect } from "node:util";
+import * as types from "node:util/types";
+import { addon } from "../core/addon.node.ts";
+
+/**
+ * V8 has no size estimate. This stands in for it as the filter of builtin-size.ts: 1 if the object may be a built-in
+ * whose data the codec can encode, otherwise 0.
+ */
+export function shallowSizeOf(object: object): number {
+  const isCollection = types.isMap(object) || types.isSet(object);
+  const isBinary = ArrayBuffer.isView(object) || types.isAnyArrayBuffer(object);
+  const isOther = types.isDate(object) || types.isRegExp(object) || types.isBoxedPrimitive(object);
+  return isCollection || isBinary || isOther || Error.isError(object) ? 1 : 0;
+}
+
+/** `Reflect.ownKeys` takes several times as long. */
+export function ownKeyCount(object: object): number {
+  return Object.getOwnPropertyNames(object).length + Object.getOwnPropertySymbols(object).length;
+}
+
+/** Up to this length, listing all keys is faster than `inspect`. */
+const MAX_LISTED = 32;
+
+const OMIT_ELEMENTS = {
+  // Overrides what the application may have set in `inspect.defaultOptions`.
+  ...{ colors: false, getters: false, numericSeparator: false, sorted: false },
+  ...{ showHidden: true, maxArrayLength: 0, depth: 0, customInspect: false, compact: true, breakLength: Infinity },
+};
+
+// Named properties would follow these.
+const END_OF_ARRAY = /\[ \.\.\. \d+ more items, \[length\]: \d+ \]$/;
+const END_OF_VIEW =
+  /, \[buffer\]: \[?\w+\]?( \{ \[?byteLength\]?: \d+ \})?(, parent: \[Getter\], offset: \[Getter\])? \]$/;
+
+/** `names` is the number of named properties that every such array has. */
+function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp): boolean {
+  if (types.isProxy(array)) return false;
+  if (addon.countNames !== undefined) return addon.countNames(array) === names;
+  // Indexes are listed first, and symbols last.
+  if (array.length <= MAX_LISTED) return Reflect.ownKeys(array).at(-1) === (names ? "length" : lastIndexOf(array));
+  const shown = inspect(array, OMIT_ELEMENTS);
+  // Members of the prototype follow too for a Float16Array on Node.js 24, and for all with --frozen-intrinsics.
+  return end.test(shown) || shown === inspect(ordinaryTwinOf(array), OMIT_ELEMENTS);
+}
+
+function ordinaryTwinOf(array: ArrayLike<unknown>): object {
+  const field = (name: PropertyKey) => Reflect.get(Uint8Array.prototype, name, array);
+  const View = Array.isArray(array) ? undefined : Reflect.get(globalThis, field(Symbol.toStringTag));
+  const twin = View ? new View(field("buffer"), field("byteOffset"), field("length")) : new Array(array.length);
+  return Object.setPrototypeOf(twin, Object.getPrototypeOf(array));
+}
+
+const lastIndexOf = ({ length }: ArrayLike<unknown>): string | undefined => (length ? `${length - 1}` : undefined);
+
+// Ordinary arrays with each kind of elements. Adding a property or freezing gives an array another hidden class.
+const [INTEGERS, DOUBLES, VALUES] = [[0], [0.5], [""]];
+const [HOLEY_INTEGERS, HOLEY_DOUBLES, HOLEY_VALUES] = [INTEGERS, DOUBLES, VALUES].map(array =>
+  array.concat(new Array(1)),
+);
+
+export function isOrdinaryArray(array: readonly unknown[]): boolean {
+  if (addon.hasClassOf?.(array, INTEGERS, DOUBLES, VALUES, HOLEY_INTEGERS!, HOLEY_DOUBLES!, HOLEY_VALUES!)) return true;
+  return hasNoOtherNames(array, 1, END_OF_ARRAY) && Object.isExtensible(array);
+}
+
+export function isOrdinaryTypedArray(array: ArrayBufferView): boolean {
+  return hasNoOtherNames(array as Uint8Array, 0, END_OF_VIEW) && Object.isExtensible(array);
+}
+
+export const isOrdinaryAfterBufferRead: (array: ArrayBufferView) => boolean = isOrdinaryTypedArray;
+
+export const MAX_STRING_LENGTH: number = constants.MAX_STRING_LENGTH;
+
+/** V8 aborts the process if an array needs more than 2^27 slots, which includes its room to grow. */
+export const MAX_ARRAY_LENGTH: number = 100_000_000;
+
+/** V8's limit for a Map. A WeakSet holds more, but aborts the process when it is full. */
+export const MAX_HASHED: number = 1 << 24;
+
+export function isPool(buffer: ArrayBuffer, bytes: number): boolean {
+  const { isMarkedAsUntransferable } = process.getBuiltinModule("node:worker_threads");
+  // A pool has some extra bytes for alignment.
+  return bytes >= Buffer.poolSize && bytes <= Buffer.poolSize + 64 && isMarkedAsUntransferable(buffer);
+}

@@ -1,0 +1,171 @@
+import { warnOnce } from "../../base/arguments.ts";
+import { cacheNameOf, Entries } from "../../cache/entries.ts";
+import { type Entry, packEntry, unpackEntry } from "../../cache/entry.ts";
+import { EntryBytes } from "../../cache/entry-bytes.ts";
+import { Expirations } from "../../cache/expirations.ts";
+import { Invalidations } from "../../cache/invalidations.ts";
+import { EntryNames, isFailedName, parseEntryName } from "../../cache/names.ts";
+import { ItemFlag } from "../../native/code.ts";
+import { isGone } from "../../native/failure.ts";
+import { NO_REF, type ObjectRef } from "../../object/ref.ts";
+import { unixMs } from "../../runtime/process/process.ts";
+import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
+import type { Converter } from "../objects/load-objects.ts";
+import { checkState } from "./saved-state.ts";
+
+const MAX_CACHED_LEVELS = 1024;
+/** More than an object's name and padding take. */
+const OBJECT_OVERHEAD_BYTES = 1024;
+/** Other processes use up room too, so it is measured again after this much. */
+const MAX_UNCHECKED_BYTES = 1 << 20;
+
+/**
+ * Loads a file's entries into a cache that may be in use. Its clock and tables must stay as they are, so each entry is
+ * checked against the saved tables, and stored again with this cache's times and sequence number.
+ */
+export class SavedEntries implements Converter, Disposable {
+  readonly #entries: Entries;
+  readonly #bytes: EntryBytes;
+  /** The saved slots of recent namespaces, by the start of their entries' names. */
+  readonly #levels = new Map<string, readonly number[]>();
+  readonly #once: boolean;
+  readonly #replace: boolean;
+  /** Deletions after this sequence number affect the loaded entries. */
+  readonly #since: number;
+  /** What to add to a time of the saved cache. */
+  readonly #shift: number = 0;
+  readonly #invalidations: Invalidations | undefined;
+  readonly #expirations: Expirations | undefined;
+  /** Whether a tag has the same slot in both caches. */
+  readonly #keepsTags: boolean = true;
+  readonly #allLevels: readonly number[] = [];
+  /** What can be stored before the free space is measured again. */
+  #room = 0;
+
+  /** With `once`, everything that has happened in this cache is newer than the file. @throws SaveFileError */
+  constructor(store: Store, saved: unknown, { once, replace }: { once: boolean; replace: boolean }) {
+    const state = saved === undefined ? undefined : checkState(saved);
+    const { segment, gc } = attachmentOf(store);
+    this.#entries = new Entries(cacheNameOf(store.name)!, { directory: segment.directory, gc: gc.mode });
+    const { invalidations } = this.#entries;
+    // Values of classes that this process does not know pass through unchanged.
+    valuesOf(this.#entries.store).codec.disallowUserCode();
+    this.#bytes = new EntryBytes(structuresOf(this.#entries.store).segment.data);
+    this.#once = once;
+    this.#replace = replace;
+    this.#since = once ? 0 : invalidations.sequence;
+    if (state === undefined) {
+      warnOnce("The file has no record of deletions, so deleted values may be back. Call clear() if that matters.");
+      return;
+    }
+    const tableOf = (bytes: Uint8Array) => ({ token: 0, ref: NO_REF, buffer: new Uint8Array(bytes).buffer });
+    this.#shift = this.#entries.clock() - state.clock - Math.max(0, unixMs() - state.unixMs);
+    this.#invalidations = new Invalidations(tableOf(state.invalidations));
+    this.#expirations = state.expirations && new Expirations(this.#invalidations, tableOf(state.expirations));
+    this.#allLevels = this.#invalidations.namespaceSlots();
+    this.#keepsTags = invalidations.adoptNamespaces(this.#invalidations);
+  }
+
+  accepts(name: string): boolean {
+    return name.startsWith("=") || parseEntryName(name) !== undefined;
+  }
+
+  /** With `once`, nothing may be evicted: it could be a key's newer value, which the saved one would then replace. */
+  hasRoom(bytes: number): boolean {
+    if (!this.#once) return true;
+    const cost = bytes + OBJECT_OVERHEAD_BYTES;
+    if (cost > this.#room) {
+      const { largest, objects, maxObjects } = this.#entries.store.stats();
+      if (cost > largest || objects + 2 > maxObjects) return false;
+      this.#room = Math.min(largest, (maxObjects - objects - 1) * OBJECT_OVERHEAD_BYTES, MAX_UNCHECKED_BYTES);
+    }
+    this.#room -= cost;
+    return true;
+  }
+
+  convert(name: string, ref: ObjectRef): boolean {
+    const entries = this.#entries;
+    return entries.store.lease(refsOf(entries.store).borrow(ref)).useInternally(stored => {
+      const entry = unpackEntry(stored);
+      const next = entry && this.#renewed(name, entry);
+      const state = { ...entries.stateOf(name), max: this.#since };
+      if (next === undefined || (state.owner !== undefined && !this.#mayReplace(name, state.owner))) return false;
+      return entries.put(name, next.packed, next.life, state);
+    });
+  }
+
+  convertSmall(name: string, bytes: Buffer, start: number, length: number): boolean | undefined {
+    const { store, objects, invalidations } = this.#entries;
+    const owner = this.#once ? undefined : objects.find(name);
+    if ((owner !== undefined && !this.#mayReplace(name, owner)) || !this.hasRoom(length)) return false;
+    const entry = this.#bytes.read(bytes, start, length);
+    const next = entry && this.#renewed(name, entry);
+    if (next === undefined) return entry && false;
+    const word = invalidations.guardOfKey(name, this.#since);
+    // An update takes no handle, which saves a call.
+    const condition = { owner, isUpdate: true, structure: invalidations.token, word, max: this.#since };
+    const ref = valuesOf(store).writer.tryPutSmall(this.#bytes.write(next.packed), name, ItemFlag.REPLACE, condition);
+    if (ref !== undefined) objects.expire(ref, next.life);
+    return ref && true;
+  }
+
+  [Symbol.dispose](): void {
+    this.#entries[Symbol.dispose]();
+  }
+
+  #wasDeleted(name: string, entry: Entry): boolean {
+    const saved = this.#invalidations;
+    if (saved === undefined || entry.since === saved.sequence) return false;
+    const key = parseEntryName(name)!.key;
+    // A hashed name hides its namespace, so any `clear` may have been meant for it.
+    const find = () => levelsOf(saved, name, entry) ?? this.#allLevels;
+    if (this.#levels.size >= MAX_CACHED_LEVELS) this.#levels.clear();
+    const levels =
+      key === null ? find() : this.#levels.getOrInsertComputed(name.slice(0, name.length - key.length), find);
+    return !saved.isAlive(entry.since, entry.slots) || !saved.isAlive(entry.since, levels);
+  }
+
+  /** Packs an entry for this cache, and returns its remaining milliseconds too. Returns undefined if it is left out. */
+  #renewed(name: string, entry: Entry): { packed: unknown[]; life: number } | undefined {
+    if (isFailedName(name) || this.#wasDeleted(name, entry)) return undefined;
+    const { value, grace, slots, key } = entry;
+    if (slots.length > 0 && !this.#keepsTags) {
+      warnOnce(
+        "Entries with tags were left out, because the cache is laid out differently. Use the saved cache's capacity.",
+      );
+      return undefined;
+    }
+    const time = this.#entries.clock();
+    const createdAt = Math.min(time, entry.createdAt + this.#shift);
+    const freshUntil = Math.min(entry.freshUntil, this.#expirations?.expiredAt(entry) ?? Infinity) + this.#shift;
+    const life = freshUntil + grace - time;
+    const ttl = Math.max(0, Math.floor(freshUntil - createdAt));
+    return life > 0 ? { packed: packEntry(value, createdAt, ttl, grace, this.#since, slots, key), life } : undefined;
+  }
+
+  /** Without `once`, an entry that is deleted or expired, but not freed yet, is as good as none. */
+  #mayReplace(name: string, owner: ObjectRef): boolean {
+    if (this.#once || this.#replace) return this.#replace;
+    const entries = this.#entries;
+    try {
+      return entries.store.lease(owner).useInternally(stored => {
+        const entry = unpackEntry(stored);
+        if (entry === undefined) return false;
+        return (
+          !entries.revalidate(entry, levelsOf(entries.invalidations, name, entry) ?? []) || !entries.isServable(entry)
+        );
+      });
+    } catch (error) {
+      if (isGone(error)) return true;
+      throw error;
+    }
+  }
+}
+
+/** Returns the slots of an entry's namespaces, or undefined if its name hides them. */
+function levelsOf(table: Invalidations, name: string, { key }: Entry): number[] | undefined {
+  const parsed = parseEntryName(name)!;
+  if (parsed.key === null && (key === undefined || new EntryNames().of(key) !== name)) return undefined;
+  return table.levelsOf(parsed.namespaces);
+}

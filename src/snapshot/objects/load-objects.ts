@@ -1,0 +1,250 @@
+import { warnOnce } from "../../base/arguments.ts";
+import { NameTakenError } from "../../base/errors.ts";
+import { isPart } from "../../codec/wire/envelope.ts";
+import { ItemFlag } from "../../native/code.ts";
+import { isFull } from "../../native/failure.ts";
+import type { EncodedValue } from "../../object/item.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { deepEquals } from "../../runtime/values/values.ts";
+import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
+import type { PutOptions } from "../../store/options.ts";
+import type { Store } from "../../store/store.ts";
+import type { WaitOptions } from "../../store/wait/wait-options.ts";
+import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../../store/write/drafts.ts";
+import type { Pace } from "../format/pace.ts";
+import type { RecordReader } from "../format/read-records.ts";
+import { deadRefIn, messageBytes, type ObjectHeader, type StructureHeader } from "../format/save-format.ts";
+import type { SmallRecord } from "../format/small-record.ts";
+
+export interface ObjectSettings {
+  /** Leaves out an object whose name is taken, instead of throwing NameTakenError. */
+  keepsExisting?: boolean;
+  /** Ends a wait for space. */
+  signal?: AbortSignal | undefined;
+  /** Called with each new object. The store retains only those that are pinned or contained in another. */
+  onObject?: ((ref: ObjectRef) => void) | undefined;
+  converter?: Converter | undefined;
+  journal?: Journal | undefined;
+}
+
+/** Where a loader notes the objects that several records may contain, so that its successor need not store them again. */
+export interface Journal {
+  /** Returns a ref that retains the object, unless it has not been stored or is gone. */
+  get(number: number): ObjectRef | undefined;
+  set(number: number, ref: ObjectRef): void;
+}
+
+/** Stores some named objects in another form. */
+export interface Converter {
+  accepts(name: string): boolean;
+  /** Whether another object of this size may be stored. */
+  hasRoom(bytes: number): boolean;
+  /** `ref` is a temporary copy of the saved object. Returns false if it is left out. */
+  convert(name: string, ref: ObjectRef): boolean;
+  /** The same for a message without buffers or refs. Returns undefined if it needs `convert`. */
+  convertSmall(name: string, bytes: Buffer, start: number, length: number): boolean | undefined;
+}
+
+/** How long an object waits for space. Most often the store is simply too small. */
+export const SPACE_TIMEOUT_MS = 2000;
+
+/** The options of an object that has no name or pins, and is freed as soon as nothing retains it. */
+const TRANSIENT: PutOptions = {};
+
+/** Loads the objects of a saved file. Each async method is called after a record's header, and reads the rest of the record. */
+export class ObjectLoader implements Disposable {
+  /** Whether the current record is left out if it does not fit, instead of waiting for space and then failing. */
+  isOptional = false;
+  readonly #store: Store;
+  readonly #records: RecordReader;
+  readonly #pace: Pace;
+  readonly #replace: boolean;
+  readonly #settings: ObjectSettings;
+  /** By number: the objects that any later record may contain, and those that only one does. Null if one did not fit. */
+  readonly #shared = new Map<number, ObjectRef | null>();
+  readonly #sole = new Map<number, ObjectRef | null>();
+
+  constructor(store: Store, records: RecordReader, pace: Pace, replace: boolean, settings: ObjectSettings) {
+    this.#store = store;
+    this.#records = records;
+    this.#pace = pace;
+    this.#replace = replace;
+    this.#settings = settings;
+    attachmentOf(store).spilled.readsFromDisk = true;
+  }
+
+  get awaitsContainer(): boolean {
+    return this.#sole.size > 0;
+  }
+
+  /** Returns false if the object was left out, and undefined for a dead ref and for what an earlier loader has stored. */
+  async load(header: ObjectHeader, number: number): Promise<boolean | undefined> {
+    const { name } = header;
+    const { converter, keepsExisting } = this.#settings;
+    let isLoaded: boolean | undefined = false;
+    if (await this.#findInJournal(header, number)) return undefined;
+    if (name !== undefined && converter?.accepts(name)) {
+      const copy = await this.#put(header, TRANSIENT);
+      isLoaded = copy !== null && converter.convert(name, copy);
+      this.#keep(header, number, copy);
+    } else if (name !== undefined && keepsExisting && refsOf(this.#store).lookUp(name) !== undefined) {
+      await this.recall(header, number);
+    } else {
+      const ref = await this.#put(header, this.#optionsOf(header));
+      isLoaded = ref?.slot === 0 ? undefined : ref !== null;
+      if (isLoaded) this.#settings.onObject?.(ref!);
+      this.#keep(header, number, ref);
+    }
+    return isLoaded;
+  }
+
+  /** Like `load`, without waiting. Returns undefined if the object needs `load`. */
+  loadSmall(record: SmallRecord): boolean | undefined {
+    const { name, bytes, start, inband, pin } = record;
+    const { converter, keepsExisting, onObject } = this.#settings;
+    if (name !== undefined && converter?.accepts(name)) return converter.convertSmall(name, bytes, start, inband);
+    bytes.copy(structuresOf(this.#store).segment.data, 0, start, start + inband);
+    const flags = pin | (this.#replace && name !== undefined ? ItemFlag.REPLACE : 0);
+    const ref = valuesOf(this.#store).writer.tryPutSmall(inband, name, flags);
+    if (ref !== undefined) onObject?.(ref);
+    if (ref !== undefined) return true;
+    return keepsExisting && name !== undefined && refsOf(this.#store).lookUp(name) !== undefined ? false : undefined;
+  }
+
+  /** Skips an object that is not to be loaded, but keeps a copy if later records may contain it. */
+  async recall(header: ObjectHeader, number: number): Promise<void> {
+    if (!header.isContained || header.sole) return this.#records.skipToEnd(messageBytes(header), this.#pace);
+    if (await this.#findInJournal(header, number)) return;
+    const copy = await this.#put(header, TRANSIENT);
+    const named = header.name === undefined ? undefined : this.#store.find(header.name);
+    const isSame = copy !== null && named !== undefined && this.#isSame(copy, named);
+    this.#keep(header, number, isSame ? named : copy);
+    this.#release(isSame ? copy : named);
+  }
+
+  /** Returns the objects that a record contains, or undefined if one of them did not fit. @throws SaveFileError */
+  referencesOf({ contains = [] }: ObjectHeader | StructureHeader): ObjectRef[] | undefined {
+    const refs = contains.map(child => (this.#sole.has(child) ? this.#sole : this.#shared).get(child));
+    if (refs.includes(undefined)) throw this.#records.missingChildError();
+    return refs.includes(null) ? undefined : (refs as ObjectRef[]);
+  }
+
+  /** Releases the objects that only this record contains. */
+  endContainer(header: ObjectHeader | StructureHeader): void {
+    if (this.#sole.size === 0) return;
+    // If the record is not itself contained, any others belong to a container that disappeared during the save.
+    for (const child of "isContained" in header ? (header.contains ?? []) : this.#sole.keys()) {
+      this.#release(this.#sole.get(child));
+      this.#sole.delete(child);
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const refs of [this.#shared, this.#sole]) for (const ref of refs.values()) this.#release(ref);
+  }
+
+  async #findInJournal(header: ObjectHeader, number: number): Promise<boolean> {
+    const ref = this.#settings.journal?.get(number);
+    if (ref === undefined) return false;
+    this.#keep(header, number, ref);
+    await this.#records.skipToEnd(messageBytes(header), this.#pace);
+    return true;
+  }
+
+  #optionsOf({ name, pins = 0, pinnedByName }: ObjectHeader): PutOptions {
+    return { name, replace: name !== undefined && this.#replace, pin: pinnedByName ? "name" : pins > 0 };
+  }
+
+  #keep({ isContained, sole }: ObjectHeader, number: number, ref: ObjectRef | null): void {
+    // The application may free a named object before its container is loaded.
+    if (ref !== null) ref.mayBeDead = true;
+    if (ref !== null) this.#settings.journal?.set(number, ref);
+    if (isContained) (sole ? this.#sole : this.#shared).set(number, ref);
+    else this.#release(ref);
+  }
+
+  #release(ref: ObjectRef | null | undefined): void {
+    if (!this.#store.closed) ref?.[Symbol.dispose]();
+  }
+
+  /** Returns null if the object is left out. */
+  async #put(header: ObjectHeader, options: PutOptions): Promise<ObjectRef | null> {
+    const records = this.#records;
+    const references = this.referencesOf(header);
+    // The object of a name is stored twice.
+    const hasRoom = this.#settings.converter?.hasRoom(messageBytes(header) * (header.name === undefined ? 1 : 2));
+    if (references === undefined || hasRoom === false)
+      return records.skipToEnd(messageBytes(header), this.#pace).then(() => null);
+    const end = records.position + messageBytes(header);
+    const inband = await records.part(header.inband, this.#pace);
+    const bytes = header.buffers.reduce((end, length) => bufferStart(end) + length, 0);
+    // An object that is too large for one view is read into private memory first.
+    const inPlace = bytes > 0 && bytes <= MAX_VIEW_BYTES;
+    const buffers: Uint8Array[] = [];
+    if (!inPlace) {
+      for (const length of header.buffers) buffers.push(await records.part(length, this.#pace));
+      await records.end();
+    }
+    const dead = header.isContained && header.name === undefined && !inPlace ? deadRefIn(inband) : undefined;
+    if (dead !== undefined) return dead;
+    // A part must be freed with the last object that contains it.
+    if (options.name === undefined && !options.pin && isPart(inband)) options = TRANSIENT;
+    for (;;) {
+      try {
+        const ref = inPlace
+          ? await this.#putInPlace({ inband, buffers: header.buffers, references }, options)
+          : await this.#putMessage({ inband, buffers, references }, options);
+        const pins = options === TRANSIENT ? 0 : (header.pins ?? 0);
+        for (let more = header.pinnedByName ? pins : pins - 1; more > 0; more--) this.#store.pin(ref);
+        return ref;
+      } catch (error) {
+        // Another process has taken the name just now, or is writing an object for it.
+        const isTaken = error instanceof NameTakenError && this.#settings.keepsExisting === true;
+        if (!isTaken && !(isFull(error) && this.isOptional)) throw error;
+        if (!isTaken && this.#settings.converter === undefined)
+          warnOnce(`The store "${this.#store.name}" is full, so some saved objects that are not pinned were left out.`);
+        if (isTaken && header.isContained && (!inPlace || records.position < end)) {
+          options = TRANSIENT;
+          continue;
+        }
+        if (records.position <= end) await records.skipToEnd(end - records.position, this.#pace);
+        return null;
+      }
+    }
+  }
+
+  #wait(): WaitOptions {
+    return { timeoutMs: this.isOptional ? 0 : SPACE_TIMEOUT_MS, signal: this.#settings.signal };
+  }
+
+  async #putMessage(message: EncodedValue, options: PutOptions): Promise<ObjectRef> {
+    const wait = this.#wait();
+    if (options === TRANSIENT) return (await valuesOf(this.#store).writer.putTransient(message, wait)).ref;
+    return await this.#store.putAsync(message, { ...options, ...wait });
+  }
+
+  async #putInPlace(message: MessageLayout, options: PutOptions): Promise<ObjectRef> {
+    const isTransient = options === TRANSIENT;
+    const { drafts } = valuesOf(this.#store);
+    using draft = await drafts.allocateMessageAsync({ ...message, isTransient }, options, () => this.#wait());
+    let end = 0;
+    for (const length of message.buffers) {
+      const start = bufferStart(end);
+      end = start + length;
+      await this.#records.fill(draft.view.subarray(start, end), this.#pace);
+    }
+    await this.#records.end();
+    return draft.seal();
+  }
+
+  #isSame(first: ObjectRef, second: ObjectRef): boolean {
+    const partsOf = (message: unknown) => {
+      const { inband, buffers, references } = message as EncodedValue;
+      return [inband, buffers, references.map(String)];
+    };
+    const store = this.#store;
+    return store
+      .lease(first)
+      .useInternally(a => store.lease(second).useInternally(b => deepEquals(partsOf(a), partsOf(b))));
+  }
+}

@@ -1,0 +1,390 @@
+import { crc32 } from "node:zlib";
+import { StandardWriter } from "../../codec/standard.ts";
+import { ENVELOPE_FORMAT, FORMAT_VERSION } from "../../codec/wire/constants.ts";
+import { formatOf } from "../../codec/wire/header.ts";
+import { type Containers, type CopiedObject, isLoss, isUnreadable, ObjectCopier } from "../../copy/copy-objects.ts";
+import { ItemFlag, Mine, ObjectState, ScanFlag } from "../../native/code.ts";
+import { DATA_BYTES, Exchange, ObjectRow } from "../../native/layout.ts";
+import type { EncodedValue } from "../../object/item.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
+import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
+import type { ObjectInfo, ObjectRows } from "../../store/admin/object-info.ts";
+import type { Store } from "../../store/store.ts";
+import { STRUCTURE_MARK } from "../../store/structure-name.ts";
+import type { ByteWriter } from "../format/bytes.ts";
+import { Pace, PIECE_BYTES } from "../format/pace.ts";
+import {
+  deadMessageOf,
+  encodeHeader,
+  type Header,
+  type ObjectHeader,
+  START,
+  type StoreHeader,
+  type StructureCounts,
+  type StructureRecord,
+  type Structures,
+  wordOf,
+} from "../format/save-format.ts";
+import { writeSmallRecord } from "../format/small-record.ts";
+
+/** Names that are not small records are saved in batches of this size, each in the order of its slots. */
+const BATCH = 1024;
+
+const MAX_REPORTED_NAMES = 1000;
+
+/** What `save` has written. */
+export interface SaveResult extends StructureCounts {
+  /** The number of objects. */
+  objects: number;
+  /** The size of the file. */
+  bytes: number;
+  /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
+  left: number;
+  /**
+   * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
+   * strings of unnamed objects, and `channel NAME` for messages. Absent if there are none.
+   */
+  missing?: string[];
+  /** Likewise, what was saved with a dead ref in place of a pending result, another node's object or a lost one. */
+  incomplete?: string[];
+}
+
+export interface SaveSettings {
+  /** Messages of a later format are converted. */
+  format?: number | undefined;
+  header?: Partial<StoreHeader>;
+  structures?: Structures | undefined;
+  /** Called after the last object. Returns `EndHeader.cache`. */
+  cacheState?: () => unknown;
+  /** Called between slices. It may throw to stop the save. */
+  onPause?: (objects: number) => void;
+}
+
+type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
+
+/** An object that is saved for its own sake, because it is named or pinned. `ref` does not retain it. */
+interface Root {
+  ref: ObjectRef;
+  binding: Binding;
+}
+
+/** Writes a store's objects with their names, pins and refs. `store` must have been opened with `openMessages`. */
+export async function saveStore(store: Store, to: ByteWriter, settings: SaveSettings = {}): Promise<SaveResult> {
+  const saver = new Saver(store, to, settings);
+  await to.write(START);
+  await saver.record({ ...headerOf(store), ...settings.header });
+  const { left, hasUnnamedRoots } = await saver.survey();
+  const { before = [], after = [] } = settings.structures?.records(store) ?? {};
+  const counts: StructureCounts = {};
+  const count = ({ fields }: StructureRecord) => settings.structures!.count(fields, counts);
+  await saver.saveStructures(before, count);
+  await saver.saveNamed();
+  if (hasUnnamedRoots) await saver.saveUnnamed();
+  await saver.saveStructures(after, count);
+  const cache = settings.cacheState?.();
+  await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
+  await to.flush();
+  const { missing, incomplete } = saver;
+  return {
+    objects: saver.count - saver.deadRefs,
+    bytes: to.position,
+    left: left + missing.size,
+    ...counts,
+    ...(missing.size > 0 && { missing: [...missing] }),
+    ...(incomplete.size > 0 && { incomplete: [...incomplete] }),
+  };
+}
+
+function headerOf(store: Store): StoreHeader {
+  const inspector = inspectorOf(store);
+  const { capacity, maxObjects, used, spilled, spilledBytes, quarantinedTotal: lost } = store.stats();
+  const header = { store: store.name, capacity, maxObjects, origin: inspector.id, ...(lost > 0 && { lost }) };
+  return spilled === 0 ? header : { ...header, spill: { ...inspector.spillSettings(), bytes: used + spilledBytes } };
+}
+
+class Saver {
+  /** The number of object records, and of those among them that stand for dead refs. */
+  count = 0;
+  deadRefs = 0;
+  readonly missing = new Set<string>();
+  readonly incomplete = new Set<string>();
+  readonly #store: Store;
+  readonly #to: ByteWriter;
+  readonly #format: number;
+  readonly #encoder = new StandardWriter();
+  readonly #data: Buffer;
+  readonly #pace: Pace;
+  readonly #copier: ObjectCopier<number>;
+  /** By object id: the roots that others contain, which may be written early, with their container. */
+  readonly #bindings = new Map<string, Binding>();
+  /** The named ones among the contained roots. A name must not be written twice, even if it is rebound meanwhile. */
+  readonly #containedByName = new Map<string, { id: string; isWritten: boolean }>();
+
+  constructor(store: Store, to: ByteWriter, { format = ENVELOPE_FORMAT, onPause }: SaveSettings) {
+    this.#store = store;
+    this.#to = to;
+    this.#format = format;
+    const { data } = structuresOf(store).segment;
+    this.#data = Buffer.from(data.buffer, data.byteOffset, data.length);
+    this.#pace = new Pace(() => onPause?.(this.count - this.deadRefs));
+    this.#copier = new ObjectCopier(
+      store,
+      { format, sharesParts: true },
+      {
+        copy: object => this.#write(object),
+        dead: (ref, containers) => {
+          this.deadRefs++;
+          return this.#writeObject(sharingOf(containers), { inband: deadMessageOf(ref), buffers: [], references: [] });
+        },
+        isShared: ref => this.#bindings.has(idText(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
+      },
+    );
+  }
+
+  /** Counts the objects that are left out, and collects the names and pins of those that others contain. */
+  async survey(): Promise<{ left: number; hasUnnamedRoots: boolean }> {
+    let left = 0;
+    let hasUnnamedRoots = false;
+    for (const rows of inspectorOf(this.#store).pages()) {
+      for (let row = 0; row < rows.count; row++) {
+        if (isLeftOut(rows, row)) left++;
+        hasUnnamedRoots ||= isUnnamedRoot(rows, row);
+        const root = rows.word(row, ObjectRow.contained) > 0 ? this.#rootAt(rows, row) : undefined;
+        if (root === undefined) continue;
+        const { name } = root.binding;
+        if (name !== undefined && this.#containedByName.has(name)) continue;
+        const id = idText(root.ref);
+        this.#bindings.set(id, root.binding);
+        if (name !== undefined) this.#containedByName.set(name, { id, isWritten: false });
+      }
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+    return { left, hasUnnamedRoots };
+  }
+
+  /** Scans by name, because a scan by slot would miss a name that moves to a slot which it has passed. */
+  async saveNamed(): Promise<void> {
+    const batch: Root[] = [];
+    for (const rows of inspectorOf(this.#store).pages({ flags: ScanFlag.BY_NAME })) {
+      for (let row = 0; row < rows.count; row++) {
+        if (this.#needsFlush) await this.#to.flush();
+        const root = this.#trySmall(rows, row) ? undefined : this.#rootAt(rows, row);
+        if (root !== undefined) batch.push(root);
+      }
+      if (batch.length >= BATCH) await this.#saveBatch(batch.splice(0));
+      if (this.#pace.isDue(rows.count)) await this.#pace.pause();
+    }
+    await this.#saveBatch(batch);
+  }
+
+  async saveUnnamed(): Promise<void> {
+    for (const rows of inspectorOf(this.#store).pages()) {
+      for (let row = 0; row < rows.count; row++) {
+        if (this.#needsFlush) await this.#to.flush();
+        const root = isUnnamedRoot(rows, row) && !this.#trySmall(rows, row) ? this.#rootAt(rows, row) : undefined;
+        if (root !== undefined) await this.#saveRoot(root);
+      }
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+  }
+
+  async saveStructures(
+    records: Iterable<StructureRecord | undefined>,
+    onSaved: (record: StructureRecord) => void,
+  ): Promise<void> {
+    for (const record of records) {
+      if (record !== undefined && (await this.#saveStructure(record))) onSaved(record);
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+  }
+
+  async record(header: Header, message?: EncodedValue): Promise<void> {
+    const to = this.#to;
+    const bytes = encodeHeader(this.#encoder, header, message && formatOf(message.inband));
+    let sum = 0;
+    for (const part of [wordOf(bytes.length), bytes, ...(message ? [message.inband, ...message.buffers] : [])]) {
+      if (to.tryWrite(part)) sum = crc32(part, sum);
+      else sum = await this.#writeInPieces(part, sum);
+    }
+    const word = wordOf(sum);
+    if (!to.tryWrite(word)) await to.write(word);
+  }
+
+  /** Returns the checksum `sum`, continued over `part`. */
+  async #writeInPieces(part: Uint8Array, sum: number): Promise<number> {
+    for (let at = 0; at < part.length; at += PIECE_BYTES) {
+      const piece = part.subarray(at, at + PIECE_BYTES);
+      sum = crc32(piece, sum);
+      await this.#to.write(piece);
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+    return sum;
+  }
+
+  async #saveBatch(roots: Root[]): Promise<void> {
+    for (const listed of roots.sort((a, b) => a.ref.slot - b.ref.slot)) {
+      const name = listed.binding.name!;
+      const contained = this.#containedByName.get(name);
+      if (contained?.isWritten) continue;
+      let root: Root | undefined = listed;
+      while (root !== undefined) {
+        if (contained !== undefined && contained.id !== idText(root.ref)) this.#bindings.delete(contained.id);
+        root = (await this.#saveRoot(root)) ? undefined : this.#successorOf(name, root.ref);
+        if (root !== undefined) this.missing.delete(name);
+      }
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+  }
+
+  /** Whether the largest small record might not fit in the buffer. */
+  get #needsFlush(): boolean {
+    return this.#to.used + DATA_BYTES + ObjectRow.size > this.#to.buffer.length;
+  }
+
+  /** Writes a named or pinned object as a small record, if it is one. The scan has just brought it into the CPU's cache. */
+  #trySmall(rows: ObjectRows, row: number): boolean {
+    const name = {
+      bytes: rows.bytes,
+      start: row * ObjectRow.size + ObjectRow.name,
+      length: rows.word(row, ObjectRow.nameBytes),
+    };
+    if (rows.word(row, ObjectRow.pins) > 1 || (name.length > 0 && name.bytes[name.start] === STRUCTURE_MARK))
+      return false;
+    const ref = refsOf(this.#store).borrowAt(rows.words, (row * ObjectRow.size) / 4);
+    if (this.#isContained(ref) || (this.#containedByName.size > 0 && this.#containedByName.has(rows.names(row).name!)))
+      return false;
+    const { byRef, counts } = structuresOf(this.#store).segment;
+    const length = byRef.peek(ref);
+    if (length < 0 || length === DATA_BYTES || counts[Exchange.buffers / 4] !== 0) return false;
+    if (formatOf(this.#data, 0, length) > Math.min(this.#format, FORMAT_VERSION)) return false;
+    const flags = rows.word(row, ObjectRow.mine);
+    const pin = flags & Mine.PINNED_BY_NAME ? ItemFlag.PIN_NAME : flags & Mine.PINNED ? ItemFlag.PIN : 0;
+    this.#to.used = writeSmallRecord(this.#to.buffer, this.#to.used, name, pin, {
+      bytes: this.#data,
+      start: 0,
+      length,
+    });
+    this.count++;
+    return true;
+  }
+
+  #isContained(ref: ObjectRef): boolean {
+    return this.#bindings.size > 0 && this.#bindings.has(idText(ref));
+  }
+
+  /** Returns false if the object has been removed since it was listed, or cannot be read. */
+  async #saveRoot({ ref, binding }: Root): Promise<boolean> {
+    const copyRoot = this.#isContained(ref)
+      ? undefined
+      : (object: CopiedObject<number>) => this.#write(object, binding);
+    return (await this.#copy(ref, binding.name ?? String(ref), copyRoot)) !== undefined;
+  }
+
+  async #saveStructure({ fields, objects = [] }: StructureRecord): Promise<boolean> {
+    const contains: number[] = [];
+    for (const ref of objects) {
+      const number = await this.#copy(ref, `${fields.type} ${fields.name}`);
+      if (number === undefined) return false;
+      contains.push(number);
+    }
+    await this.record({ structure: fields, ...(contains.length > 0 && { contains }) });
+    return true;
+  }
+
+  /** Returns the number of an object's record, unless it is left out. Without `copyRoot`, others may contain it. */
+  async #copy(
+    ref: ObjectRef,
+    label: string,
+    copyRoot?: (object: CopiedObject<number>) => Promise<number>,
+  ): Promise<number | undefined> {
+    using held = refsOf(this.#store).tryHold(ref);
+    if (held === undefined) return undefined;
+    try {
+      const { key, loss } = await this.#copier.copy(held, copyRoot === undefined, copyRoot);
+      if (loss !== undefined && this.incomplete.size < MAX_REPORTED_NAMES) this.incomplete.add(label);
+      return key;
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      if (isLoss(this.#store, held, error) && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(label);
+      return undefined;
+    }
+  }
+
+  #write({ ref, message, contained, containers, loss }: CopiedObject<number>, own?: Binding): Promise<number> {
+    const binding = own ?? this.#bindings.get(idText(ref));
+    const named = binding?.name === undefined ? undefined : this.#containedByName.get(binding.name);
+    if (named !== undefined) named.isWritten = true;
+    if (named && loss && this.incomplete.size < MAX_REPORTED_NAMES) this.incomplete.add(binding!.name!);
+    const header = { ...binding, ...sharingOf(containers), ...(contained.length > 0 && { contains: contained }) };
+    return this.#writeObject(header, message);
+  }
+
+  async #writeObject(header: Omit<ObjectHeader, "inband" | "buffers">, message: EncodedValue): Promise<number> {
+    const buffers = message.buffers.map(buffer => buffer.length);
+    await this.record({ ...header, inband: message.inband.length, buffers }, message);
+    return this.count++;
+  }
+
+  /** Returns undefined for an object that is not saved for its own sake. */
+  #rootAt(rows: ObjectRows, row: number): Root | undefined {
+    const word = (field: number) => rows.word(row, field);
+    const { name, structure } = rows.names(row);
+    const flags = word(ObjectRow.mine);
+    const pinned = { forGood: (flags & Mine.PINNED) !== 0, byName: (flags & Mine.PINNED_BY_NAME) !== 0 };
+    if (!isReadable(ObjectState[word(ObjectRow.state)]) || structure !== undefined) return undefined;
+    if (name === undefined && !pinned.forGood) return undefined;
+    const ref = refsOf(this.#store).borrowAt(rows.words, (row * ObjectRow.size) / 4);
+    return { ref, binding: this.#bindingOf(ref, name, word(ObjectRow.pins), pinned) };
+  }
+
+  /** Returns the object that has replaced `former` under a name, if any. */
+  #successorOf(name: string, former: ObjectRef): Root | undefined {
+    const refs = refsOf(this.#store);
+    for (let ref = refs.lookUp(name); ref !== undefined && !ref.equals(former); ref = refs.lookUp(name)) {
+      const info = inspectorOf(this.#store).objectInfo(ref);
+      if (info?.name === name && isReadable(info.state))
+        return { ref, binding: this.#bindingOf(ref, name, info.pins, info.pinned) };
+      former = ref;
+    }
+    return undefined;
+  }
+
+  #bindingOf(ref: ObjectRef, name: string | undefined, all: number, pinned: ObjectInfo["pinned"]): Binding {
+    // If there are several pins, some may be temporary. Only permanent ones are saved.
+    const permanent = pinned.forGood && all > 1 ? this.#pinsOf(ref) : all;
+    const pins = pinned.forGood ? permanent - (pinned.byName ? 1 : 0) : 0;
+    const binding: Binding = name === undefined ? {} : { name };
+    if (pins > 0) binding.pins = pins;
+    if (pinned.byName) binding.pinnedByName = true;
+    return binding;
+  }
+
+  /** Counts the pins that no process owns. */
+  #pinsOf(ref: ObjectRef): number {
+    try {
+      return this.#store.holders(ref).find(({ pid, kind }) => pid === 0 && kind === "pin")?.count ?? 0;
+    } catch (error) {
+      if (isUnreadable(error)) return 0;
+      throw error;
+    }
+  }
+}
+
+function isUnnamedRoot(rows: ObjectRows, row: number): boolean {
+  return rows.word(row, ObjectRow.nameBytes) === 0 && (rows.word(row, ObjectRow.mine) & Mine.PINNED) !== 0;
+}
+
+function isReadable(state: string | undefined): boolean {
+  return state === "sealed" || state === "spilled";
+}
+
+function sharingOf(containers: Containers): Pick<ObjectHeader, "isContained" | "sole"> {
+  return containers === "none" ? {} : { isContained: true, ...(containers === "one" && { sole: true }) };
+}
+
+/** Empty objects don't count: each thread that uses shared structures has an empty draft as its session. */
+function isLeftOut(rows: ObjectRows, row: number): boolean {
+  const hasName = rows.word(row, ObjectRow.nameBytes) > 0;
+  const isKept = hasName || rows.word(row, ObjectRow.contained) > 0 || isUnnamedRoot(rows, row);
+  return !isKept && rows.wide(row, ObjectRow.bytes) > 0;
+}
