@@ -208,9 +208,7 @@ test("the error for a class of a package says to register the class", async () =
       }`,
   });
   const [size, unit] = output.split("\n");
-  expect(size).toEndWith(
-    'it is from a package, whose code can\'t be sent alone; call register("Size", Size) on both sides',
-  );
+  expect(size).toEndWith("if it is from a package, register() it on both sides");
   expect(unit).toEndWith("if it is from a package, register() it on both sides");
 });
 

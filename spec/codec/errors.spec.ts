@@ -136,7 +136,7 @@ describe("errors of encode", () => {
   test("the error message names the path, the type and the remedy", () => {
     expect(encodeError({ workers: [{ lock: new Lock() }] }).message).toBe(
       '$.workers[0].lock: Lock object can\'t be encoded: its class is not registered; call register("Lock", Lock) on both sides ' +
-        'or registerSerializer(Lock, …), give it a method Symbol.for("plasmid.reduce"), or copy its data to a plain object',
+        '(pass value.constructor if it is not exported) or registerSerializer(Lock, …), give it a method Symbol.for("plasmid.reduce"), or copy its data to a plain object',
     );
   });
 

@@ -119,7 +119,7 @@ export const count = () => made;`,
   );
   const { lock, count } = (await import(join(home, "index.ts"))) as { lock(): object; count(): number };
   const value = lock();
-  expect(encodeError(value).message).toContain('register("Lock", value.constructor)');
+  expect(encodeError(value).message).toContain("pass value.constructor if it is not exported");
   expect(count()).toBe(3);
   name("spec.Lock", value.constructor as Parameters<typeof register>[1]);
   expect(round(value)).toBeInstanceOf(value.constructor);

@@ -1,11 +1,10 @@
-// Canaries: if one fails, this Bun's stack traces have changed. Review call-site.ts and package-class.ts in src/runtime.
+// Canaries: if one fails, this Bun's stack traces have changed. Review src/runtime/context/call-site.ts.
 
 import { afterAll, expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { callSite, NEXT_MODULE } from "../../src/runtime/context/call-site.ts";
-import { isFromPackage } from "../../src/runtime/values/package-class.ts";
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), "plasmid-frames-")));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -31,14 +30,6 @@ test("the top-level frame of a required module is recognized", () => {
 
 test("a timer callback has no top-level frame", async () => {
   expect(await new Promise(resolve => setTimeout(() => resolve(callSite())))).toBeNull();
-});
-
-test("a constructor's frame is on the stack before its first statement runs", async () => {
-  const source = "export class Thing { static built = 0; constructor() { Thing.built++; } }";
-  const { Thing: installed } = await import(writeModule("node_modules/thing/index.mjs", source));
-  const { Thing: local } = await import(writeModule("thing.mjs", source));
-  expect([isFromPackage(installed), isFromPackage(local)]).toEqual([true, false]);
-  expect([installed.built, local.built]).toEqual([0, 0]);
 });
 
 test("the frames of Next.js and Vite are recognized with the paths of Windows", () => {

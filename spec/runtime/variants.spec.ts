@@ -56,10 +56,6 @@ export type Variants = [
     typeof import("../../src/runtime/values/object-size.node.ts")
   >,
   Fits<
-    typeof import("../../src/runtime/values/package-class.ts"),
-    typeof import("../../src/runtime/values/package-class.node.ts")
-  >,
-  Fits<
     typeof import("../../src/runtime/process/process.ts"),
     typeof import("../../src/runtime/process/process.node.ts")
   >,

@@ -33,7 +33,6 @@ export const TESTS: ExceptedTests = {
     ["V8 keeps the size that a WeakMap had between two collections, which exceeds the margin", "memory/functions.ts"],
     ["it has a Temporal string that Node.js 26 rejects, and Node.js 24 has no Temporal", "memory/types.ts"],
   ],
-  "spec/codec/names.spec.ts": [["V8 does not reveal whether a class is from a package", "of an unexported class"]],
   "spec/codec/structured-clone.spec.ts": [
     [
       "the structuredClone of Node.js treats these differently from Bun's",

@@ -1,6 +1,5 @@
 import * as types from "node:util/types";
 import { isNative } from "../../runtime/values/is-native.ts";
-import { isFromPackage } from "../../runtime/values/package-class.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { hasNamesake, nameOf, registeredClass } from "./names.ts";
@@ -59,7 +58,7 @@ export function objectReason(value: object, isKnown: boolean): string {
   }
   const type = constructorOf(value);
   if (type === undefined) return NO_CLASS;
-  if (type.name === "Table" && "schema" in value && isFromPackage(type) !== false) return ARROW_TABLE;
+  if (type.name === "Table" && "schema" in value && "numRows" in value) return ARROW_TABLE;
   const isError = value instanceof Error || types.isNativeError(value);
   if (isError && isNative(type)) {
     return `its class ${type.name} is not available to decoders; ${PLAIN_ERROR}`;
@@ -71,13 +70,10 @@ export function objectReason(value: object, isKnown: boolean): string {
       `call register("Another${shown}", value.constructor) on both sides, or copy its data to a plain object`
     );
   }
-  const packageHint = isFromPackage(type)
-    ? ` (if its package does not export the class, get it from an instance: register("${shown}", value.constructor))`
-    : "";
   const remedy = isError ? PLAIN_ERROR : "copy its data to a plain object";
   return (
-    `its class is not registered; call register("${shown}", ${shown}) on both sides${packageHint} or registerSerializer(${shown}, …), ` +
-    `give it a method Symbol.for("plasmid.reduce"), or ${remedy}`
+    `its class is not registered; call register("${shown}", ${shown}) on both sides (pass value.constructor if it is not exported) ` +
+    `or registerSerializer(${shown}, …), give it a method Symbol.for("plasmid.reduce"), or ${remedy}`
   );
 }
 

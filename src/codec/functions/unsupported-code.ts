@@ -1,5 +1,4 @@
 import { isNative } from "../../runtime/values/is-native.ts";
-import { isFromPackage } from "../../runtime/values/package-class.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
@@ -17,14 +16,7 @@ export function unsupportedCode(fn: Function): string | null {
 
 function sourceReason(fn: Function): string | null {
   const source = sourceOf(fn);
-  const reason = source.problem ?? captureReason(fn, source);
-  // Users can't add `capture` calls to a dependency, and the preload does not rewrite dependencies.
-  return reason !== null && isFromPackage(fn as Callable) ? packageReason(fn) : reason;
-}
-
-function packageReason({ name }: Function): string {
-  const shown = name === "" ? "Class" : name;
-  return `it is from a package, whose code can't be sent alone; call register(${JSON.stringify(shown)}, ${shown}) on both sides`;
+  return source.problem ?? captureReason(fn, source);
 }
 
 /** Whether a function is encoded by name, because it is a built-in that can't be rebuilt from source. */
@@ -64,9 +56,6 @@ function captureReason(fn: Function, source: Source): string | null {
   return missing.length === 0 ? null : missingReason(fn, missing);
 }
 
-/** Extra advice in error messages about classes, because `isFromPackage` can't detect every class from a package. */
-const PACKAGE_CLASS = "; if it is from a package, register() it on both sides";
-
 const REQUIRE = "require belongs to its module; write await import(…), or import the module at the top of the file";
 
 /** Checks that each captures thunk in the scope chain returns an object. Describes the first that does not. */
@@ -88,7 +77,8 @@ function missingReason(fn: Function, missing: readonly string[]): string {
   const names = missing.map(name => (name === "this" ? "this: this" : name)).join(", ");
   const plural = missing.length > 1 ? "are" : "is";
   const name = fn.name === "" || !isVariableName(fn.name) ? "fn" : fn.name;
-  return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules on Bun${sourceOf(fn).isClass ? PACKAGE_CLASS : ""}`;
+  // Users can't add `capture` calls to a dependency, and the preload does not rewrite dependencies.
+  return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules on Bun; if it is from a package, register() it on both sides`;
 }
 
 /** Rejects source text unless the caller enabled the `code` option. */
