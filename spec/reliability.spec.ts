@@ -58,3 +58,12 @@ test("docs/internals/failure-handling.md names every core test that shows a faul
   const files = [...new Bun.Glob("*.c").scanSync(join(root, "spec", "csrc"))];
   expect(files.filter(file => !text.includes(file) && !faultless.includes(file))).toEqual([]);
 });
+
+test("docs/internals/runtime-reliances.md names existing files, and a test for each reliance", () => {
+  const page = readFileSync(join(root, "docs/internals/runtime-reliances.md"), "utf8");
+  const reliances = page.split("\n").filter(line => /^\| (?!---|Behaviour)/.test(line));
+  expect(reliances.length).toBeGreaterThan(25);
+  expect(reliances.filter(row => !row.includes("`spec/"))).toEqual([]);
+  const paths = [...page.matchAll(/`([\w/.-]+\.(?:ts|js|c))`/g)].map(([, path]) => path!);
+  expect(paths.filter(path => ![".", "src/runtime"].some(base => existsSync(join(root, base, path))))).toEqual([]);
+});
