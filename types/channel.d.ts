@@ -59,7 +59,7 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    *
    * @throws (rejects) ChannelEndedError; ChannelFullError on timeout, or with `overflow: "error"`; EncodeError,
    * StoreFullError, AbortedError.
-   * @example `await jobs.send({ id: 1 }, { timeoutMs: 1000 });`
+   * @example `await jobs.send({ id: 1 }, { timeout: 1000 });`
    */
   send(value: T, options?: WaitOptions & DelayOptions): Promise<void>;
   /**
@@ -216,7 +216,7 @@ export interface Consumer extends Promise<void> {
    * @example
    * ```ts
    * const consumer = jobs.each(work, { concurrency: 4 });
-   * await consumer.stop({ timeoutMs: "30s" });
+   * await consumer.stop({ timeout: "30s" });
    * ```
    */
   stop(options?: StopOptions): Promise<void>;
@@ -286,7 +286,7 @@ export declare class Job<T = unknown> implements Disposable {
   get attempts(): number;
   /** In a dead-letter channel, why the message is there. Read it before you settle the job. */
   get failure(): Failure | undefined;
-  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeoutMs` of its `stop`. */
+  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeout` of its `stop`. */
   get signal(): AbortSignal;
   /**
    * Acknowledges the message. Returns false and changes nothing if the job no longer holds it: it was already settled,
@@ -389,6 +389,8 @@ export interface StopOptions {
    * How long the running jobs may take: milliseconds, or a string like `"30s"`. After that, their signals abort, and
    * their messages return to the channel as failed attempts. Default: no limit.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
 }
 

@@ -99,6 +99,8 @@ export interface DecoderOptions extends ResolveOptions {
    * names, and URLs with long non-ASCII hosts: milliseconds, or a string like `"1s"`. Default: 100, plus 0.5 per KB of
    * message.
    */
+  maxWork?: Duration;
+  /** @deprecated Use `maxWork`. */
   maxWorkMs?: Duration;
   /**
    * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for

@@ -140,7 +140,8 @@ export interface CurrentOptions {
    * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
    * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
    * by then. On Node.js, large arrays stay valid until they are garbage collected, and a version may be decoded
-   * more than once: compare `ref` to notice a new one. Default: a version lasts until it is garbage collected.
+   * more than once: compare `ref` to notice a new one. In milliseconds, or a string like `"1m"`.
+   * Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
 }
@@ -270,10 +271,12 @@ export type Duration = number | string;
 /**
  * The lifetime of an exported ref's pin. If both options are set, the pin is released by whichever comes first.
  *
- * @example `const text = ref.export({ ttlMs: 60_000, owner: "process" });`
+ * @example `const text = ref.export({ ttl: 60_000, owner: "process" });`
  */
 export interface ExportOptions {
   /** The pin expires after this many milliseconds, or after a time like `"1m"`. Default: no limit. */
+  ttl?: Duration;
+  /** @deprecated Use `ttl`. */
   ttlMs?: Duration;
   /**
    * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
@@ -462,7 +465,7 @@ export declare class Lease<T = unknown> implements Disposable {
 }
 
 /**
- * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`. Resume or kill that
+ * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeout`. Resume or kill that
  * process, then retry.
  */
 export declare class LockTimeoutError extends StoreError {
@@ -661,7 +664,7 @@ export declare class ObjectNotFoundError extends StoreError {
  */
 export declare class ObjectRef<T = unknown> implements Disposable {
   #private;
-  /** The type of the object's value. The field is never set. */
+  /** @deprecated Always undefined: it only carries the value's type. Read the value with `await store.get(ref)`. */
   readonly value?: T;
   /** @internal */
   constructor(internal: never);
@@ -679,7 +682,7 @@ export declare class ObjectRef<T = unknown> implements Disposable {
    * `store.parse(text, { adopt: true })`.
    *
    * @throws InvalidArgumentError if the ref does not belong to a store yet; FreedError, ObjectLostError; with options TableFullError.
-   * @example `const text = ref.export({ ttlMs: 60_000 }); // "plasmid:…"`
+   * @example `const text = ref.export({ ttl: 60_000 }); // "plasmid:…"`
    */
   export(options?: ExportOptions): string;
   /**
@@ -758,11 +761,15 @@ export interface OpenOptions {
    * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store. Releases don't wait that long:
    * they take effect when the lock is free. The time does not run while a recovery makes progress.
    */
+  lockTimeout?: Duration;
+  /** @deprecated Use `lockTimeout`. */
   lockTimeoutMs?: Duration;
   /**
    * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
    * 3,000 while other processes collect old versions. With 0, a put never waits for them, even to reuse their pages.
    */
+  fullTimeout?: Duration;
+  /** @deprecated Use `fullTimeout`. */
   fullTimeoutMs?: Duration;
   /**
    * When this Store may force a garbage collection, which pauses the thread. `"auto"`: when a writer waits for space, or
@@ -1032,7 +1039,7 @@ export declare class Store implements Disposable {
   get closed(): boolean;
   /**
    * Stores a value and returns its ref. Typed arrays and ArrayBuffers of 32 KiB or more are copied once and then read
-   * in place. Blocks for up to `fullTimeoutMs` if the store is full.
+   * in place. Blocks for up to `fullTimeout` if the store is full.
    *
    * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded;
    * FreedError, ObjectLostError, NotSealedError for a contained ref, unless it was read from a stored value or a collection.
@@ -1054,10 +1061,10 @@ export declare class Store implements Disposable {
   /**
    * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
    * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
-   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeoutMs`.
+   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
    *
    * @throws (rejects) as `put`; AbortedError.
-   * @example `const ref = await store.putAsync(rows, { timeoutMs: 1000 });`
+   * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
   putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>>;
   /**
@@ -1070,11 +1077,11 @@ export declare class Store implements Disposable {
    */
   update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T;
   /**
-   * Like `update`, but `change` may be asynchronous, and all waits are. `timeoutMs` and `signal` apply to the whole
-   * call. Without `timeoutMs`, `change` may take any time, and the wait for space is limited to 10 seconds.
+   * Like `update`, but `change` may be asynchronous, and all waits are. `timeout` and `signal` apply to the whole
+   * call. Without `timeout`, `change` may take any time, and the wait for space is limited to 10 seconds.
    *
    * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
-   * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeoutMs: 1000 });`
+   * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeout: 1000 });`
    */
   updateAsync<T>(
     name: string,
@@ -1106,7 +1113,7 @@ export declare class Store implements Disposable {
    * Like `allocate`, but waits asynchronously for space (10 seconds by default).
    *
    * @throws (rejects) as `allocate`; AbortedError.
-   * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeoutMs: 1000 });`
+   * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeout: 1000 });`
    */
   allocateAsync<V extends View>(
     type: ViewConstructor<V>,
@@ -1123,7 +1130,7 @@ export declare class Store implements Disposable {
    * @example
    * ```ts
    * const { rows } = await store.get(ref);
-   * const [features] = await store.get(["features"], { timeoutMs: 1000 });
+   * const [features] = await store.get(["features"], { timeout: 1000 });
    * ```
    */
   get<T>(target: Target<T>, options?: WaitOptions & GetOptions): Promise<T>;
@@ -1132,28 +1139,13 @@ export declare class Store implements Disposable {
   /**
    * Like `get`, but blocks this thread, including its timers, signal handlers and promises. For Workers and scripts.
    *
-   * @param options.timeoutMs Timeout in milliseconds. Default: 60,000.
+   * @param options.timeout In milliseconds, or a string like `"5s"`. Default: 60,000.
    * @throws TimedOutError, FreedError, ObjectLostError, DecodeError.
-   * @example `const { rows } = store.getSync(ref, { timeoutMs: 1000 });`
+   * @example `const { rows } = store.getSync(ref, { timeout: 1000 });`
    */
-  getSync<T>(
-    target: Target<T>,
-    options?: {
-      timeoutMs?: Duration;
-    },
-  ): T;
-  getSync<T>(
-    targets: readonly Target<T>[],
-    options?: {
-      timeoutMs?: Duration;
-    },
-  ): T[];
-  getSync<const R extends Target | readonly Target[]>(
-    target: R,
-    options?: {
-      timeoutMs?: Duration;
-    },
-  ): ValueOf<R>;
+  getSync<T>(target: Target<T>, options?: GetSyncOptions): T;
+  getSync<T>(targets: readonly Target<T>[], options?: GetSyncOptions): T[];
+  getSync<const R extends Target | readonly Target[]>(target: R, options?: GetSyncOptions): ValueOf<R>;
   /**
    * Returns the value without waiting, or undefined if the object is not sealed or the name is not bound.
    *
@@ -1203,7 +1195,7 @@ export declare class Store implements Disposable {
    * `ready` may be longer than `count`.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError if `count` is not between 0 and the number of targets.
-   * @example `const { ready, pending } = await store.wait([ref, "later"], { count: 1, timeoutMs: 1000 });`
+   * @example `const { ready, pending } = await store.wait([ref, "later"], { count: 1, timeout: 1000 });`
    */
   wait<R extends Target>(
     targets: readonly R[],
@@ -1234,7 +1226,7 @@ export declare class Store implements Disposable {
    * another reader adopted it.
    * @example
    * ```ts
-   * const text = ref.export({ ttlMs: 60_000 }); // for another process
+   * const text = ref.export({ ttl: 60_000 }); // for another process
    * const same = store.parse(text, { adopt: true });
    * ```
    */
@@ -1615,7 +1607,7 @@ export type Target<T = unknown> = ObjectRef<T> | string;
 /**
  * The call took longer than its timeout. Use a longer one, or check that the producer is still running.
  *
- * @example `await store.get("nothing", { timeoutMs: 10 }); // throws a TimedOutError`
+ * @example `await store.get("nothing", { timeout: 10 }); // throws a TimedOutError`
  */
 export declare class TimedOutError extends StoreError {
   readonly code: "ERR_PLASMID_TIMED_OUT";
@@ -1710,10 +1702,14 @@ export type ViewsOf<L extends DraftLayout> = {
 /** Timeout and cancellation for a call that waits. */
 export interface WaitOptions {
   /** Timeout in milliseconds, or a string like `"5s"`; 0 means don't wait. Default: no limit. */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
 }
+
+type GetSyncOptions = Omit<WaitOptions, "signal">;
 
 /** Names for the values of the C enum `plasmid_hold_kind`, indexed by value. */
 declare const HoldKind: readonly ["draft", "lease", "handle", "pin", "containment"];

@@ -56,7 +56,7 @@ export declare class Counter {
  *
  * @example
  * ```ts
- * using lock = await Lock.acquire(store, "migrate", { timeoutMs: 30_000 });
+ * using lock = await Lock.acquire(store, "migrate", { timeout: 30_000 });
  * console.log(lock.token); // increases with each owner
  * ```
  */
@@ -227,7 +227,7 @@ export interface RateLimiterStats {
  * @example
  * ```ts
  * const gpu = new Semaphore(store, "gpu", { permits: 2 });
- * using permit = await gpu.acquire({ timeoutMs: 30_000 });
+ * using permit = await gpu.acquire({ timeout: 30_000 });
  * ```
  */
 export declare class Semaphore {

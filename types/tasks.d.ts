@@ -75,6 +75,8 @@ export interface ActorCallOptions {
    * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. Default:
    * no limit.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Cancels the calls when it is aborted. No default. */
   signal?: AbortSignal;
@@ -171,7 +173,7 @@ export interface ActorPoolOptions {
  * ```ts
  * await using counter = await Counter.create();
  * console.log(await counter.add(2)); // 2
- * console.log(await counter.with({ timeoutMs: 5000 }).add(1)); // 3
+ * console.log(await counter.with({ timeout: 5000 }).add(1)); // 3
  * ```
  */
 export type ActorProxy<T> = BoundActor<T> &
@@ -213,6 +215,8 @@ export interface CloseOptions {
    * With `drain`, how long to wait before the unfinished tasks are cancelled: milliseconds, or a string like `"30s"`.
    * Default: no limit.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
 }
 
@@ -230,11 +234,15 @@ export interface ConnectOptions extends OpenOptions {
    * How long a call waits for a stopped server to come back: milliseconds, or a string like `"1m"`. With 0, calls throw
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
+  reconnectTimeout?: Duration;
+  /** @deprecated Use `reconnectTimeout`. */
   reconnectTimeoutMs?: Duration;
   /**
    * How long `Pool.connect` waits for a server that has not started yet: milliseconds, or a string like `"30s"`. Default:
    * 0, or no limit if there is a `signal`.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborts that wait with an AbortedError. It has no effect once the pool is connected. Default: none. */
   signal?: AbortSignal;
@@ -290,7 +298,7 @@ export declare class ConnectedPool extends LinkedPool implements AsyncDisposable
    * @example
    * ```ts
    * const pool = await Pool.connect("features");
-   * await pool.close({ drain: true, timeoutMs: "30s" });
+   * await pool.close({ drain: true, timeout: "30s" });
    * await pool.close();
    * ```
    */
@@ -347,6 +355,8 @@ export interface MapOptions {
    * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
    * Default: no timeout.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborting this signal cancels the `map`. Default: none. */
   signal?: AbortSignal;
@@ -385,13 +395,13 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    */
   static open(name: string, options?: PoolOptions): Promise<Pool>;
   /**
-   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them. With `timeoutMs`
+   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them. With `timeout`
    * or `signal`, it waits for a server that is still starting.
    *
    * @throws NodeUnavailableError if no server with workers responds in time; AbortedError; the errors of `Store.open`.
    * @example
    * ```ts
-   * await using pool = await Pool.connect("features", { timeoutMs: "30s" });
+   * await using pool = await Pool.connect("features", { timeout: "30s" });
    * console.log(await pool.run(double, 21)); // 42
    * ```
    */
@@ -431,7 +441,7 @@ export declare class Pool extends PoolClient implements AsyncDisposable {
    * @example
    * ```ts
    * const pool = await Pool.open("images", { workers: 1 });
-   * await pool.close({ drain: true, timeoutMs: "30s" });
+   * await pool.close({ drain: true, timeout: "30s" });
    * await pool.close();
    * ```
    */
@@ -473,7 +483,7 @@ export declare abstract class PoolClient {
    * @example
    * ```ts
    * console.log(await pool.run(double, 21)); // 42
-   * console.log(await pool.run(double.with({ timeoutMs: 5000 }), 4)); // 8
+   * console.log(await pool.run(double.with({ timeout: 5000 }), 4)); // 8
    * ```
    */
   run<A extends unknown[], R, N extends number | undefined = undefined>(
@@ -482,7 +492,7 @@ export declare abstract class PoolClient {
   ): Promise<Awaited<R>>;
   /**
    * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
-   * `timeoutMs`, the loop ends without the remaining refs.
+   * `timeout`, the loop ends without the remaining refs.
    *
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
@@ -495,7 +505,7 @@ export declare abstract class PoolClient {
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
    *
-   * @throws (rejects) the first error of any item; TaskCancelledError after `timeoutMs` or `signal`; InvalidArgumentError.
+   * @throws (rejects) the first error of any item; TaskCancelledError after `timeout` or `signal`; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   map<T, R>(
@@ -588,6 +598,8 @@ export interface SubmitOptions {
   /** The pool to submit to. Default: the most recently opened one; in a worker, the worker's pool. */
   pool?: TaskPool;
   /** Cancels the task this long after it starts: milliseconds, or a string like `"5s"`. Default: no timeout. */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
@@ -655,13 +667,13 @@ export declare class Task<A extends unknown[] = never[], R = unknown, N extends 
    * @throws InvalidArgumentError if `options` is not an object or `pool` is not a pool.
    * @example
    * ```ts
-   * await pool.get(slow.with({ timeoutMs: 10 }).submit(60_000)); // throws a TaskCancelledError
+   * await pool.get(slow.with({ timeout: 10 }).submit(60_000)); // throws a TaskCancelledError
    * ```
    */
   with(options: SubmitOptions): BoundTask<A, R, N>;
 }
 
-/** The task was cancelled or exceeded its `timeoutMs`. */
+/** The task was cancelled or exceeded its `timeout`. */
 export declare class TaskCancelledError extends PlasmidError implements TaskPlace {
   readonly code: "ERR_PLASMID_TASK_CANCELLED";
   readonly task: string;
@@ -720,6 +732,8 @@ export interface TaskOptions {
    * The delay before the first retry, in milliseconds or as a string like `"1s"`. It doubles with each retry, up to 10
    * seconds, and is lengthened by up to half at random. Default: 100.
    */
+  retryDelay?: Duration;
+  /** @deprecated Use `retryDelay`. */
   retryDelayMs?: Duration;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
@@ -801,6 +815,8 @@ export interface WorkerRange {
   /** The number of tasks that may compute at once. Default: one per CPU, or `min` if that is more. */
   max?: number;
   /** A worker beyond `min` exits after this idle time: milliseconds, or a string like `"1m"`. Default: 10,000. */
+  idle?: Duration;
+  /** @deprecated Use `idle`. */
   idleMs?: Duration;
 }
 

@@ -11,6 +11,8 @@ export interface Docstring {
   /** The code of each `@example`. */
   examples: readonly string[];
   isDeprecated: boolean;
+  /** The text of `@deprecated`. */
+  deprecation: string;
 }
 
 /** A name that an entry exports, with its declarations in types/. */
@@ -67,6 +69,7 @@ export function docstringOf(nodes: readonly ts.Node[]): Docstring {
     returns: textOf(tagged("returns")[0]),
     parameters: tags.filter(ts.isJSDocParameterTag).map(tag => ({ name: tag.name.getText(), text: textOf(tag) })),
     examples: tagged("example").map(tag => codeOf(textOf(tag))),
+    deprecation: textOf(tagged("deprecated")[0]),
     isDeprecated: nodes.every(node => ts.getJSDocDeprecatedTag(node) !== undefined),
   };
 }
@@ -125,6 +128,7 @@ function optionsInSignatures({ nodes }: Member): Option[] {
 
 function missingDocs({ name, type, text, isDeprecated }: Option): string[] {
   if (isDeprecated) return [];
-  const unit = name.endsWith("Ms") ? /\bmilliseconds\b/i : /\bSize\b/.test(type) ? /\bin bytes\b/ : /(?:)/;
+  const isTime = name.endsWith("Ms") || /\bDuration\b/.test(type);
+  const unit = isTime ? /\bmilliseconds\b/i : /\bSize\b/.test(type) ? /\bin bytes\b/ : /(?:)/;
   return [...(/\bdefault\b/i.test(text) ? [] : ["default"]), ...(unit.test(text) ? [] : ["unit"])];
 }

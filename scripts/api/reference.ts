@@ -149,7 +149,7 @@ export function propertyTable(members: readonly Member[]): string[] {
   const rows = members.map(({ name, nodes }) => {
     const { type, questionToken } = nodes[0] as ts.PropertySignature;
     const doc = docstringOf(nodes);
-    const text = doc.isDeprecated ? `Deprecated. ${doc.text}` : doc.text;
+    const text = doc.isDeprecated ? `Deprecated. ${doc.deprecation}` : doc.text;
     const throws = doc.throws === "" ? "" : ` Throws ${doc.throws}`;
     const shown = type?.getText().replace(/\/\*\*.*?\*\//gs, "") ?? "unknown";
     return [code(`${name}${questionToken ? "?" : ""}`), code(shown), text + throws];

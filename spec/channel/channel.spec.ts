@@ -45,7 +45,7 @@ const numbers = (from: number, to: number) => Array.from({ length: to - from }, 
 test("a send that times out is not advised to use the overflow that it already has", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs", { capacity: 1 });
   await channel.send(1);
-  await expect(channel.send(2, { timeoutMs: 0 })).rejects.toThrow("Use a longer timeoutMs");
+  await expect(channel.send(2, { timeoutMs: 0 })).rejects.toThrow("Use a longer timeout");
 });
 
 test("messages of any size arrive in the order in which they were sent", async () => {

@@ -125,7 +125,7 @@ describe("data that is disproportionately slow to decode is refused unless an op
 
   for (const [what, bytes] of cases) {
     test(what, () => {
-      const message = `${what} would take too long; if this is intended, decode with a higher \`maxWorkMs\``;
+      const message = `${what} would take too long; if this is intended, decode with a higher \`maxWork\``;
       expect(decodeError(bytes).message).toContain(message);
       expect(() => decode(bytes, { maxWorkMs: 0 })).toThrow(message);
       // These hosts are invalid, so they never decode.

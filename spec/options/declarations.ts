@@ -6,11 +6,13 @@ import { root } from "../../scripts/paths.ts";
 
 /** Something that a caller passes: a parameter, or a property of an options object. */
 export interface Input {
-  /** The names of the enclosing declarations and its own, such as `Store.getSync.options.timeoutMs`. */
+  /** The names of the enclosing declarations and its own, such as `Store.wait.options.count`. */
   path: string;
   name: string;
   type: string;
   doc: string;
+  /** The text of its `@deprecated`, if any. */
+  deprecation: string;
 }
 
 export function inputsIn(declarations: string): Input[] {
@@ -24,6 +26,7 @@ export function inputsIn(declarations: string): Input[] {
         name: name!,
         type: node.type?.getText() ?? "",
         doc: docstringOf([node]).text,
+        deprecation: docstringOf([node]).deprecation,
       });
     const isOptions = ts.isInterfaceDeclaration(node) && /(Options|Range)$/.test(name!);
     node.forEachChild(child => visit(child, path, isPassed || isOptions || ts.isParameter(node)));

@@ -192,7 +192,7 @@ test("the warning suggests the equivalent option, or another function", async ()
     'put has no option "timeoutMs". To wait for space, use putAsync.',
     'put has no option "overwrite". Did you mean "replace"?',
     'cache.getOrSet has no option "timeoutMs". Did you mean "timeout"?',
-    'task has no option "timeoutMs". Set it on the call: myTask.with({ timeoutMs }).',
+    'task has no option "timeoutMs". Set it on the call: myTask.with({ timeout }).',
   ]);
 });
 

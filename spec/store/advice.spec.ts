@@ -27,13 +27,13 @@ test("a misspelt option causes a warning where it would leave a wait or a pin wi
   const store = freshStore();
   const ref = store.put(1);
   for (let i = 0; i < 64; i++) {
-    await store.get(ref, { timeout: 10 } as never);
+    await store.get(ref, { timeuot: 10 } as never);
     await store.wait([ref], { cuont: 1 } as never);
-    store.parse(ref.export({ ttl: 10 } as never), { adpot: true } as never);
+    store.parse(ref.export({ expiresIn: 10 } as never), { adpot: true } as never);
   }
   expect(warn.mock.calls.map(([text]) => String(text)).sort()).toEqual([
-    'export has no option "ttl". Did you mean "ttlMs"?',
-    'get has no option "timeout". Did you mean "timeoutMs"?',
+    'export has no option "expiresIn". Did you mean "ttl"?',
+    'get has no option "timeuot". Did you mean "timeout"?',
     'parse has no option "adpot". Did you mean "adopt"?',
     'wait has no option "cuont". Did you mean "count"?',
   ]);

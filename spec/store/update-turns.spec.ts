@@ -172,7 +172,7 @@ test("updateAsync with a timeout keeps trying until then", async () => {
   using script = new Script();
   const timeoutMs = 3 * PUT_ASYNC_TIMEOUT_MS;
   const updating = script.store.updateAsync("n", () => script.loseAfter(timeoutMs / 60), { timeoutMs });
-  await expect(script.settle(updating)).rejects.toThrow(/kept changing until timeoutMs/);
+  await expect(script.settle(updating)).rejects.toThrow(/kept changing until the timeout/);
   expect(script.polls.at(-1)!.atMs).toBe(timeoutMs);
 });
 

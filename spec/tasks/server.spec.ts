@@ -162,8 +162,8 @@ test("options that would have no effect, or close the connection, are refused", 
 
 test("a misspelt option causes a warning", () => {
   using warn = spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  for (let i = 0; i < 64; i++) tasks.add.with({ timeout: 5 } as never);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Did you mean "timeoutMs"?')]);
+  for (let i = 0; i < 64; i++) tasks.add.with({ timeuot: 5 } as never);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('Did you mean "timeout"?')]);
 });
 
 test("a result can reuse the space of a ref that its task has waited for", async () => {

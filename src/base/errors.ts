@@ -132,11 +132,11 @@ export class ObjectNotFoundError extends withCode("ERR_PLASMID_NOT_FOUND", ADVIC
 /**
  * The call took longer than its timeout. Use a longer one, or check that the producer is still running.
  *
- * @example `await store.get("nothing", { timeoutMs: 10 }); // throws a TimedOutError`
+ * @example `await store.get("nothing", { timeout: 10 }); // throws a TimedOutError`
  */
 export class TimedOutError extends withCode(
   "ERR_PLASMID_TIMED_OUT",
-  "Use a longer timeoutMs, or check that the producer is still running.",
+  "Use a longer timeout, or check that the producer is still running.",
 ) {}
 
 /**
@@ -319,7 +319,7 @@ export class ClientsFullError extends withCode(
 ) {}
 
 /**
- * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeoutMs`. Resume or kill that
+ * A live process, perhaps a stopped one, has held the store's lock for longer than `lockTimeout`. Resume or kill that
  * process, then retry.
  */
 export class LockTimeoutError extends withCode(

@@ -26,19 +26,24 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 /** Advice for options that a function lacks, by their stems. */
 type Hints = Readonly<Record<string, string>>;
 
+/** One property per option. `"or Ms"` also accepts the deprecated name of a duration, which advice never suggests. */
+type Table<Name> = { [N in Exclude<Name & string, `${string}Ms`>]: `${N}Ms` extends Name ? "or Ms" : 1 };
+
 /** The options of one function. Warns once about each unknown option; throwing would break existing callers. */
 export class OptionNames<Options extends object = object> {
   readonly #call: string;
+  readonly #table: object;
   readonly #names: ReadonlySet<string>;
   readonly #hints: Hints;
   readonly #warned = new Set<string>();
   /** The last name checked at each position. Most calls repeat them, and a comparison is cheaper than a lookup. */
   readonly #recent: string[];
 
-  /** @param names one property per option, so that the compiler reports a missing one */
-  constructor(call: string, names: Record<keyof Options, 1>, hints: Hints = {}) {
-    const list = Object.keys(names);
+  /** @param table lists every option, so that the compiler reports a missing one */
+  constructor(call: string, table: Table<keyof Options>, hints: Hints = {}) {
+    const list = Object.entries(table).flatMap(([name, kind]) => (kind === 1 ? name : [name, `${name}Ms`]));
     this.#call = call;
+    this.#table = table;
     this.#names = new Set(list);
     this.#hints = hints;
     this.#recent = new Array(RECENT_NAMES).fill(list[0]);
@@ -47,11 +52,10 @@ export class OptionNames<Options extends object = object> {
   /** Returns the options of another function, which accepts these and `more`. */
   extend<All extends Options>(
     call: string,
-    more: Record<Exclude<keyof All, keyof Options>, 1>,
+    more: Table<Exclude<keyof All, keyof Options>>,
     hints = this.#hints,
   ): OptionNames<All> {
-    const own = Object.fromEntries([...this.#names].map(name => [name, 1]));
-    return new OptionNames<All>(call, { ...own, ...more } as Record<keyof All, 1>, hints);
+    return new OptionNames<All>(call, { ...this.#table, ...more } as object as Table<keyof All>, hints);
   }
 
   /** Copies the known options, so that passing them on causes no second warning about the others. */
@@ -92,7 +96,7 @@ export class OptionNames<Options extends object = object> {
   #adviceFor(name: string): string {
     const stem = stemOf(name);
     if (Object.hasOwn(this.#hints, stem)) return this.#hints[stem]!;
-    const names = [...this.#names];
+    const names = Object.keys(this.#table);
     const meant = names.find(known => stemOf(known) === stem) ?? names.find(known => isTypo(stem, stemOf(known)));
     return meant === undefined ? `It is ignored; the options are ${names.join(", ")}.` : `Did you mean "${meant}"?`;
   }

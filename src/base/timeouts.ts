@@ -35,7 +35,7 @@ export const DEFAULT_TIMEOUTS = {
   quietCallerMs: 300,
   /** The minimum time that the worker of a bundle gets to start. */
   bundleStartMs: 30_000,
-  /** How long a task with a shorter `timeoutMs` may wait for its module to load. */
+  /** How long a task with a shorter `timeout` may wait for its module to load. */
   importMs: 30_000,
   /** How long an actor's dispose method may take before the actor is stopped by force. */
   actorDisposeMs: 5000,

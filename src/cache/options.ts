@@ -12,11 +12,11 @@ export type TtlFunction<T> = (value: T, key: string) => Duration;
 
 /** A value's lifetime and tags. */
 export interface SetOptions<T = unknown> {
-  /** How long the value is fresh, or a function that computes that from the value. Default: the cache's setting. */
+  /** How long the value is fresh: milliseconds, a string like `"1m"`, or a function. Default: the cache's setting. */
   ttl?: Duration | TtlFunction<T>;
   /**
-   * How long after `ttl` `getOrSet` may return the stale value while a refresh runs or after one fails. Default: the
-   * cache's setting.
+   * How long after `ttl` `getOrSet` may return the stale value while a refresh runs or after one fails:
+   * milliseconds, or a string like `"1m"`. Default: the cache's setting.
    */
   grace?: Duration;
   /**
@@ -31,15 +31,16 @@ export interface SetOptions<T = unknown> {
 /** How a missing value is computed. */
 export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
   /**
-   * How long to wait for a refresh before returning a stale value. The refresh continues in the background. Default: 0.
+   * How long to wait for a refresh before returning a stale value: milliseconds, or a string like `"1s"`. The refresh
+   * continues in the background. Default: 0.
    */
   timeout?: Duration;
   /**
-   * Time limit for the computation. Aborts its `signal` and rejects all waiters with a TimedOutError. Default: no
-   * limit.
+   * Time limit for the computation: milliseconds, or a string like `"5s"`. Aborts its `signal` and rejects all waiters
+   * with a TimedOutError. Default: no limit.
    */
   hardTimeout?: Duration;
-  /** How long an error is cached. Until then, callers get the same error and the function is not rerun. Default: 0. */
+  /** How long callers get a cached error instead of a new attempt: milliseconds, or a string like `"5s"`. Default: 0. */
   errorTtl?: Duration;
   /** Aborts this caller's wait with an AbortedError. Default: none. */
   signal?: AbortSignal;

@@ -173,7 +173,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
    *
    * @throws (rejects) ChannelEndedError; ChannelFullError on timeout, or with `overflow: "error"`; EncodeError,
    * StoreFullError, AbortedError.
-   * @example `await jobs.send({ id: 1 }, { timeoutMs: 1000 });`
+   * @example `await jobs.send({ id: 1 }, { timeout: 1000 });`
    */
   send(value: T, options?: WaitOptions & DelayOptions): Promise<void> {
     try {
@@ -416,7 +416,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
 
   #fullError(): ChannelFullError {
     const what = `the channel ${JSON.stringify(this.name)} has ${this.options.capacity} messages, which is its capacity`;
-    const advice = this.options.overflow === "wait" ? "Use a longer timeoutMs, or add receivers." : undefined;
+    const advice = this.options.overflow === "wait" ? "Use a longer timeout, or add receivers." : undefined;
     return new ChannelFullError(what, { store: this.#store.name }, advice);
   }
 

@@ -30,6 +30,8 @@ export interface StopOptions {
    * How long the running jobs may take: milliseconds, or a string like `"30s"`. After that, their signals abort, and
    * their messages return to the channel as failed attempts. Default: no limit.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
 }
 
@@ -43,13 +45,13 @@ export interface Consumer extends Promise<void> {
    * @example
    * ```ts
    * const consumer = jobs.each(work, { concurrency: 4 });
-   * await consumer.stop({ timeoutMs: "30s" });
+   * await consumer.stop({ timeout: "30s" });
    * ```
    */
   stop(options?: StopOptions): Promise<void>;
 }
 
-const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeoutMs: 1 });
+const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeout: "or Ms" });
 
 /** Adds `stop` to the promise of a loop. `onStop` ends the loop within a number of milliseconds. */
 export function consumerOf(finished: Promise<void>, onStop: (timeoutMs: number) => void = () => {}): Consumer {
@@ -155,7 +157,7 @@ export function runEach<T>(
   const abandon = (timeoutMs: number) => {
     isAbandoned = true;
     const what = `the job was still running ${timeoutMs} ms after its loop was stopped`;
-    inbox.abandon(new TimedOutError(what, { store }, "Pass a longer timeoutMs to stop."));
+    inbox.abandon(new TimedOutError(what, { store }, "Pass a longer timeout to stop."));
     wake?.();
   };
   return consumerOf(finished, timeoutMs => {

@@ -67,7 +67,7 @@ export class Job<T = unknown> implements Disposable {
     return this.#failure;
   }
 
-  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeoutMs` of its `stop`. */
+  /** Aborts with a TimedOutError when the loop's `leaseTimeout` expires, or the `timeout` of its `stop`. */
   get signal(): AbortSignal {
     this.#signal ??= this.#loop.inbox.signalOf(this.#message);
     return this.#signal;

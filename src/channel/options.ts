@@ -82,11 +82,15 @@ const OPEN_OPTION_NAMES = new OptionNames<ChannelOptions>(
   { capacity: 1, mode: 1, overflow: 1 },
   Object.fromEntries(Object.keys(JOB_LIMIT_NAMES).map(name => [name.toLowerCase(), "Pass it to each() or leased()."])),
 );
-const SEND_OPTION_NAMES = new OptionNames<WaitOptions & DelayOptions>("send", { timeoutMs: 1, signal: 1, delay: 1 });
+const SEND_OPTION_NAMES = new OptionNames<WaitOptions & DelayOptions>("send", {
+  timeout: "or Ms",
+  signal: 1,
+  delay: 1,
+});
 
 /** Checks the options of `send`. @throws InvalidArgumentError if they are not an object. */
 export function checkSendOptions(options: WaitOptions | undefined): void {
-  checkOptionsStrict(options, "{ timeoutMs: 5000 }", SEND_OPTION_NAMES);
+  checkOptionsStrict(options, "{ timeout: 5000 }", SEND_OPTION_NAMES);
 }
 
 /** Returns the delay in milliseconds, or undefined if there is none. @throws InvalidArgumentError */

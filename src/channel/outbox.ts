@@ -369,7 +369,7 @@ export class Outbox {
 
   #timeoutError(batch: Pending, fullError: () => Error): Error {
     if (!batch.isBusy) return fullError();
-    const advice = "Use a longer timeoutMs or a larger store, or free objects.";
+    const advice = "Use a longer timeout or a larger store, or free objects.";
     return new TimedOutError("the store had no space for the message", { store: this.segment.name }, advice);
   }
 

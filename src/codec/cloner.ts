@@ -61,7 +61,7 @@ export class CloneDecoder extends Decoder {
   readonly #builtModule: string | undefined;
 
   constructor({ code, builtModule }: CloneOptions, shared?: SharedArrayBuffer[]) {
-    super({ code, shared, maxWorkMs: Number.POSITIVE_INFINITY, maxResizable: Number.POSITIVE_INFINITY });
+    super({ code, shared, maxWork: Number.POSITIVE_INFINITY, maxResizable: Number.POSITIVE_INFINITY });
     this.#builtModule = builtModule;
   }
 

@@ -39,6 +39,8 @@ export interface DecoderOptions extends ResolveOptions {
    * names, and URLs with long non-ASCII hosts: milliseconds, or a string like `"1s"`. Default: 100, plus 0.5 per KB of
    * message.
    */
+  maxWork?: Duration;
+  /** @deprecated Use `maxWork`. */
   maxWorkMs?: Duration;
   /**
    * Evaluates the source text of functions and classes in the message. This runs arbitrary code, so enable it only for
@@ -53,7 +55,7 @@ export const DECODER_OPTION_NAMES = new OptionNames<DecoderOptions>("Decoder", {
   maxDepth: 1,
   maxElements: 1,
   maxResizable: 1,
-  maxWorkMs: 1,
+  maxWork: "or Ms",
   code: 1,
   shared: 1,
   resolve: 1,
@@ -94,7 +96,7 @@ export class Decoder extends CompositeReader {
     this.maxDepth = readLimit(options, "maxDepth") ?? Number.POSITIVE_INFINITY;
     this.maxElements = readLimit(options, "maxElements") ?? Number.POSITIVE_INFINITY;
     this.maxResizable = readLimit(options, "maxResizable") ?? this.maxResizable;
-    this.maxWorkMs = readLimit(options, "maxWorkMs") ?? null;
+    this.maxWorkMs = readLimit(options, "maxWorkMs") ?? readLimit(options, "maxWork") ?? null;
     this.code = options?.code === true;
     this.recursion = Math.min(c.MAX_RECURSION, this.maxDepth);
   }
@@ -521,13 +523,13 @@ const MAX_CACHED_KEYS = 256;
 
 const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
 
-type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWorkMs";
+type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWork" | "maxWorkMs";
 
 // For compatibility with the first release, numeric strings are accepted and NaN means unset.
 function readLimit(options: DecoderOptions | undefined, name: Limit): number | undefined {
   const limit = options?.[name] ?? undefined;
   if (limit === undefined || (typeof limit === "number" && limit >= 0)) return limit;
-  const ms = name === "maxWorkMs" ? tryParseDuration(limit) : undefined;
+  const ms = name.startsWith("maxWork") ? tryParseDuration(limit) : undefined;
   if (ms !== undefined) return ms;
   const number = Number(limit);
   if (number < 0) throw new InvalidArgumentError(`${name} is ${showValue(limit)}`, {}, "pass a non-negative number");

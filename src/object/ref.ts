@@ -60,10 +60,12 @@ export function parsedOriginOf(ref: ObjectRef): Origin | undefined {
 /**
  * The lifetime of an exported ref's pin. If both options are set, the pin is released by whichever comes first.
  *
- * @example `const text = ref.export({ ttlMs: 60_000, owner: "process" });`
+ * @example `const text = ref.export({ ttl: 60_000, owner: "process" });`
  */
 export interface ExportOptions {
   /** The pin expires after this many milliseconds, or after a time like `"1m"`. Default: no limit. */
+  ttl?: Duration;
+  /** @deprecated Use `ttl`. */
   ttlMs?: Duration;
   /**
    * `"process"`: the pin is released when this process exits, dies or closes the store. Default: it outlives the
@@ -72,7 +74,7 @@ export interface ExportOptions {
   owner?: "process";
 }
 
-const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttlMs: 1, owner: 1 });
+const EXPORT_OPTION_NAMES = new OptionNames<ExportOptions>("export", { ttl: "or Ms", owner: 1 });
 
 const TEXT =
   /^plasmid:([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})([0-9a-f]{8})@([0-9]{1,10})(?:\/([0-9a-f]{16}))?(?:!([0-9]{1,10})\.([0-9a-f]{8})([0-9a-f]{8}))?$/;
@@ -91,7 +93,7 @@ const idWords = new DataView(idBytes.buffer);
 const CLONE_GUARD: object = Object.defineProperty({}, "ref", {
   enumerable: true,
   get() {
-    const advice = "Send the text of ref.export({ ttlMs }), and pass it to store.parse() in the other thread.";
+    const advice = "Send the text of ref.export({ ttl }), and pass it to store.parse() in the other thread.";
     warnOnce("clone", () => `An ObjectRef was cloned or posted. The copy is a plain object, not a ref. ${advice}`);
     return undefined;
   },
@@ -113,7 +115,7 @@ function hex(word: number): string {
  * ```
  */
 export class ObjectRef<T = unknown> implements Disposable {
-  /** The type of the object's value. The field is never set. */
+  /** @deprecated Always undefined: it only carries the value's type. Read the value with `await store.get(ref)`. */
   declare readonly value?: T;
   /** @internal */
   readonly cloneGuard = CLONE_GUARD;
@@ -227,12 +229,12 @@ export class ObjectRef<T = unknown> implements Disposable {
    * `store.parse(text, { adopt: true })`.
    *
    * @throws InvalidArgumentError if the ref does not belong to a store yet; FreedError, ObjectLostError; with options TableFullError.
-   * @example `const text = ref.export({ ttlMs: 60_000 }); // "plasmid:…"`
+   * @example `const text = ref.export({ ttl: 60_000 }); // "plasmid:…"`
    */
   export(options?: ExportOptions): string {
-    checkOptions(options, "{ ttlMs: 60_000 }", EXPORT_OPTION_NAMES);
+    checkOptions(options, "{ ttl: 60_000 }", EXPORT_OPTION_NAMES);
     const home = homeOf(this);
-    if (options?.ttlMs === undefined && options?.owner === undefined) {
+    if (options?.ttl === undefined && options?.ttlMs === undefined && options?.owner === undefined) {
       home.pin(this);
       return this.toString();
     }

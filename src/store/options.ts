@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { checkChoice, checkInteger, showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
-import { type Duration, parseWholeMs } from "../base/units/duration.ts";
+import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import type { StoredFormat } from "../codec/wire/header.ts";
@@ -11,6 +11,7 @@ import { defaultMode } from "../gc/thread.ts";
 import { isInProcess } from "../native/backend.ts";
 import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
+import type { WaitOptions } from "./wait/wait-options.ts";
 
 /** Must match PM_SPILL_DIRECTORIES in the core. */
 const MAX_DIRECTORIES = 8;
@@ -78,11 +79,15 @@ export interface OpenOptions {
    * like `"5s"`. Default: 5,000. Set by the first Store that a process opens on the store. Releases don't wait that long:
    * they take effect when the lock is free. The time does not run while a recovery makes progress.
    */
+  lockTimeout?: Duration;
+  /** @deprecated Use `lockTimeout`. */
   lockTimeoutMs?: Duration;
   /**
    * How long a synchronous put may block for space, in milliseconds or as a string like `"1s"`. Default: 100, or up to
    * 3,000 while other processes collect old versions. With 0, a put never waits for them, even to reuse their pages.
    */
+  fullTimeout?: Duration;
+  /** @deprecated Use `fullTimeout`. */
   fullTimeoutMs?: Duration;
   /**
    * When this Store may force a garbage collection, which pauses the thread. `"auto"`: when a writer waits for space, or
@@ -164,8 +169,8 @@ export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
   directory: 1,
   lifetime: 1,
   eviction: 1,
-  lockTimeoutMs: 1,
-  fullTimeoutMs: 1,
+  lockTimeout: "or Ms",
+  fullTimeout: "or Ms",
   gc: 1,
   polling: 1,
   quota: 1,
@@ -189,7 +194,6 @@ const SPILL_OPTION_NAMES = new OptionNames<SpillOptions>(
 );
 
 const PUT_NAMES = { replace: 1, pin: 1, anywhere: 1, identity: 1 } as const;
-const WAIT_NAMES = { timeoutMs: 1, signal: 1 } as const;
 
 export const NO_TTL = {
   ttl: "A store's objects do not expire. For values that do, use Cache from plasmid-store/cache.",
@@ -202,9 +206,9 @@ export function syncHints(other: string): Record<string, string> {
 }
 
 export const PUT_OPTION_NAMES = new OptionNames<PutOptions>("put", { name: 1, ...PUT_NAMES }, syncHints("putAsync"));
-export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & typeof WAIT_NAMES>(
+export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & WaitOptions>(
   "putAsync",
-  WAIT_NAMES,
+  { timeout: "or Ms", signal: 1 },
   NO_TTL,
 );
 export const ALLOCATE_OPTION_NAMES = PUT_OPTION_NAMES.extend("allocate", {}, syncHints("allocateAsync"));
@@ -217,7 +221,7 @@ export const PUT_MANY_OPTION_NAMES = new OptionNames<Omit<PutOptions, "name"> & 
 
 /** Converts options to the core's settings. @throws InvalidArgumentError if an option is out of range. */
 export function openSettings(options: OpenOptions & CreationDefaults): OpenSettings {
-  const { lifetime, eviction, mustExist = false, readonly = "copy", lockTimeoutMs, [DEFAULTS]: defaults } = options;
+  const { lifetime, eviction, mustExist = false, readonly = "copy", [DEFAULTS]: defaults } = options;
   if (lifetime !== undefined) checkChoice(lifetime, "lifetime", ["explicit", "last-close"]);
   if (eviction !== undefined) checkChoice(eviction, "eviction", ["sieve", "lru"]);
   checkChoice(readonly, "readonly", ["copy", "trap"]);
@@ -225,7 +229,7 @@ export function openSettings(options: OpenOptions & CreationDefaults): OpenSetti
     capacity: options.capacity === undefined ? (defaults?.capacity ?? 0) : parseSize(options.capacity, "capacity"),
     maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30) || (defaults?.maxObjects ?? 0),
     maxClients: integerOption(options, "maxClients", 1, 1024) || (defaults?.maxClients ?? 0),
-    lockTimeoutMs: lockTimeoutMs === undefined ? 0 : parseWholeMs(lockTimeoutMs, "lockTimeoutMs", 1, MAX_TIMEOUT_MS),
+    lockTimeoutMs: wholeMsOption(options, "lockTimeout", 1, MAX_TIMEOUT_MS) ?? 0,
     quota: quotaOf(options),
     spill: spillOf(options),
     flags:
@@ -300,9 +304,9 @@ function positiveSize(what: string, size: Size, fallback: string): number {
   throw new InvalidArgumentError(`${what} is ${size}`, {}, `use a positive size, or omit it for ${fallback}`);
 }
 
-/** @throws InvalidArgumentError if `fullTimeoutMs` is out of range. */
-export function fullTimeoutOf({ fullTimeoutMs }: OpenOptions): number | undefined {
-  return fullTimeoutMs === undefined ? undefined : parseWholeMs(fullTimeoutMs, "fullTimeoutMs", 0, MAX_TIMEOUT_MS);
+/** @throws InvalidArgumentError if `fullTimeout` is out of range. */
+export function fullTimeoutOf(options: OpenOptions): number | undefined {
+  return wholeMsOption(options, "fullTimeout", 0, MAX_TIMEOUT_MS);
 }
 
 /** @throws InvalidArgumentError if `gc` is not a mode. */

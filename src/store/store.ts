@@ -59,13 +59,14 @@ import { parseDraftRequest } from "./write/draft-request.ts";
 import { publisherOf } from "./write/publisher.ts";
 import type { Writer } from "./write/writer.ts";
 
+type GetSyncOptions = Omit<WaitOptions, "signal">;
+
 const PUT_OPTIONS = '{ name: "rows" }';
 const DIRECTORY_OPTIONS = '{ directory: "/run/team" }';
-const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeoutMs: 1, signal: 1, anywhere: 1 });
-const GET_SYNC_OPTION_NAMES = new OptionNames<{ timeoutMs?: Duration }>("getSync", { timeoutMs: 1 });
+const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeout: "or Ms", signal: 1, anywhere: 1 });
+const GET_SYNC_OPTION_NAMES = new OptionNames<GetSyncOptions>("getSync", { timeout: "or Ms" });
 const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", { anywhere: 1, retireAfter: 1 });
-const WAIT_OPTION_NAMES = new OptionNames<WaitOptions & { count?: number }>("wait", {
-  timeoutMs: 1,
+const WAIT_OPTION_NAMES = GET_SYNC_OPTION_NAMES.extend<WaitOptions & { count?: number }>("wait", {
   signal: 1,
   count: 1,
 });
@@ -220,7 +221,7 @@ export class Store implements Disposable {
 
   /**
    * Stores a value and returns its ref. Typed arrays and ArrayBuffers of 32 KiB or more are copied once and then read
-   * in place. Blocks for up to `fullTimeoutMs` if the store is full.
+   * in place. Blocks for up to `fullTimeout` if the store is full.
    *
    * @throws StoreFullError, TableFullError, NameTakenError, BadNameError; EncodeError if the value can't be encoded;
    * FreedError, ObjectLostError, NotSealedError for a contained ref, unless it was read from a stored value or a collection.
@@ -266,15 +267,15 @@ export class Store implements Disposable {
   /**
    * Stores a value, waiting asynchronously for space (10 seconds by default). The value is encoded immediately, but its
    * large buffers are only copied once there is space, so don't modify them until then. Blobs and Files in the value
-   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeoutMs`.
+   * are read first. It also waits asynchronously for a lock that a stopped process holds, up to `lockTimeout`.
    *
    * @throws (rejects) as `put`; AbortedError.
-   * @example `const ref = await store.putAsync(rows, { timeoutMs: 1000 });`
+   * @example `const ref = await store.putAsync(rows, { timeout: 1000 });`
    */
   putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>> {
     try {
       checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES);
-      const timeoutMs = options?.timeoutMs ?? PUT_ASYNC_TIMEOUT_MS;
+      const timeoutMs = timeoutOf(options, PUT_ASYNC_TIMEOUT_MS);
       const site = this.#callSites && callerOf(this.putAsync);
       const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
       const put = this.#writer.putAsync(value, { ...options, timeoutMs }) as Promise<ObjectRef<T>>;
@@ -300,11 +301,11 @@ export class Store implements Disposable {
   }
 
   /**
-   * Like `update`, but `change` may be asynchronous, and all waits are. `timeoutMs` and `signal` apply to the whole
-   * call. Without `timeoutMs`, `change` may take any time, and the wait for space is limited to 10 seconds.
+   * Like `update`, but `change` may be asynchronous, and all waits are. `timeout` and `signal` apply to the whole
+   * call. Without `timeout`, `change` may take any time, and the wait for space is limited to 10 seconds.
    *
    * @throws (rejects) as `update`; TimedOutError, AbortedError. The name is then unchanged.
-   * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeoutMs: 1000 });`
+   * @example `await store.updateAsync<number>("visits", async (count = 0) => count + 1, { timeout: 1000 });`
    */
   async updateAsync<T>(
     name: string,
@@ -358,7 +359,7 @@ export class Store implements Disposable {
    * Like `allocate`, but waits asynchronously for space (10 seconds by default).
    *
    * @throws (rejects) as `allocate`; AbortedError.
-   * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeoutMs: 1000 });`
+   * @example `using draft = await store.allocateAsync(Float32Array, 1000, { name: "frame", timeout: 1000 });`
    */
   allocateAsync<V extends View>(
     type: ViewConstructor<V>,
@@ -402,7 +403,7 @@ export class Store implements Disposable {
    * @example
    * ```ts
    * const { rows } = await store.get(ref);
-   * const [features] = await store.get(["features"], { timeoutMs: 1000 });
+   * const [features] = await store.get(["features"], { timeout: 1000 });
    * ```
    */
   get<T>(target: Target<T>, options?: WaitOptions & GetOptions): Promise<T>;
@@ -430,14 +431,14 @@ export class Store implements Disposable {
   /**
    * Like `get`, but blocks this thread, including its timers, signal handlers and promises. For Workers and scripts.
    *
-   * @param options.timeoutMs Timeout in milliseconds. Default: 60,000.
+   * @param options.timeout In milliseconds, or a string like `"5s"`. Default: 60,000.
    * @throws TimedOutError, FreedError, ObjectLostError, DecodeError.
-   * @example `const { rows } = store.getSync(ref, { timeoutMs: 1000 });`
+   * @example `const { rows } = store.getSync(ref, { timeout: 1000 });`
    */
-  getSync<T>(target: Target<T>, options?: { timeoutMs?: Duration }): T;
-  getSync<T>(targets: readonly Target<T>[], options?: { timeoutMs?: Duration }): T[];
-  getSync<const R extends Target | readonly Target[]>(target: R, options?: { timeoutMs?: Duration }): ValueOf<R>;
-  getSync(target: Target | readonly Target[], options?: { timeoutMs?: Duration }, list?: unknown): unknown {
+  getSync<T>(target: Target<T>, options?: GetSyncOptions): T;
+  getSync<T>(targets: readonly Target<T>[], options?: GetSyncOptions): T[];
+  getSync<const R extends Target | readonly Target[]>(target: R, options?: GetSyncOptions): ValueOf<R>;
+  getSync(target: Target | readonly Target[], options?: GetSyncOptions, list?: unknown): unknown {
     if (options !== undefined) checkWaitOptions(options, list, GET_SYNC_OPTION_NAMES);
     return Array.isArray(target)
       ? this.#internals.pendingReads.getSyncMany(target, options)
@@ -523,7 +524,7 @@ export class Store implements Disposable {
    * `ready` may be longer than `count`.
    *
    * @throws (rejects) AbortedError; InvalidArgumentError if `count` is not between 0 and the number of targets.
-   * @example `const { ready, pending } = await store.wait([ref, "later"], { count: 1, timeoutMs: 1000 });`
+   * @example `const { ready, pending } = await store.wait([ref, "later"], { count: 1, timeout: 1000 });`
    */
   wait<R extends Target>(
     targets: readonly R[],
@@ -564,7 +565,7 @@ export class Store implements Disposable {
    * another reader adopted it.
    * @example
    * ```ts
-   * const text = ref.export({ ttlMs: 60_000 }); // for another process
+   * const text = ref.export({ ttl: 60_000 }); // for another process
    * const same = store.parse(text, { adopt: true });
    * ```
    */

@@ -9,7 +9,7 @@ import { PermitQueue } from "./permit-queue.ts";
 
 const ONE = { low: 0, high: 0, permits: 1, limit: 1 };
 
-const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeoutMs: 1, signal: 1 });
+const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeout: "or Ms", signal: 1 });
 
 /**
  * A mutex shared by all processes that use the store. It is freed when its owner releases it or exits for any reason,
@@ -17,7 +17,7 @@ const OPTION_NAMES = new OptionNames<WaitOptions>("Lock.acquire", { timeoutMs: 1
  *
  * @example
  * ```ts
- * using lock = await Lock.acquire(store, "migrate", { timeoutMs: 30_000 });
+ * using lock = await Lock.acquire(store, "migrate", { timeout: 30_000 });
  * console.log(lock.token); // increases with each owner
  * ```
  */
@@ -31,7 +31,7 @@ export class Lock extends Permit {
    */
   static acquire(store: Store, name: string, options?: WaitOptions): Promise<Lock> {
     try {
-      checkOptionsStrict(options, "{ timeoutMs: 5000 }", OPTION_NAMES);
+      checkOptionsStrict(options, "{ timeout: 5000 }", OPTION_NAMES);
       return acquire(PermitQueue.of(checkStore(store), StructureKind.lock, name), ONE, options, Lock);
     } catch (error) {
       return Promise.reject(error);

@@ -206,7 +206,7 @@ export class PermitQueue {
     const { ahead } = this.#claims;
     const owner =
       ahead.pid === 0 ? "" : `: process ${pidLabel(ahead)} ${isThisProcess(ahead) ? "(this one) " : ""}holds it`;
-    const advice = "Use a longer timeoutMs. `plasmid holders` shows who holds it, and since when.";
+    const advice = "Use a longer timeout. `plasmid holders` shows who holds it, and since when.";
     return new TimedOutError(`${this.title} was not free in time${owner}`, { store: this.store.name }, advice);
   }
 }

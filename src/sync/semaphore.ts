@@ -23,7 +23,7 @@ export interface SemaphoreOptions {
 const OPTION_NAMES = new OptionNames<SemaphoreOptions>("Semaphore", { permits: 1 });
 const TRY_OPTION_NAMES = OPTION_NAMES.extend("tryAcquire", {});
 const ACQUIRE_OPTION_NAMES = OPTION_NAMES.extend<SemaphoreOptions & WaitOptions>("acquire", {
-  timeoutMs: 1,
+  timeout: "or Ms",
   signal: 1,
 });
 
@@ -33,7 +33,7 @@ const ACQUIRE_OPTION_NAMES = OPTION_NAMES.extend<SemaphoreOptions & WaitOptions>
  * @example
  * ```ts
  * const gpu = new Semaphore(store, "gpu", { permits: 2 });
- * using permit = await gpu.acquire({ timeoutMs: 30_000 });
+ * using permit = await gpu.acquire({ timeout: 30_000 });
  * ```
  */
 export class Semaphore {
@@ -65,7 +65,7 @@ export class Semaphore {
    */
   acquire(options?: WaitOptions & { permits?: number }): Promise<Permit> {
     try {
-      checkOptionsStrict(options, "{ timeoutMs: 5000 }", ACQUIRE_OPTION_NAMES);
+      checkOptionsStrict(options, "{ timeout: 5000 }", ACQUIRE_OPTION_NAMES);
       return acquire(this.#queue(), this.#request(options?.permits), options, Permit);
     } catch (error) {
       return Promise.reject(error);

@@ -4,7 +4,7 @@ import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isTerminal, STDERR } from "../base/system/write-all.ts";
-import { type Duration, parseWholeMs } from "../base/units/duration.ts";
+import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
 import { checkShared, isInProcess } from "../native/backend.ts";
 import type { ObjectRef } from "../object/ref.ts";
@@ -41,10 +41,12 @@ export interface WorkerRange {
   /** The number of tasks that may compute at once. Default: one per CPU, or `min` if that is more. */
   max?: number;
   /** A worker beyond `min` exits after this idle time: milliseconds, or a string like `"1m"`. Default: 10,000. */
+  idle?: Duration;
+  /** @deprecated Use `idle`. */
   idleMs?: Duration;
 }
 
-const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, idleMs: 1 });
+const RANGE_NAMES = new OptionNames<WorkerRange>("workers", { min: 1, max: 1, idle: "or Ms" });
 
 /** Validates the option `workers`. @throws InvalidArgumentError */
 function workerRangeOf(
@@ -57,11 +59,10 @@ function workerRangeOf(
     return { min: workers as number, max: workers as number };
   }
   checkOptionsStrict(workers, "{ min: 0, max: 8 }", RANGE_NAMES);
-  const { min = 0, max = Math.max(min, cpus), idleMs } = workers;
+  const { min = 0, max = Math.max(min, cpus) } = workers;
   checkInteger(min, "workers.min", 0, MAX_WORKERS, { store });
   checkInteger(max, "workers.max", Math.max(1, min), MAX_WORKERS, { store });
-  if (idleMs === undefined) return { min, max };
-  return { min, max, idleMs: parseWholeMs(idleMs, "workers.idleMs", 0, Infinity, { store }) };
+  return { min, max, idleMs: wholeMsOption(workers, "idle", 0, Infinity, { store }) };
 }
 
 /** Options of `Pool.open`: those of `Store.open`, plus the worker settings. */
@@ -107,8 +108,8 @@ const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("Pool.con
   queue: 1,
   progress: 1,
   logs: 1,
-  reconnectTimeoutMs: 1,
-  timeoutMs: 1,
+  reconnectTimeout: "or Ms",
+  timeout: "or Ms",
   signal: 1,
 });
 
@@ -228,13 +229,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /**
-   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them. With `timeoutMs`
+   * Connects to the workers of `plasmid serve NAME --workers N`. Several applications can share them. With `timeout`
    * or `signal`, it waits for a server that is still starting.
    *
    * @throws NodeUnavailableError if no server with workers responds in time; AbortedError; the errors of `Store.open`.
    * @example
    * ```ts
-   * await using pool = await Pool.connect("features", { timeoutMs: "30s" });
+   * await using pool = await Pool.connect("features", { timeout: "30s" });
    * console.log(await pool.run(double, 21)); // 42
    * ```
    */
@@ -332,7 +333,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * @example
    * ```ts
    * const pool = await Pool.open("images", { workers: 1 });
-   * await pool.close({ drain: true, timeoutMs: "30s" });
+   * await pool.close({ drain: true, timeout: "30s" });
    * await pool.close();
    * ```
    */

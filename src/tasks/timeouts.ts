@@ -180,7 +180,7 @@ export const SERVER_CONNECT_TIMEOUT_MS = 5000;
 /** Delays between a client's attempts to reconnect to its server. */
 export const RECONNECT_BACKOFF_MS = { initial: 25, max: 1000 };
 
-/** The default of `ConnectOptions.reconnectTimeoutMs`. */
+/** The default of `ConnectOptions.reconnectTimeout`. */
 export const RECONNECT_TIMEOUT_MS = 30_000;
 
 /** How often a disconnected client checks for calls that have waited too long. */

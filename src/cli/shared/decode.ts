@@ -19,7 +19,7 @@ export async function decodeObject(message: EncodedValue, parts: PartMessages = 
   // Load Arrow only on demand: it dominates startup time, and few objects need it. Any entry of a collection might.
   if (mentionsModule(inband, "arrow") || mentionsModule(inband, "collections")) await loadArrow();
   const noLimit = Number.POSITIVE_INFINITY;
-  const decoder = new Decoder({ unknown: "keep", maxWorkMs: noLimit, maxResizable: noLimit });
+  const decoder = new Decoder({ unknown: "keep", maxWork: noLimit, maxResizable: noLimit });
   const table = referenceTable(message.references, parts, part =>
     decoder.decode(part.inband, part.buffers, part.references),
   );

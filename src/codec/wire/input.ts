@@ -143,7 +143,7 @@ export abstract class Input {
   chargeWork(ms: number, what: string): void {
     this.workMs -= ms;
     if (this.workMs < 0)
-      this.fail(`${what} would take too long; if this is intended, decode with a higher \`maxWorkMs\``);
+      this.fail(`${what} would take too long; if this is intended, decode with a higher \`maxWork\``);
   }
 
   /** Counts a resizable buffer that may grow to `bytes`. Throws if the message has too many, or they are too large. */

@@ -22,7 +22,8 @@ export interface CurrentOptions {
    * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
    * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
    * by then. On Node.js, large arrays stay valid until they are garbage collected, and a version may be decoded
-   * more than once: compare `ref` to notice a new one. Default: a version lasts until it is garbage collected.
+   * more than once: compare `ref` to notice a new one. In milliseconds, or a string like `"1m"`.
+   * Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
 }

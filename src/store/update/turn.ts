@@ -152,7 +152,7 @@ export class Turn implements Disposable {
 
   #pause(ms: number, { signal }: WaitOptions, deadline: number, queue?: LocalQueue): Promise<void> {
     const store = this.#turns.segment.name;
-    if (now() >= deadline) throw new TimedOutError("waiting for other updates took longer than timeoutMs", { store });
+    if (now() >= deadline) throw new TimedOutError("waiting for other updates took longer than the timeout", { store });
     const woken = new Promise<void>(resolve => {
       if (queue !== undefined) queue.wake = resolve;
     });

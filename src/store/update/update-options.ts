@@ -25,7 +25,7 @@ export const UPDATE_OPTION_NAMES = new OptionNames<UpdateOptions>(
 );
 export const UPDATE_ASYNC_OPTION_NAMES = UPDATE_OPTION_NAMES.extend<UpdateOptions & WaitOptions>(
   "updateAsync",
-  { timeoutMs: 1, signal: 1 },
+  { timeout: "or Ms", signal: 1 },
   NO_TTL,
 );
 

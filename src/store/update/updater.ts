@@ -177,7 +177,7 @@ export class Updater {
 
   async #lost(turn: Turn, deadline: number): Promise<void> {
     if (now() >= deadline)
-      throw new TimedOutError("the name kept changing until timeoutMs had passed", { store: this.#store });
+      throw new TimedOutError("the name kept changing until the timeout had passed", { store: this.#store });
     turn.lost(deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Infinity);
     // Attempts that never wait must not keep the event loop from running.
     await nextTurn();

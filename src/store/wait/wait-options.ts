@@ -8,6 +8,8 @@ import { now } from "../../runtime/time/clock.ts";
 /** Timeout and cancellation for a call that waits. */
 export interface WaitOptions {
   /** Timeout in milliseconds, or a string like `"5s"`; 0 means don't wait. Default: no limit. */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborting it rejects the call with AbortedError. Default: none. */
   signal?: AbortSignal;
@@ -19,17 +21,25 @@ export interface GetOptions extends WaitOptions {
   anywhere?: boolean;
 }
 
-/** Returns `timeoutMs` in milliseconds. @throws InvalidArgumentError if it is not a duration. */
+/**
+ * The name under which the timeout was passed. As in `wholeMsOption`, `timeoutMs` wins. The library relies on that when
+ * it passes on a caller's options with the time that is left.
+ */
+export function timeoutNameOf(options: WaitOptions | undefined | null): "timeout" | "timeoutMs" {
+  return options?.timeoutMs === undefined ? "timeout" : "timeoutMs";
+}
+
+/** Returns the timeout in milliseconds. @throws InvalidArgumentError if it is not a duration. */
 export function timeoutOf(options: WaitOptions | undefined, fallback = Infinity): number {
-  return parseDuration(options?.timeoutMs ?? fallback, "timeoutMs");
+  return parseDuration(options?.timeoutMs ?? options?.timeout ?? fallback, timeoutNameOf(options));
 }
 
 /** Warns about an invalid `timeoutMs` up front; otherwise it would only surface when the call has to wait. */
 export function checkTimeout(options: WaitOptions | null): void {
-  const timeoutMs = options?.timeoutMs ?? 0;
-  if (tryParseDuration(timeoutMs) !== undefined) return;
+  const timeout = options?.timeoutMs ?? options?.timeout ?? 0;
+  if (tryParseDuration(timeout) !== undefined) return;
   const advice = 'A get that has to wait will fail. Use a non-negative number of milliseconds, or a string like "5s".';
-  warnOnce("timeoutMs", () => `timeoutMs is ${showValue(timeoutMs)}. ${advice}`);
+  warnOnce("timeout", () => `${timeoutNameOf(options)} is ${showValue(timeout)}. ${advice}`);
 }
 
 /**
@@ -37,8 +47,8 @@ export function checkTimeout(options: WaitOptions | null): void {
  * passes an index as the options; it is recognized by its third argument, `list`.
  */
 export function checkWaitOptions(options: unknown, list: unknown, names: OptionNames): void {
-  if (typeof options === "number" && list === undefined) warnIgnoredOptions(options, "{ timeoutMs: 5000 }");
-  else checkOptions(options, "{ timeoutMs: 5000 }", names);
+  if (typeof options === "number" && list === undefined) warnIgnoredOptions(options, "{ timeout: 5000 }");
+  else checkOptions(options, "{ timeout: 5000 }", names);
 }
 
 /** @throws InvalidArgumentError if `signal` is not an AbortSignal. */
@@ -70,7 +80,7 @@ export function within<T>(
   return race(work, {
     timeoutMs: Math.ceil(deadline - now()),
     onTimeout: (): never => {
-      throw new TimedOutError(`${what} took longer than timeoutMs`, { store });
+      throw new TimedOutError(`${what} took longer than the timeout`, { store });
     },
     signal,
     onAbort: (signal): never => {

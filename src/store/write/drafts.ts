@@ -110,7 +110,7 @@ export class Drafts implements DraftHome {
     options: PutOptions,
     wait: () => WaitOptions = () => ({}),
   ): Promise<Draft<Uint8Array<ArrayBuffer>>> {
-    const withTimeout = () => ({ timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
+    const withTimeout = () => ({ timeout: PUT_ASYNC_TIMEOUT_MS, ...wait() });
     return this.allocateWhenFits(Uint8Array, length, false, options, withTimeout);
   }
 
@@ -140,7 +140,7 @@ export class Drafts implements DraftHome {
     };
     this.#reclaimer.reuse.collect(bytes);
     if (SpaceReclaimer.isOutOfSpace(attempt()))
-      await this.#reclaimer.reclaimAsync(attempt, bytes, { timeoutMs: PUT_ASYNC_TIMEOUT_MS, ...wait() });
+      await this.#reclaimer.reclaimAsync(attempt, bytes, { timeout: PUT_ASYNC_TIMEOUT_MS, ...wait() });
     // If no draft was created, the failure was not a lack of space. `allocateMessage` handles or throws it.
     return draft ?? this.allocateMessage(message, options);
   }

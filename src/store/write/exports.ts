@@ -1,6 +1,6 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { parseWholeMs } from "../../base/units/duration.ts";
+import { wholeMsOption } from "../../base/units/duration.ts";
 import { ExportFlag } from "../../native/code.ts";
 import { NO_PIN, type PinName } from "../../native/ref-id.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -26,7 +26,7 @@ export class Exports {
   /** Pins an object for `ObjectRef.export`, and returns the pin's identifier. */
   pin(target: ObjectRef, options: ExportOptions): PinName {
     const { owner } = options;
-    const ttlMs = options.ttlMs === undefined ? 0 : parseWholeMs(options.ttlMs, "ttlMs", 1, MAX_TTL_MS);
+    const ttlMs = wholeMsOption(options, "ttl", 1, MAX_TTL_MS) ?? 0;
     if (owner !== undefined && owner !== "process") {
       throw new InvalidArgumentError(`owner is ${showValue(owner)}`, {}, 'use "process", or omit it');
     }
@@ -67,7 +67,7 @@ export class Exports {
     throw new InvalidArgumentError(
       `the pin of ${ref} is on another node`,
       { store: this.#segment.name },
-      "parse it without `adopt`; the pin lasts until its ttlMs expires or unpin() is called on that node",
+      "parse it without `adopt`; the pin lasts until its ttl expires or unpin() is called on that node",
     );
   }
 

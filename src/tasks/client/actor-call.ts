@@ -18,6 +18,8 @@ export interface ActorCallOptions {
    * Maximum time for each call, including its wait behind other calls: milliseconds, or a string like `"5s"`. Default:
    * no limit.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Cancels the calls when it is aborted. No default. */
   signal?: AbortSignal;
@@ -28,15 +30,15 @@ export interface CallLimits extends ActorCallOptions {
   timeoutMs?: number;
 }
 
-const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeoutMs: 1, signal: 1 });
+const CALL_OPTION_NAMES = new OptionNames<ActorCallOptions>("with", { timeout: "or Ms", signal: 1 });
 
 /** Returns the validated options. @throws InvalidArgumentError */
 export function checkCallOptions(options: ActorCallOptions | undefined): CallLimits {
-  checkOptionsStrict(options, "{ timeoutMs: 5000 }", CALL_OPTION_NAMES);
-  const { timeoutMs, signal } = options ?? {};
+  checkOptionsStrict(options, "{ timeout: 5000 }", CALL_OPTION_NAMES);
+  const { timeout, timeoutMs = timeout, signal } = options ?? {};
   checkSignal(signal);
   return {
-    ...(timeoutMs !== undefined && { timeoutMs: normalizeTimeout(timeoutMs) ?? Infinity }),
+    ...(timeoutMs !== undefined && { timeoutMs: normalizeTimeout(options) ?? Infinity }),
     ...(signal !== undefined && { signal }),
   };
 }

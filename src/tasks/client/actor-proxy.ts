@@ -34,7 +34,7 @@ export type BoundActor<T> = {
  * ```ts
  * await using counter = await Counter.create();
  * console.log(await counter.add(2)); // 2
- * console.log(await counter.with({ timeoutMs: 5000 }).add(1)); // 3
+ * console.log(await counter.with({ timeout: 5000 }).add(1)); // 3
  * ```
  */
 export type ActorProxy<T> = BoundActor<T> &

@@ -41,7 +41,7 @@ interface CompletionState<T> {
 /** `asCompleted` rescans all pending refs for each result. With more refs than this, it pauses between scans. */
 const THROTTLE_ABOVE_REFS = 1000;
 
-const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeoutMs: 1, signal: 1 });
+const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeout: "or Ms", signal: 1 });
 const REFS_PER_MS = 500;
 
 /** A task call that the host does not have yet. */
@@ -309,7 +309,7 @@ export abstract class PoolClient implements TaskPool {
    * @example
    * ```ts
    * console.log(await pool.run(double, 21)); // 42
-   * console.log(await pool.run(double.with({ timeoutMs: 5000 }), 4)); // 8
+   * console.log(await pool.run(double.with({ timeout: 5000 }), 4)); // 8
    * ```
    */
   async run<A extends unknown[], R, N extends number | undefined = undefined>(
@@ -337,12 +337,12 @@ export abstract class PoolClient implements TaskPool {
 
   /**
    * Yields refs in the order they become ready, including those of failed tasks. If none becomes ready within
-   * `timeoutMs`, the loop ends without the remaining refs.
+   * `timeout`, the loop ends without the remaining refs.
    *
    * @example `for await (const done of pool.asCompleted(refs)) console.log(await pool.get(done));`
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
-    checkOptions(options, "{ timeoutMs: 5000 }", AS_COMPLETED_OPTION_NAMES);
+    checkOptions(options, "{ timeout: 5000 }", AS_COMPLETED_OPTION_NAMES);
     return this.#eachCompleted({ ready: [], pending: [...refs] }, AS_COMPLETED_OPTION_NAMES.pick(options ?? {}));
   }
 
@@ -372,7 +372,7 @@ export abstract class PoolClient implements TaskPool {
    * An iterator's items are captured as they are yielded. Those of an array, Set or Map are captured at the call, up to
    * 32 MiB of waiting items: do not mutate the objects in a larger collection until the promise settles.
    *
-   * @throws (rejects) the first error of any item; TaskCancelledError after `timeoutMs` or `signal`; InvalidArgumentError.
+   * @throws (rejects) the first error of any item; TaskCancelledError after `timeout` or `signal`; InvalidArgumentError.
    * @example `const doubled = await pool.map(double, [1, 2, 3], { chunk: 2 });`
    */
   async map<T, R>(

@@ -23,6 +23,8 @@ export interface MapOptions {
    * Cancels the whole `map` after this many milliseconds, or after a time like `"1m"`. For each task, use `task.with`.
    * Default: no timeout.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborting this signal cancels the `map`. Default: none. */
   signal?: AbortSignal;
@@ -35,7 +37,7 @@ interface MapSettings {
   readonly signal: AbortSignal | undefined;
 }
 
-const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1, timeoutMs: 1, signal: 1 });
+const MAP_OPTION_NAMES = new OptionNames<MapOptions>("map", { chunk: 1, timeout: "or Ms", signal: 1 });
 
 /** Bounds on the chunks in flight per worker. Within them, `map` aims to keep `AHEAD_MS` of work queued. */
 const MIN_AHEAD = 2;
@@ -118,7 +120,7 @@ export function checkMap(items: unknown, options: MapOptions | undefined): MapSe
   const chunk = options?.chunk ?? 1;
   if (chunk !== Infinity) checkInteger(chunk, "chunk", 1);
   checkSignal(options?.signal);
-  return { chunk, timeoutMs: normalizeTimeout(options?.timeoutMs), signal: options?.signal };
+  return { chunk, timeoutMs: normalizeTimeout(options), signal: options?.signal };
 }
 
 /** The submitted chunks of a `map`. Results are read in the order they finish, so a slow chunk holds up no others. */

@@ -2,9 +2,10 @@ import { checkOptions, isOptions, showValue, warnOnce } from "../../base/argumen
 import { pause, race } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { type Duration, parseDuration } from "../../base/units/duration.ts";
+import type { Duration } from "../../base/units/duration.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
+import { timeoutOf } from "../../store/wait/wait-options.ts";
 import { DRAIN_POLL_MS } from "../timeouts.ts";
 import { taskContext } from "./context.ts";
 import { UnreadFailures } from "./unread-failures.ts";
@@ -20,10 +21,12 @@ export interface CloseOptions {
    * With `drain`, how long to wait before the unfinished tasks are cancelled: milliseconds, or a string like `"30s"`.
    * Default: no limit.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
 }
 
-const OPTION_NAMES = new OptionNames<CloseOptions>("close", { drain: 1, timeoutMs: 1 });
+const OPTION_NAMES = new OptionNames<CloseOptions>("close", { drain: 1, timeout: "or Ms" });
 
 /** What differs between the kinds of pool. */
 export interface Closable {
@@ -103,14 +106,14 @@ export class Shutdown {
 function drainTimeoutOf(options: CloseOptions | undefined): number | undefined {
   checkOptions(options, "{ drain: true }", OPTION_NAMES);
   if (!isOptions(options)) return undefined;
-  const { drain = false, timeoutMs } = options;
+  const { drain = false, timeout, timeoutMs = timeout } = options;
   if (typeof drain !== "boolean")
-    throw new InvalidArgumentError(`drain is ${showValue(drain)}`, {}, "use true or false, and timeoutMs for a limit");
-  if (drain) return parseDuration(timeoutMs ?? Infinity, "timeoutMs");
+    throw new InvalidArgumentError(`drain is ${showValue(drain)}`, {}, "use true or false, and timeout for a limit");
+  if (drain) return timeoutOf(options);
   if (timeoutMs !== undefined && options.drain === undefined)
     warnOnce(
-      "close.timeoutMs",
-      () => "pool.close ignores timeoutMs without drain: true, and cancels unfinished tasks.",
+      "close.timeout",
+      () => "pool.close ignores the timeout without drain: true, and cancels unfinished tasks.",
     );
   return undefined;
 }

@@ -1,15 +1,17 @@
 import { checkInteger, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
-import { type Duration, parseDuration } from "../../base/units/duration.ts";
+import { parseDuration } from "../../base/units/duration.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
+import { timeoutNameOf, type WaitOptions } from "../../store/wait/wait-options.ts";
 import type { JobOptions } from "../protocol/messages.ts";
 import { retriesOf, type SubmitOptions, type TaskSettings } from "./task.ts";
 
 /** Rounds a timeout up to whole ms. Returns undefined if it is too long for a timer. @throws InvalidArgumentError */
-export function normalizeTimeout(timeout: Duration | undefined): number | undefined {
-  if (timeout === undefined) return undefined;
-  const ms = parseDuration(timeout, "timeoutMs");
+export function normalizeTimeout(options: WaitOptions | undefined): number | undefined {
+  if (options?.timeout === undefined && options?.timeoutMs === undefined) return undefined;
+  const name = timeoutNameOf(options);
+  const ms = parseDuration(options[name]!, name);
   return ms > MAX_TIMER_MS ? undefined : Math.ceil(ms);
 }
 
@@ -45,7 +47,7 @@ export function jobOptionsOf(
   if (call.near !== undefined) checkRef(call.near, "near");
   checkSignal(call.signal);
   const retries = retriesOf(task);
-  const timeoutMs = normalizeTimeout(call.timeoutMs);
+  const timeoutMs = normalizeTimeout(call);
   const cpus = call.cpus ?? task.cpus;
   const resources = call.resources ?? task.resources;
   const priority = call.priority ?? task.priority;

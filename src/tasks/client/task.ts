@@ -1,7 +1,7 @@
 import { checkInteger, checkOptionsStrict, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
-import { type Duration, parseWholeMs } from "../../base/units/duration.ts";
+import { type Duration, wholeMsOption } from "../../base/units/duration.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
@@ -81,6 +81,8 @@ export interface TaskOptions {
    * The delay before the first retry, in milliseconds or as a string like `"1s"`. It doubles with each retry, up to 10
    * seconds, and is lengthened by up to half at random. Default: 100.
    */
+  retryDelay?: Duration;
+  /** @deprecated Use `retryDelay`. */
   retryDelayMs?: Duration;
   /** The task is safe to run twice, so it is retried if its worker dies. Default: false. */
   idempotent?: boolean;
@@ -111,6 +113,8 @@ export interface SubmitOptions {
   /** The pool to submit to. Default: the most recently opened one; in a worker, the worker's pool. */
   pool?: TaskPool;
   /** Cancels the task this long after it starts: milliseconds, or a string like `"5s"`. Default: no timeout. */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborting this signal cancels the task. Default: none. */
   signal?: AbortSignal;
@@ -128,7 +132,7 @@ const TASK_OPTION_NAMES = new OptionNames<TaskOptions>(
   "task",
   {
     retries: 1,
-    retryDelayMs: 1,
+    retryDelay: "or Ms",
     priority: 1,
     idempotent: 1,
     retryOn: 1,
@@ -137,12 +141,12 @@ const TASK_OPTION_NAMES = new OptionNames<TaskOptions>(
     cpus: 1,
     resources: 1,
   },
-  { timeout: "Set it on the call: myTask.with({ timeoutMs })." },
+  { timeout: "Set it on the call: myTask.with({ timeout })." },
 );
 
 const SUBMIT_OPTION_NAMES = new OptionNames<SubmitOptions>("with", {
   pool: 1,
-  timeoutMs: 1,
+  timeout: "or Ms",
   signal: 1,
   near: 1,
   priority: 1,
@@ -256,11 +260,11 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
    * @throws InvalidArgumentError if `options` is not an object or `pool` is not a pool.
    * @example
    * ```ts
-   * await pool.get(slow.with({ timeoutMs: 10 }).submit(60_000)); // throws a TaskCancelledError
+   * await pool.get(slow.with({ timeout: 10 }).submit(60_000)); // throws a TaskCancelledError
    * ```
    */
   with(options: SubmitOptions): BoundTask<A, R, N> {
-    checkOptionsStrict(options, "{ timeoutMs: 5000 }", SUBMIT_OPTION_NAMES);
+    checkOptionsStrict(options, "{ timeout: 5000 }", SUBMIT_OPTION_NAMES);
     if (options?.pool !== undefined && typeof options.pool?.submit !== "function")
       throw new InvalidArgumentError(
         `pool is ${showValue(options.pool)}`,
@@ -338,11 +342,8 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
   }
   if ((options.returns ?? 0) > MAX_RESULTS)
     throw new InvalidArgumentError(`returns is ${options.returns}`, {}, `use at most ${MAX_RESULTS}`);
-  const { retryDelayMs } = options;
-  const settings =
-    retryDelayMs === undefined
-      ? (options as TaskSettings)
-      : { ...options, retryDelayMs: parseWholeMs(retryDelayMs, "retryDelayMs", 0) };
+  const retryDelayMs = wholeMsOption(options, "retryDelay", 0);
+  const settings = retryDelayMs === undefined ? (options as TaskSettings) : { ...options, retryDelayMs };
   const create = (identity: Identity) => new Task(module, identity, run, settings);
   // A task with the `code` option is never looked up by name, so it can be defined repeatedly, such as in a loop.
   if (options.code) return create({ key: name });

@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError, LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { isTerminal, STDERR } from "../../base/system/write-all.ts";
-import { type Duration, parseWholeMs } from "../../base/units/duration.ts";
+import { type Duration, wholeMsOption } from "../../base/units/duration.ts";
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Connection } from "../../rpc/connection.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
@@ -11,7 +11,6 @@ import { attachmentOf, gateOf, inspectorOf, maintenanceOf } from "../../store/ac
 import { directoryOf } from "../../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
-import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { NewActor } from "../client/actor.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
@@ -41,17 +40,21 @@ export interface ConnectOptions extends OpenOptions {
    * How long a call waits for a stopped server to come back: milliseconds, or a string like `"1m"`. With 0, calls throw
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
    */
+  reconnectTimeout?: Duration;
+  /** @deprecated Use `reconnectTimeout`. */
   reconnectTimeoutMs?: Duration;
   /**
    * How long `Pool.connect` waits for a server that has not started yet: milliseconds, or a string like `"30s"`. Default:
    * 0, or no limit if there is a `signal`.
    */
+  timeout?: Duration;
+  /** @deprecated Use `timeout`. */
   timeoutMs?: Duration;
   /** Aborts that wait with an AbortedError. It has no effect once the pool is connected. Default: none. */
   signal?: AbortSignal;
 }
 
-interface Settings extends Required<Omit<ConnectOptions, keyof OpenOptions | keyof WaitOptions | "socket">> {
+interface Settings extends Required<Pick<ConnectOptions, "queue" | "progress" | "logs">> {
   readonly server: ServerAddress;
   readonly reconnectTimeoutMs: number;
 }
@@ -92,14 +95,9 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal See `Pool.connect`. */
   static async open(name: string, options: ConnectOptions): Promise<ConnectedPool> {
-    const {
-      socket,
-      queue = 100_000,
-      progress = false,
-      logs = true,
-      reconnectTimeoutMs: timeout = RECONNECT_TIMEOUT_MS,
-    } = options;
-    const reconnectTimeoutMs = parseWholeMs(timeout, "reconnectTimeoutMs", 0, Infinity, { store: name });
+    const { socket, queue = 100_000, progress = false, logs = true } = options;
+    const reconnectTimeoutMs =
+      wholeMsOption(options, "reconnectTimeout", 0, Infinity, { store: name }) ?? RECONNECT_TIMEOUT_MS;
     const opening = STORE_OPTION_NAMES.pick(options);
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     const server = { path, store: name, opening, resubmits: reconnectTimeoutMs > 0 };
@@ -184,7 +182,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * @example
    * ```ts
    * const pool = await Pool.connect("features");
-   * await pool.close({ drain: true, timeoutMs: "30s" });
+   * await pool.close({ drain: true, timeout: "30s" });
    * await pool.close();
    * ```
    */

@@ -93,7 +93,7 @@ export class TaskQueueFullError extends PlasmidError {
   }
 }
 
-/** The task was cancelled or exceeded its `timeoutMs`. */
+/** The task was cancelled or exceeded its `timeout`. */
 export class TaskCancelledError extends PlasmidError implements TaskPlace {
   declare readonly code: "ERR_PLASMID_TASK_CANCELLED";
   declare readonly task: string;

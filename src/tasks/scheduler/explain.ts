@@ -37,7 +37,7 @@ export function failureFor({ call, cancelledBy }: Job, cause: Cause, involved?: 
       return died("the pool's workers fail to start");
     case "stuck": {
       const why = "a cancelled task kept running there, and the thread stopped responding";
-      const advice = "Submit tasks that may have to be killed with `timeoutMs` or `signal`, and without `cpus: 0`.";
+      const advice = "Submit tasks that may have to be killed with `timeout` or `signal`, and without `cpus: 0`.";
       return { kind: "died", message: `process ${pid} was killed while it ran task "${task}": ${why}. ${advice}`, pid };
     }
     default:

@@ -22,7 +22,7 @@ const GROWTH = 4;
 /** Each leader keeps several blocks of the heap from being freed, so smaller packs take more memory per call. */
 const MAX_ROWS = 1024;
 
-/** Templates are searched one by one, and a client may give each call another `timeoutMs`. */
+/** Templates are searched one by one, and a client may give each call another `timeout`. */
 const MAX_TEMPLATES = 16;
 
 /** NUMBER counts from the leader's number, and QUEUED_AT from the pack's creation. Both must fit in a word. */

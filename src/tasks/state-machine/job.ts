@@ -53,7 +53,7 @@ export interface Input {
 
 export const NO_INPUTS: readonly Input[] = [];
 
-/** Why a job was cancelled: on request, for exceeding its `timeoutMs`, or because its module did not load in time. */
+/** Why a job was cancelled: on request, for exceeding its `timeout`, or because its module did not load in time. */
 export type CancelReason = "request" | "timeout" | "import";
 
 /**
