@@ -34,7 +34,7 @@ if (!isPart) {
   store.put({ summarise }, { name: "job", pin: true });
   await startPart(store, import.meta, work);
 
-  const answer = await store.get<Histogram>("answer", { timeoutMs: 5_000 });
+  const answer = await store.get<Histogram>("answer", { timeout: 5_000 });
   console.log(answer instanceof Histogram, [...answer.counts].sort());
 
   // Find unserializable values up front, instead of failing later.

@@ -20,7 +20,7 @@ if (!isPart) {
   console.log("ready:", await store.get<string>(ready));
   console.log("pending:", pending);
   // get() also waits, optionally with a timeout.
-  const late = await store.get<string>(pending, { timeoutMs: 50 }).catch(error => error.code);
+  const late = await store.get<string>(pending, { timeout: 50 }).catch(error => error.code);
   console.log("the last one, within 50 ms:", late);
   await Promise.all(producers);
 }

@@ -11,7 +11,7 @@ const OPEN = 'using store = Store.open("features", { capacity: "64MiB" });';
 const STORE: Variables = {
   rows: "const rows = new Float64Array(1000);",
   "store ref": `${OPEN}\nconst ref = store.put({ rows, made: new Date() }, { name: "features" });`,
-  text: "const text = ref.export({ ttlMs: 60_000 });",
+  text: "const text = ref.export({ ttl: 60_000 });",
   bytes: "const bytes = encode({ rows });",
 };
 
