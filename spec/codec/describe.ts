@@ -68,7 +68,8 @@ class Describer {
     if (typeof value === "function") return [all, this.callable(value as Callable)];
     if (value instanceof Blob) return [all, { type: "Blob", parts: this.all(blobParts(value)) }];
     const isCode = CODE_TYPES.find(([type]) => type.prototypes.includes(Object.getPrototypeOf(value) as object));
-    if (isCode !== undefined) return [all, { type: isCode[1], parts: this.all(isCode[0].parts(value, null as never)) }];
+    if (isCode !== undefined)
+      return [all, { type: isCode[1], parts: this.all(isCode[0].fields(value, null as never)) }];
     if (value instanceof OpaqueName) return [all, { type: "name", ...describeName(value) }];
     if (value instanceof OpaqueValue) return [all, { type: TYPE_NAMES[value.type]!, parts: this.all(value.parts) }];
     const custom = this.custom(value);
@@ -89,8 +90,8 @@ class Describer {
     const name = nameOf(value);
     if (name !== undefined) return { type: "name", ...describeName(name) };
     return isEncodedByName(value)
-      ? { type: "builtin", parts: this.all(builtinType.parts(value, null as never)) }
-      : { type: "function", parts: this.all(functionType.parts(value, null as never)) };
+      ? { type: "builtin", parts: this.all(builtinType.fields(value, null as never)) }
+      : { type: "function", parts: this.all(functionType.fields(value, null as never)) };
   }
 
   private custom(value: object): Record<string, Description> | null {
@@ -118,7 +119,7 @@ class Describer {
     if (value instanceof DOMException) return { type: "DOMException", name: value.name, message: value.message };
     if (types.isNativeError(value)) return this.error(value);
     if (temporal.prototypes.includes(Object.getPrototypeOf(value) as object)) {
-      return { type: "Temporal", parts: this.all(temporal.parts(value, null as never)) };
+      return { type: "Temporal", parts: this.all(temporal.fields(value, null as never)) };
     }
     return null;
   }

@@ -96,6 +96,6 @@ test("the JSON of a collection is that of a Map, Set or Array", () => {
 test("a collection with too many parts for JSON is refused before it is decoded", () => {
   for (const collection of [SharedMap.from({ a: MARK, b: 1 }), SharedList.from([MARK, 1]), SharedSet.from([1, 2])]) {
     const value = collection instanceof SharedSet ? collection : damaged(collection);
-    expect(() => toJson(value, { maxParts: 1 })).toThrow("too many parts");
+    expect(() => toJson(value, { maxValues: 1 })).toThrow("too many parts");
   }
 });

@@ -137,7 +137,7 @@ describe("a table", () => {
     const shown = readable(table, 8);
     expect(shown).toEndWith("… and 5 more rows");
     expect(cellsOf(shown)[1]![0]).toBe(`[${"0, ".repeat(333)}…`);
-    expect(() => toJson(table, { maxParts: 10_000 })).toThrow("too many parts");
+    expect(() => toJson(table, { maxValues: 10_000 })).toThrow("too many parts");
   });
 
   test("with an offset outside of its buffer is refused", () => {
@@ -182,7 +182,7 @@ describe("JSON", () => {
         const value = JSON.parse(JSON.stringify(json), (_, part) =>
           typeof part === "number" ? part % 1e9 || 1 : part,
         );
-        expect(toJson(value, { indent, maxParts: 1e6 })).toBe(JSON.stringify(value, null, indent));
+        expect(toJson(value, { indent, maxValues: 1e6 })).toBe(JSON.stringify(value, null, indent));
       }),
     );
   });
@@ -208,7 +208,7 @@ describe("JSON", () => {
       ],
     ] as const)
       expect(toJson(value)).toBe(json);
-    expect(() => toJson(new Tensor(new Int8Array(0), [2 ** 31, 0]), { maxParts: 10 })).toThrow("too many parts");
+    expect(() => toJson(new Tensor(new Int8Array(0), [2 ** 31, 0]), { maxValues: 10 })).toThrow("too many parts");
   });
 });
 

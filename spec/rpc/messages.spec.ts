@@ -60,7 +60,7 @@ test("invalid messages from another node are protocol errors", () => {
     () => batch({ type: "grant", grants: [null] }),
     () => batch({ type: "toString" }),
     () => batch(null),
-    () => checkRequest(TaskPath.GATE, undefined),
+    () => checkRequest(TaskPath.RESUME, undefined),
     () => checkBatchReply({ session: "a" }),
   ])
     expect(check).toThrow(ClusterProtocolError);

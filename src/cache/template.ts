@@ -1,8 +1,8 @@
 /** Beyond this many properties and elements, copying is no faster than decoding. */
-const MAX_PARTS = 256;
+const MAX_VALUES = 256;
 
 /** Approximate memory per property or element of a template. */
-const PART_BYTES = 100;
+const VALUE_BYTES = 100;
 
 type Container = Record<string, unknown>;
 
@@ -19,10 +19,10 @@ export class Template {
   /** Estimated memory use, not counting strings. */
   readonly bytes: number;
 
-  private constructor(value: unknown, root: Node | undefined, parts: number) {
+  private constructor(value: unknown, root: Node | undefined, valueCount: number) {
     this.#value = value;
     this.#root = root;
-    this.bytes = parts * PART_BYTES;
+    this.bytes = valueCount * VALUE_BYTES;
   }
 
   /** Builds a template that takes ownership of `value`. Returns undefined if the value is not a small, plain tree. */
@@ -30,7 +30,7 @@ export class Template {
     if (!isObject(value)) return new Template(value, undefined, 1);
     const walk = new Walk();
     const root = walk.nodeOf(value);
-    return root && new Template(value, root, walk.parts);
+    return root && new Template(value, root, walk.valueCount);
   }
 
   copy(): unknown {
@@ -39,17 +39,18 @@ export class Template {
 }
 
 class Walk {
-  parts = 1;
+  valueCount = 1;
   readonly #seen = new Set<object>();
 
   nodeOf(value: object): Node | undefined {
     const isArray = Array.isArray(value);
     if (Object.getPrototypeOf(value) !== (isArray ? Array.prototype : Object.prototype)) return undefined;
-    if (this.#seen.has(value) || !Object.isExtensible(value) || (isArray && value.length > MAX_PARTS)) return undefined;
+    if (this.#seen.has(value) || !Object.isExtensible(value) || (isArray && value.length > MAX_VALUES))
+      return undefined;
     this.#seen.add(value);
     const members = Object.getOwnPropertyNames(value);
-    this.parts += members.length;
-    if (this.parts > MAX_PARTS || Object.getOwnPropertySymbols(value).length > 0) return undefined;
+    this.valueCount += members.length;
+    if (this.valueCount > MAX_VALUES || Object.getOwnPropertySymbols(value).length > 0) return undefined;
     // Reject arrays with holes or named properties. In any other array, `length` is the last key.
     if (isArray && (members.length !== value.length + 1 || !isLength(value, members.pop()!))) return undefined;
     const inner: Node["inner"][number][] = [];

@@ -53,7 +53,7 @@ export function decodeFailure(bytes: Uint8Array): Failure | undefined {
   }
 }
 
-const PART_LAYOUT = { isPersistent: true, isOptional: true, isPassive: true };
+const SECTION_LAYOUT = { isPersistent: true, isOptional: true, isPassive: true };
 
 /**
  * Keeps a channel's failure table in memory, where the core can use it: see csrc/object/structures/channel_failures.h.
@@ -61,24 +61,24 @@ const PART_LAYOUT = { isPersistent: true, isOptional: true, isPassive: true };
  */
 export class FailureTable implements Disposable {
   readonly #channel: ChannelCalls;
-  /** The parts of the table, by the last row that each covers. */
-  readonly #parts = new Map<number, SharedStructure>();
+  /** The sections of the table, by the last row that each covers. */
+  readonly #sections = new Map<number, SharedStructure>();
 
   constructor(channel: ChannelCalls) {
     this.#channel = channel;
   }
 
-  /** Opens the parts that the channel needs now. Never waits for space. */
+  /** Opens the sections that the channel needs now. Never waits for space. */
   open({ creates }: { creates: boolean }): this {
     const { structures, name, rows } = this.#channel;
     for (let start = 0, end = CHANNEL_FAILURE_ROWS; start < rows; start = end, end *= 2) {
       try {
-        const open = this.#parts.get(end);
+        const open = this.#sections.get(end);
         if (open !== undefined && !structures.exists(open)) this.#close(end);
         const settings = String(end).padStart(5, "0");
-        const layout = { ...PART_LAYOUT, bytes: creates ? 8 : 0, references: end - start, settings };
-        const part = this.#parts.get(end) ?? structures.open(StructureKind.failures, name, layout);
-        if (part !== undefined) this.#parts.set(end, part);
+        const layout = { ...SECTION_LAYOUT, bytes: creates ? 8 : 0, references: end - start, settings };
+        const section = this.#sections.get(end) ?? structures.open(StructureKind.failures, name, layout);
+        if (section !== undefined) this.#sections.set(end, section);
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
       }
@@ -86,24 +86,24 @@ export class FailureTable implements Disposable {
     return this;
   }
 
-  /** Whether `open` found or created any part. */
+  /** Whether `open` found or created any section. */
   get isOpen(): boolean {
-    return this.#parts.size > 0;
+    return this.#sections.size > 0;
   }
 
   /** Frees the table and its failures. */
   destroy(): void {
     this.open({ creates: false });
-    for (const { ref } of this.#parts.values()) this.#channel.segment.byRef.free(ref);
+    for (const { ref } of this.#sections.values()) this.#channel.segment.byRef.free(ref);
     this[Symbol.dispose]();
   }
 
   [Symbol.dispose](): void {
-    for (const end of this.#parts.keys()) this.#close(end);
+    for (const end of this.#sections.keys()) this.#close(end);
   }
 
   #close(end: number): void {
-    this.#channel.structures.close(this.#parts.get(end));
-    this.#parts.delete(end);
+    this.#channel.structures.close(this.#sections.get(end));
+    this.#sections.delete(end);
   }
 }

@@ -39,7 +39,7 @@ const SPIN_MS = 0.03;
  */
 const MIN_FETCH_INTERVAL_MS = 0.015;
 
-interface Part {
+interface Range {
   readonly offset: number;
   readonly bytes: number;
 }
@@ -56,7 +56,7 @@ export interface Received {
   readonly ref: ObjectRef | undefined;
   readonly isSpilled: boolean;
   /** If several small messages share the object `ref`, this message's position in it. */
-  readonly part: Part | undefined;
+  readonly range: Range | undefined;
   /** The message as it was sent, for decoding it again on a retry. Only set for running messages of fanout channels. */
   original: Original | undefined;
   /** True while the message has a job that is neither settled nor timed out. */
@@ -438,11 +438,11 @@ export class Inbox {
   }
 
   #valueIn(object: unknown, message: Received): unknown {
-    const { part } = message;
-    if (part === undefined) return object;
-    const start = part.offset - BUNDLE_HEAD_BYTES;
-    this.#calls.segment.data.set((object as Uint8Array).subarray(start, start + part.bytes));
-    return this.#decodeSmall(message, 0, part.bytes, part.bytes, 0);
+    const { range } = message;
+    if (range === undefined) return object;
+    const start = range.offset - BUNDLE_HEAD_BYTES;
+    this.#calls.segment.data.set((object as Uint8Array).subarray(start, start + range.bytes));
+    return this.#decodeSmall(message, 0, range.bytes, range.bytes, 0);
   }
 
   // Decodes a message from the exchange area.
@@ -507,7 +507,7 @@ export class Inbox {
         state: dataWords[w + Message.state / 4]!,
         ref: bytes < 0 ? refsOf(this.#store).borrowAt(dataWords, w + Message.ref / 4) : undefined,
         isSpilled: bytes === Code.SPILLED,
-        part: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
+        range: bytes < 0 && inband > 0 ? { offset: buffers, bytes: inband } : undefined,
         original: undefined,
         isRunning: false,
         timer: undefined,

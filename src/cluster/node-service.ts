@@ -45,7 +45,7 @@ type DirectoryAccess = Pick<
   "isAvailable" | "timeoutMs" | "update" | "reserveActor" | "releaseActor" | "nodeOfActor" | "openConnection" | "prefix"
 >;
 
-/** The local cluster node. It builds the parts in `objects/`, joins the directory, and updates the parts regularly. */
+/** The local cluster node. It builds the components in `objects/`, updates them regularly, and joins the directory. */
 export class NodeService {
   /** This node's id, as used in refs. */
   readonly number: string;
@@ -98,7 +98,7 @@ export class NodeService {
     this.#savedNames = savedNames;
     this.#settings = settings;
     this.#log = log;
-    // The directory is connected last, once the parts have read the store.
+    // The directory is connected last, once the components have read the store.
     const directory = () => this.#directory;
 
     const peers = new Peers({ node: this.number, secret, authority });
@@ -126,14 +126,14 @@ export class NodeService {
     this.locations = new Locations(store, peers, copies, directory);
 
     this.departures = new Departures(peers, node => {
-      for (const part of [exported, held, notices, moved]) part.forget(node);
+      for (const component of [exported, held, notices, moved]) component.forget(node);
       gateOf(store)
         .retry(store => adoptParts(store, node))
         .catch(error => log("adopting parts failed", error));
     });
     peers.onMembership(({ type, node }) => {
       if (type === "joined") held.reset(node.id);
-      if (type === "left") for (const part of [orphans, this.departures]) part.nodeLeft(node.id);
+      if (type === "left") for (const component of [orphans, this.departures]) component.nodeLeft(node.id);
       this.fetcher.retryAll();
     });
   }

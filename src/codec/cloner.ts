@@ -71,9 +71,9 @@ export class CloneDecoder extends Decoder {
     return isBuilt ? super.resolve(name, at) : new OpaqueName(name.name, name.module);
   }
 
-  override create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
-    const object = super.create(type, parts, slot, at);
-    if (type.code === c.EXT_BLOB) this.blobs?.link(object as Blob, parts[3] as Uint8Array);
+  override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
+    const object = super.create(type, fields, slot, at);
+    if (type.code === c.EXT_BLOB) this.blobs?.link(object as Blob, fields[3] as Uint8Array);
     return object;
   }
 }

@@ -4,7 +4,7 @@ import { OpaqueName, type OpaqueValue } from "./classes/opaque.ts";
 import { Decoder } from "./decoder.ts";
 import { Encoder } from "./encoder.ts";
 import type { Composite } from "./extension.ts";
-import { keepParts } from "./types/instance.ts";
+import { keepFields } from "./types/instance.ts";
 import { opaqueValueOf } from "./types/opaque.ts";
 import * as c from "./wire/constants.ts";
 import { EncodeError } from "./wire/errors.ts";
@@ -41,16 +41,16 @@ export class InertDecoder extends Decoder {
     return new OpaqueName(name, module);
   }
 
-  override create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
-    if (CONTAINERS.has(type.code)) return super.create(type, parts, slot, at);
+  override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
+    if (CONTAINERS.has(type.code)) return super.create(type, fields, slot, at);
     const value = opaqueValueOf(type);
     this.settle(slot, value);
     return value;
   }
 
-  override fill(type: Composite, object: object, parts: readonly unknown[], at: number): void {
-    if (CONTAINERS.has(type.code)) super.fill(type, object, parts, at);
-    else keepParts(object as OpaqueValue, parts);
+  override fill(type: Composite, object: object, fields: readonly unknown[], at: number): void {
+    if (CONTAINERS.has(type.code)) super.fill(type, object, fields, at);
+    else keepFields(object as OpaqueValue, fields);
   }
 }
 

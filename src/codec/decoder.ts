@@ -14,10 +14,10 @@ import { packedReaders } from "./packed/containers.ts";
 import { readList } from "./packed/list.ts";
 import { compositeByCode, compositeOf, readerByCode } from "./registry/by-code.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
-import { BufferPart } from "./tables/back-reference-reader.ts";
+import { BufferSlice } from "./tables/back-reference-reader.ts";
 import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, setProperty } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
-import { failPart, readBin } from "./types/views.ts";
+import { failSlice, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { envelopeOf } from "./wire/envelope.ts";
 import type { PathContext } from "./wire/locate.ts";
@@ -450,7 +450,7 @@ export class Decoder extends CompositeReader {
       switch (code) {
         case c.EXT_BACK_REFERENCE:
           value = this.readBackReference(size);
-          if (value instanceof BufferPart) failPart(this, start);
+          if (value instanceof BufferSlice) failSlice(this, start);
           break;
         case c.EXT_REPEATED_STRING:
           value = this.repeatedString(this.readIndex(size), start);

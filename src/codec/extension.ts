@@ -39,33 +39,33 @@ export interface Leaf<T extends object = object> extends ObjectType {
 
 /**
  * An extension type for objects that contain other values, such as a Map or a Set. The payload is a MessagePack array
- * of the parts, or a map if `pairs` is set, so any MessagePack reader can inspect it. The codec reads and writes the
- * parts, and handles nesting, cycles and malformed input.
+ * of the fields, or a map if `pairs` is set, so any MessagePack reader can inspect it. The codec reads and writes the
+ * fields, and handles nesting, cycles and malformed input.
  */
 export interface Composite<T extends object = object> extends ObjectType {
   readonly kind: "composite";
-  /** Extension code. A type with a code below 16 only wraps its first part, so it gets no back-reference number. */
+  /** Extension code. A type with a code below 16 only wraps its first field, so it gets no back-reference number. */
   readonly code: number;
-  /** Whether the parts alternate between keys and values. */
+  /** Whether the fields alternate between keys and values. */
   readonly pairs: boolean;
-  /** Formats a part's segment in error paths, such as `.name` or `[3]`. */
+  /** Formats a field's segment in error paths, such as `.name` or `[3]`. */
   readonly step: Step;
-  /** Number of leading parts that `create` needs. These parts must not refer back to the object. */
-  readonly partsToCreate: number;
-  /** Whether the first part is the value itself, to be written as its underlying built-in type (array, Map, etc.). */
+  /** Number of leading fields that `create` needs. These fields must not refer back to the object. */
+  readonly fieldsToCreate: number;
+  /** Whether the first field is the value itself, to be written as its underlying built-in type (array, Map, etc.). */
   readonly wraps?: boolean;
-  /** Whether the first part is application code, to which the decoder passes the other parts. */
+  /** Whether the first field is application code, to which the decoder passes the other fields. */
   readonly isCustom?: boolean;
-  /** Whether parts may be repeated strings. Not for a type that parses them, which would take unbounded time. */
+  /** Whether fields may be repeated strings. Not for a type that parses them, which would take unbounded time. */
   readonly repeatsStrings?: boolean;
-  /** If the object defines a shape: the index of its first key. The part before that, if any, is its class. */
+  /** If the object defines a shape: the index of its first key. The field before that, if any, is its class. */
   readonly firstKey?: number;
-  /** Splits a value into parts. Throws UnsupportedValue, or TypeError if it only inherits from the class. */
-  parts(value: T, encoder: EncodeContext): readonly unknown[];
-  /** Called before the first part is read, to reject the input early. */
+  /** Splits a value into fields. Throws UnsupportedValue, or TypeError if it only inherits from the class. */
+  fields(value: T, encoder: EncodeContext): readonly unknown[];
+  /** Called before the first field is read, to reject the input early. */
   guard?(decoder: DecodeContext): void;
-  /** Creates the empty object, or returns null for invalid parts. An exception becomes the cause of a DecodeError. */
-  create(parts: readonly unknown[], decoder: DecodeContext): T | null;
-  /** Populates the object from all parts, including those passed to `create`. Returns false or throws if invalid. */
-  fill(object: T, parts: readonly unknown[], decoder: DecodeContext): boolean;
+  /** Creates the empty object, or returns null for invalid fields. An exception becomes the cause of a DecodeError. */
+  create(fields: readonly unknown[], decoder: DecodeContext): T | null;
+  /** Populates the object from all fields, including those passed to `create`. Returns false or throws if invalid. */
+  fill(object: T, fields: readonly unknown[], decoder: DecodeContext): boolean;
 }

@@ -15,12 +15,12 @@ import { seedsFrom } from "./write/index-builder.ts";
 export abstract class LayoutDecoder extends InertDecoder {
   protected abstract convert(layout: f.Layout, name: string): f.Layout;
 
-  override create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
-    const [build, args] = parts;
+  override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
+    const [build, args] = fields;
     if (type.code === EXT_REDUCED && build instanceof OpaqueName && build.module === f.MODULE && Array.isArray(args)) {
       args[0] = this.convert(args[0], build.name);
     }
-    return super.create(type, parts, slot, at);
+    return super.create(type, fields, slot, at);
   }
 }
 

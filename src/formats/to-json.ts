@@ -7,14 +7,14 @@ import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import type { Collection } from "./collections.ts";
 import { keyToJson } from "./json-keys.ts";
 import { int64Json, Scalar } from "./scalars.ts";
-import { isTemporal, opaqueParts } from "./value-text.ts";
+import { isTemporal, opaqueFields } from "./value-text.ts";
 import { isJson, numberJson, writeJson } from "./write-json.ts";
 
 export interface JsonOptions {
   /** Spaces per level. Default: everything on one line. */
   readonly indent?: number;
   /** The maximum number of values, at all levels. */
-  readonly maxParts?: number;
+  readonly maxValues?: number;
   /** The maximum number of characters. Default: the maximum string length. */
   readonly maxLength?: number;
   /** Writes JSON Lines: a line for each element if the result would be an array. */
@@ -29,8 +29,8 @@ export interface JsonOptions {
  */
 export function toJson(value: unknown, options: JsonOptions = {}): string {
   // Fast path: the native JSON.stringify.
-  const { indent, lines, maxParts, maxLength } = options;
-  if (!indent && !lines && (maxParts ?? maxLength) === undefined && isJson(value)) return writeJson(value);
+  const { indent, lines, maxValues, maxLength } = options;
+  if (!indent && !lines && (maxValues ?? maxLength) === undefined && isJson(value)) return writeJson(value);
   return new Writer(options).value(value) ?? "null";
 }
 
@@ -94,14 +94,14 @@ class Writer {
   readonly #ancestors = new Set<object>();
   readonly #uniqueNames = new Map<readonly string[], readonly string[]>();
   readonly #labels = new Map<string, string>();
-  #partsLeft: number;
+  #valuesLeft: number;
   /** Characters written so far. Limited because a small table can repeat a long value in millions of rows. */
   #length = 0;
   #depth = 0;
 
   constructor(options: JsonOptions) {
     this.#options = options;
-    this.#partsLeft = options.maxParts ?? Number.POSITIVE_INFINITY;
+    this.#valuesLeft = options.maxValues ?? Number.POSITIVE_INFINITY;
   }
 
   /** Returns a value's JSON, or undefined for `undefined`, so that an enclosing object can omit the property. */
@@ -130,7 +130,7 @@ class Writer {
     if (value instanceof SharedList) return this.#sequence(value.length, value.values());
     if (value instanceof Set || value instanceof SharedSet) return this.#sequence(value.size, value.values());
     if (value instanceof Map || value instanceof SharedMap) return this.#map(value);
-    if (value instanceof OpaqueValue) return this.#properties({ class: value.class.name, value: opaqueParts(value) });
+    if (value instanceof OpaqueValue) return this.#properties({ class: value.class.name, value: opaqueFields(value) });
     if (value instanceof Error) {
       const { name, message, cause, errors } = value as AggregateError;
       // A chain of causes may be circular. Cut it off rather than throwing.
@@ -151,7 +151,7 @@ class Writer {
 
   /** Writes a Map as an object if its keys are distinct strings, otherwise as an array of pairs. */
   #map(map: ReadonlyMap<unknown, unknown>): string {
-    this.#checkParts(map.size);
+    this.#checkValues(map.size);
     const keys = Array.from(map.keys(), propertyNameOf);
     if (keys.includes(undefined) || new Set(keys).size < keys.length) return this.#sequence(map.size, map.entries());
     return this.#sequence(map.size, map.values(), keys as string[]);
@@ -185,8 +185,8 @@ class Writer {
 
   /** Writes an array, or an object if `keys` is given. */
   #container(length: number, member: (index: number) => string | undefined, keys?: readonly string[]): string {
-    this.#checkParts(length);
-    this.#partsLeft -= length;
+    this.#checkValues(length);
+    this.#valuesLeft -= length;
     const { indent = 0, lines = false, maxLength = MAX_STRING_LENGTH } = this.#options;
     const isLines = lines && this.#depth === 0 && keys === undefined;
     const outer = indent === 0 ? "" : `\n${" ".repeat(indent * this.#depth)}`;
@@ -210,8 +210,8 @@ class Writer {
     return keys === undefined ? `[${body}]` : `{${body}}`;
   }
 
-  #checkParts(count: number): void {
-    if (count > this.#partsLeft) throw new TypeError("the value has too many parts for JSON");
+  #checkValues(count: number): void {
+    if (count > this.#valuesLeft) throw new TypeError("the value has too many parts for JSON");
   }
 
   /** Returns a quoted key followed by a colon. Caches up to `MAX_LABELS` results, because rows repeat their keys. */

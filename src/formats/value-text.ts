@@ -55,7 +55,7 @@ export function elementAt({ data, shape, strides }: Tensor, position: number): n
 }
 
 /** Returns the properties or collection entries of an object whose class is not registered in this process. */
-export function opaqueParts({ type, class: name, parts }: OpaqueValue): unknown {
+export function opaqueFields({ type, class: name, parts }: OpaqueValue): unknown {
   if (type !== EXT_INSTANCE) {
     const rest = parts.filter(part => part !== name);
     return rest.length === 1 ? rest[0] : rest;

@@ -338,7 +338,7 @@ export const ChannelState = {
   size: 32,
 } as const;
 
-/** The rows that the first part of a channel's failure table covers. */
+/** The rows that the first section of a channel's failure table covers. */
 export const CHANNEL_FAILURE_ROWS = 1024;
 
 /** Byte offsets of the fields of the C struct `plasmid_queued`, and its total `size`. */

@@ -4,7 +4,7 @@ import { padCells } from "../../base/text/table.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
-import { cellText, elementAt, isTemporal, opaqueParts, primitiveText } from "../../formats/value-text.ts";
+import { cellText, elementAt, isTemporal, opaqueFields, primitiveText } from "../../formats/value-text.ts";
 import { inspect as inspectNatively, stringWidth } from "../../runtime/values/values.ts";
 import { Tensor } from "../../tensor/index.ts";
 
@@ -69,7 +69,7 @@ function inspectPart(this: object, depth: number, options: InspectOptions): unkn
   if (this instanceof OpaqueValue)
     return depth < 0
       ? `[${this.class.name}]`
-      : `${this.class.name} ${inspect(opaqueParts(this), { ...options, depth })}`;
+      : `${this.class.name} ${inspect(opaqueFields(this), { ...options, depth })}`;
   // On Bun, Node's `inspect` would show a Blob or Headers as empty.
   if (this instanceof Blob || this instanceof Headers) return inspectNatively(this);
   return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;

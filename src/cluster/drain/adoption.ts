@@ -14,6 +14,7 @@ import {
 } from "../../store/remote/remote-refs.ts";
 import { MAX_REFS } from "../objects/messages.ts";
 import { ADOPTION_HOLD_MS, ADOPTION_SLICE_MS } from "../timeouts.ts";
+import type { NodeDeps } from "./deps.ts";
 import {
   type AdoptReply,
   checkAdoptRequest,
@@ -22,7 +23,6 @@ import {
   checkSurveyRequest,
   type Survey,
 } from "./messages.ts";
-import type { NodeParts } from "./parts.ts";
 
 /** The objects that one node is handing over. They are retained until the nodes that need them have registered. */
 interface Hold {
@@ -32,10 +32,10 @@ interface Hold {
 
 /** Answers a draining node: takes over its objects and names, and follows those that move elsewhere. */
 export class Adoption {
-  readonly #node: NodeParts;
+  readonly #node: NodeDeps;
   readonly #holds = new Map<string, Hold>();
 
-  constructor(node: NodeParts) {
+  constructor(node: NodeDeps) {
     this.#node = node;
   }
 

@@ -2,8 +2,8 @@ import { pause, race } from "../../base/async/race.ts";
 import type { EventLog } from "../directory/membership-log.ts";
 import { DRAIN_POLL_MS } from "../timeouts.ts";
 import { Adoption } from "./adoption.ts";
+import type { NodeDeps } from "./deps.ts";
 import { HandOver, NO_PROGRESS, type Progress } from "./hand-over.ts";
-import type { NodeParts } from "./parts.ts";
 import { DrainFailure } from "./placement.ts";
 
 /** The log names at most this many actors. */
@@ -42,7 +42,7 @@ export interface DrainStatus extends Progress {
 export class Drain {
   /** Answers the drains of other nodes. */
   readonly adoption: Adoption;
-  readonly #node: NodeParts;
+  readonly #node: NodeDeps;
   readonly #tasks: DrainedTasks;
   readonly #log: EventLog;
   #state: DrainStatus["state"] = "active";
@@ -51,7 +51,7 @@ export class Drain {
   #cancel = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
-  constructor(node: NodeParts, tasks: DrainedTasks, log: EventLog) {
+  constructor(node: NodeDeps, tasks: DrainedTasks, log: EventLog) {
     this.adoption = new Adoption(node);
     this.#node = node;
     this.#tasks = tasks;

@@ -12,9 +12,9 @@ import {
 } from "../../store/remote/remote-refs.ts";
 import { isOlderRelease, ObjectSearch } from "../objects/moves/object-search.ts";
 import { ClusterProtocolError } from "../objects/protocol-error.ts";
+import type { NodeDeps } from "./deps.ts";
 import { Inventory, type Item } from "./inventory.ts";
 import { checkAdoptReply, checkSurvey, DrainPath, type Survey } from "./messages.ts";
-import type { NodeParts } from "./parts.ts";
 import { assign, bytesOf, DrainFailure, type Target } from "./placement.ts";
 
 /** Limits of one request to adopt objects. */
@@ -51,7 +51,7 @@ interface Placed {
  */
 export class HandOver implements Disposable {
   readonly progress: Progress = { ...NO_PROGRESS };
-  readonly #node: NodeParts;
+  readonly #node: NodeDeps;
   readonly #signal: AbortSignal;
   readonly #search: ObjectSearch;
   readonly #placed = new Map<string, Placed>();
@@ -63,7 +63,7 @@ export class HandOver implements Disposable {
   /** The nodes that replied to the last survey. */
   #surveys = new Map<string, Survey>();
 
-  constructor(node: NodeParts, signal: AbortSignal) {
+  constructor(node: NodeDeps, signal: AbortSignal) {
     this.#node = node;
     this.#signal = signal;
     this.#search = new ObjectSearch(node.peers);

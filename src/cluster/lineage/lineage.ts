@@ -14,7 +14,7 @@ import { usesOf } from "./ids.ts";
 import { type Answer, checkIds, checkLosses, type Loss, reasonOf } from "./messages.ts";
 import { type Outcome, OwnerSearch } from "./owner-search.ts";
 import { Recomputer } from "./recomputer.ts";
-import { type LineageParts, Records } from "./records.ts";
+import { type LineageDeps, Records } from "./records.ts";
 
 export interface LineageStats {
   readonly tasks: number;
@@ -29,7 +29,7 @@ export interface LineageStats {
  * keeps its lineage and recomputes it. A node without a `TaskHost` only asks others to.
  */
 export class Lineage {
-  readonly #parts: LineageParts;
+  readonly #deps: LineageDeps;
   readonly #host: TaskHost | undefined;
   readonly #search: OwnerSearch;
   readonly #records: Records | undefined;
@@ -40,14 +40,14 @@ export class Lineage {
   #isStopped = false;
 
   /** `host` and `code` are undefined on a node without workers. */
-  constructor(parts: LineageParts & { readonly store: Store }, host?: TaskHost, code?: ServedCode) {
-    const { node, store, log } = parts;
-    this.#parts = parts;
+  constructor(deps: LineageDeps & { readonly store: Store }, host?: TaskHost, code?: ServedCode) {
+    const { node, store, log } = deps;
+    this.#deps = deps;
     this.#host = host;
     this.#search = new OwnerSearch(node);
     if (host !== undefined) {
-      this.#records = new Records(parts, code!, store.stats().capacity);
-      this.#recomputer = new Recomputer({ ...parts, host, records: this.#records, search: this.#search });
+      this.#records = new Records(deps, code!, store.stats().capacity);
+      this.#recomputer = new Recomputer({ ...deps, host, records: this.#records, search: this.#search });
       host.observer = this.#records;
     }
     node.fetcher.explainLoss = ref => {
@@ -96,13 +96,13 @@ export class Lineage {
     const isWanted = () => !this.#isStopped && isPending(store, ref) && !hasMoved();
     const find = async (loss: Loss) =>
       (await this.#recomputer?.recover(store, loss)) ?? this.#search.find(loss, isWanted);
-    if (home === this.#parts.node.number) return;
+    if (home === this.#deps.node.number) return;
     this.#lost.add(id);
     this.#watchInputs();
     try {
       let outcome = await find({ id, node: home });
       // The task ran here, but this store has evicted the result since. Report it as lost on this node too.
-      if (isWanted() && this.#isHere(outcome)) outcome = await find({ id, node: this.#parts.node.number });
+      if (isWanted() && this.#isHere(outcome)) outcome = await find({ id, node: this.#deps.node.number });
       if (isWanted()) this.#apply(store, ref, home, this.#isHere(outcome) ? undefined : outcome);
     } finally {
       this.#lost.delete(id);
@@ -110,14 +110,14 @@ export class Lineage {
   }
 
   #isHere(outcome: Outcome): boolean {
-    return outcome !== undefined && "at" in outcome && outcome.at.node === this.#parts.node.number;
+    return outcome !== undefined && "at" in outcome && outcome.at.node === this.#deps.node.number;
   }
 
   #apply(store: Store, ref: ObjectRef, home: string, outcome: Outcome): void {
     if (outcome === undefined) nodeAccessOf(store).reportMissing(ref);
     else if ("at" in outcome) nodeAccessOf(store).redirect(ref, outcome.at);
     else if ("silentOwner" in outcome) {
-      const owner = this.#parts.node.peers.nameOf(outcome.silentOwner);
+      const owner = this.#deps.node.peers.nameOf(outcome.silentOwner);
       this.#reject(ref, home, "", `node ${owner}, which submitted its task, is gone`);
     } else if (outcome.refusal.cause === "freed") pendingOf(store).fail(ref, Code.FREED);
     else this.#reject(ref, home, outcome.task, reasonOf(outcome.refusal));
@@ -126,22 +126,22 @@ export class Lineage {
   // Stores an error in place of a lost result. `task` is empty if it is unknown.
   #reject(ref: ObjectRef, home: string, task: string, reason: string): void {
     const what = task === "" ? "it" : `the result of task "${task}"`;
-    const state = this.#parts.node.peers.stateOf(home) === "gone" ? "is gone" : "no longer has it";
-    const loss = `${what} was only on node ${this.#parts.node.peers.nameOf(home)}, which ${state}`;
+    const state = this.#deps.node.peers.stateOf(home) === "gone" ? "is gone" : "no longer has it";
+    const loss = `${what} was only on node ${this.#deps.node.peers.nameOf(home)}, which ${state}`;
     const message = withoutFingerprints(`an object cannot be recomputed, because ${reason}: ${loss}`);
     this.#refusedCount++;
-    this.#parts.log("a lost result cannot be recomputed", { reason: message });
-    rejectResults(this.#parts.store, [ref], new Failure({ kind: "lost", message, task, pid: 0 }));
+    this.#deps.log("a lost result cannot be recomputed", { reason: message });
+    rejectResults(this.#deps.store, [ref], new Failure({ kind: "lost", message, task, pid: 0 }));
     // The store treats the error as a copy of the result. Once it is evicted, a read asks `home`, which may be back.
     const evict = (store: Store) => !this.#isStopped && isAt(store, ref, home) && maintenanceOf(store).evict(ref);
     // It throws if the entry has been evicted or removed already.
-    startTimeout(() => gateOf(this.#parts.store).run(evict, ignore), REFUSAL_TTL_MS).unref();
+    startTimeout(() => gateOf(this.#deps.store).run(evict, ignore), REFUSAL_TTL_MS).unref();
   }
 
   // Admitted jobs that wait for lost inputs must give up their bytes, which the recomputation may need.
   readonly #watchInputs: () => void = coalesced(() => {
     if (this.#isStopped || (this.#lost.size === 0 && !this.#recomputer?.isBusy)) return;
-    gateOf(this.#parts.store).run(store => {
+    gateOf(this.#deps.store).run(store => {
       const isLost = (ref: ObjectRef) =>
         isPending(store, ref) && (this.#lost.has(idText(ref)) || refsOf(store).originOf(ref)?.isHere === true);
       this.#host?.scheduler.awaitLostInputs(isLost);

@@ -14,9 +14,9 @@ import { holdResult, usesOf } from "./ids.ts";
 import { type Answer, type Loss, Use, type Verdict } from "./messages.ts";
 import type { OwnerSearch } from "./owner-search.ts";
 import { callOf, type Recipe } from "./recipe.ts";
-import type { LineageParts, Records } from "./records.ts";
+import type { LineageDeps, Records } from "./records.ts";
 
-interface RecomputerParts extends LineageParts {
+interface RecomputerDeps extends LineageDeps {
   readonly host: TaskHost;
   readonly records: Records;
   readonly search: OwnerSearch;
@@ -33,7 +33,7 @@ interface Run {
 
 /** Runs this node's tasks again when their results are lost, after recovering their inputs in the same way. */
 export class Recomputer {
-  readonly #parts: RecomputerParts;
+  readonly #deps: RecomputerDeps;
   /** The host's number for the client that submits recomputations. */
   readonly #client: number;
   readonly #runs = new Map<Entry<Recipe>, Run>();
@@ -43,10 +43,10 @@ export class Recomputer {
   /** The number of tasks submitted again. */
   count = 0;
 
-  constructor(parts: RecomputerParts) {
-    this.#parts = parts;
+  constructor(deps: RecomputerDeps) {
+    this.#deps = deps;
     // With `resubmits`, a stopping host leaves unfinished results pending, and the next server recomputes them.
-    this.#client = parts.host.clients.add({ send: () => undefined, resubmits: true });
+    this.#client = deps.host.clients.add({ send: () => undefined, resubmits: true });
   }
 
   get isBusy(): boolean {
@@ -73,14 +73,14 @@ export class Recomputer {
     for (let failed = loss.node; ; failed = "") {
       const answer = this.#answer(store, { id: loss.id, node: failed });
       if (answer !== "recomputing") return answer;
-      const run = this.#runs.get(this.#parts.records.graph.entryOf(loss.id)!);
+      const run = this.#runs.get(this.#deps.records.graph.entryOf(loss.id)!);
       run?.awaited.add(loss.id);
       await (run?.ended.promise ?? new Promise(() => undefined));
     }
   }
 
   #answer(store: Store, { id, node: failed }: Loss): Answer {
-    const { graph } = this.#parts.records;
+    const { graph } = this.#deps.records;
     if (!graph.knows(id)) return null;
     const entry = graph.entryOf(id);
     const refuse = (refusal: Refusal) => ({ refusal, task: entry?.derivation.task ?? refusal.task });
@@ -104,12 +104,12 @@ export class Recomputer {
     using ref = holdResult(store, id);
     if (ref === undefined) return undefined;
     const { node, slot, isHere } = refsOf(store).originOf(ref)!;
-    if (isHere || !isPending(store, ref)) return { node: this.#parts.node.number, slot: ref.slot >>> 0 };
+    if (isHere || !isPending(store, ref)) return { node: this.#deps.node.number, slot: ref.slot >>> 0 };
     return node === failed || this.#isGone(node) ? undefined : { node, slot };
   }
 
   #isGone(node: string): boolean {
-    return node !== this.#parts.node.number && this.#parts.node.peers.stateOf(node) === "gone";
+    return node !== this.#deps.node.number && this.#deps.node.peers.stateOf(node) === "gone";
   }
 
   #hold(store: Store, id: string): void {
@@ -125,12 +125,12 @@ export class Recomputer {
   }
 
   #release(refs: readonly ObjectRef[]): void {
-    if (!this.#parts.store.closed) refsOf(this.#parts.store).release(refs);
+    if (!this.#deps.store.closed) refsOf(this.#deps.store).release(refs);
   }
 
   async #run(entry: Entry<Recipe>, failed: string): Promise<void> {
     const run: Run = { ended: Promise.withResolvers(), awaited: new Set(), failed: new Set([failed]) };
-    const { graph, journal } = this.#parts.records;
+    const { graph, journal } = this.#deps.records;
     const { derivation: recipe } = entry;
     const inputs: ObjectRef[] = [];
     this.#runs.set(entry, run);
@@ -139,7 +139,7 @@ export class Recomputer {
       // Unwind the stack, because a chain of tasks may be long.
       await undefined;
       const recover = (i: number) =>
-        gateOf(this.#parts.store).retry(store => this.#recoverInput(store, recipe, i, inputs));
+        gateOf(this.#deps.store).retry(store => this.#recoverInput(store, recipe, i, inputs));
       const refusals = await Promise.all(recipe.inputs.keys().map(recover));
       const refusal = refusals.find(found => found !== undefined);
       if (refusal === undefined) await this.#submit(entry, run, inputs);
@@ -178,24 +178,24 @@ export class Recomputer {
 
   // Finds an input that has no lineage here: at its `home`, as a copy, or by asking the node that has its lineage.
   async #findInput(store: Store, task: string, ref: ObjectRef, home: string): Promise<Refusal | undefined> {
-    const holders = await this.#parts.node.locations.locate(String(ref)).catch(() => [home]);
+    const holders = await this.#deps.node.locations.locate(String(ref)).catch(() => [home]);
     const holder = holders.find(node => !this.#isGone(node));
     if (holder === home) return undefined;
     const outcome =
       holder === undefined
-        ? await this.#parts.search.find({ id: idText(ref), node: home })
+        ? await this.#deps.search.find({ id: idText(ref), node: home })
         : { at: { node: holder, slot: 0 } };
     if (outcome === undefined || "silentOwner" in outcome)
       return this.#isGone(home)
-        ? { cause: "lostInput", task, detail: this.#parts.node.peers.nameOf(home) }
+        ? { cause: "lostInput", task, detail: this.#deps.node.peers.nameOf(home) }
         : { cause: "freedInput", task };
     if ("refusal" in outcome) return refusalFor(task, outcome.refusal);
-    if (outcome.at.node !== this.#parts.node.number) nodeAccessOf(store).redirect(ref, outcome.at);
+    if (outcome.at.node !== this.#deps.node.number) nodeAccessOf(store).redirect(ref, outcome.at);
     return undefined;
   }
 
   async #submit(entry: Entry<Recipe>, run: Run, inputs: readonly ObjectRef[]): Promise<void> {
-    const { store, host, records, log } = this.#parts;
+    const { store, host, records, log } = this.#deps;
     const { derivation: recipe } = entry;
     const { inband, buffers, task } = recipe;
     const list = new Encoded({ inband, buffers, references: inputs });
@@ -243,8 +243,7 @@ export class Recomputer {
     const pending = pendingOf(store);
     const ref = holdResult(store, id);
     if (ref === undefined) {
-      const isFreed =
-        usesOf(store, [id])[0] === Use.FREED || this.#parts.records.graph.entryOf(id)?.freed?.includes(id);
+      const isFreed = usesOf(store, [id])[0] === Use.FREED || this.#deps.records.graph.entryOf(id)?.freed?.includes(id);
       return isFreed ? pending.promise() : pending.promise(refOfId(id));
     }
     const home = refsOf(store).originOf(ref)!;
@@ -258,7 +257,7 @@ export class Recomputer {
 
   #nearOf(store: Store, { near }: Recipe): ObjectRef | undefined {
     const ref = near === undefined ? undefined : ObjectRef.parse(near);
-    if (ref === undefined || this.#isGone(parsedOriginOf(ref)?.node ?? this.#parts.node.number)) return undefined;
+    if (ref === undefined || this.#isGone(parsedOriginOf(ref)?.node ?? this.#deps.node.number)) return undefined;
     return refsOf(store).tryBind(ref).handle === null ? undefined : ref;
   }
 }

@@ -25,7 +25,7 @@ const MIN_SWEPT = 2048;
 const SWEEP_FACTOR = 2;
 
 /** What the classes in this directory share. */
-export interface LineageParts {
+export interface LineageDeps {
   readonly node: NodeService;
   readonly store: GatedStore;
   readonly log: EventLog;
@@ -38,7 +38,7 @@ export interface LineageParts {
 export class Records implements CallObserver {
   readonly graph: LineageGraph<Recipe>;
   readonly journal: Journal;
-  readonly #parts: LineageParts;
+  readonly #deps: LineageDeps;
   /** Refs to the inputs that the graph retains. */
   readonly #retained = new Map<string, ObjectRef>();
   /** The entries for which other nodes are being asked whether they refer to the results. */
@@ -47,9 +47,9 @@ export class Records implements CallObserver {
   #addedSinceSweep = 0;
   #isStopped = false;
 
-  constructor(parts: LineageParts, code: ServedCode, capacity: number) {
-    const { node, log, file, maxBytes } = parts;
-    this.#parts = parts;
+  constructor(deps: LineageDeps, code: ServedCode, capacity: number) {
+    const { node, log, file, maxBytes } = deps;
+    this.#deps = deps;
     this.graph = new LineageGraph({
       maxBytes,
       maxRetainedBytes: capacity * RETAINED_SHARE,
@@ -82,9 +82,7 @@ export class Records implements CallObserver {
     if (!isResubmittable(call.options) || call.stream || this.#isStopped) return;
     const { task } = call;
     try {
-      const recipe = recipeOf(this.#parts.node.messages, call, (bytes, refCount) =>
-        this.graph.accepts(bytes, refCount),
-      );
+      const recipe = recipeOf(this.#deps.node.messages, call, (bytes, refCount) => this.graph.accepts(bytes, refCount));
       if (recipe === undefined) {
         this.#exclude(call.results, { cause: "dropped", task });
       } else {
@@ -118,9 +116,9 @@ export class Records implements CallObserver {
 
   /** Records where a task has stored its results. Small ones may have come to this node with the report. */
   finish(entry: Entry<Recipe>, results: readonly ObjectRef[]): void {
-    gateOf(this.#parts.store).run(store => {
+    gateOf(this.#deps.store).run(store => {
       const origins = results.values().map(result => refsOf(store).originOf(result));
-      this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#parts.node.number);
+      this.graph.finish(entry, origins.find(origin => origin?.isHere === undefined)?.node ?? this.#deps.node.number);
     });
   }
 
@@ -136,7 +134,7 @@ export class Records implements CallObserver {
     this.graph.add(recipe);
     this.#addedSinceSweep++;
     for (const index of directInputsOf(recipe))
-      gateOf(this.#parts.store).run(store => this.#retain(store, recipe.inputs[index]!, recipe.refs[index]!));
+      gateOf(this.#deps.store).run(store => this.#retain(store, recipe.inputs[index]!, recipe.refs[index]!));
   }
 
   // Retains a local input that cannot be recomputed. Containers are skipped, because their total size is unknown.
@@ -151,9 +149,9 @@ export class Records implements CallObserver {
 
   #update(): void {
     try {
-      gateOf(this.#parts.store).unlessStuck(store => this.#sweep(store));
+      gateOf(this.#deps.store).unlessStuck(store => this.#sweep(store));
     } catch (error) {
-      this.#parts.log("checking lineage failed", { reason: String(error) });
+      this.#deps.log("checking lineage failed", { reason: String(error) });
     }
     this.journal.update();
   }
@@ -168,7 +166,7 @@ export class Records implements CallObserver {
 
   // Nodes report their refs only to a result's home, so ask that node. If it is unknown or gone, ask all of them.
   async #askOthers(home: string | undefined, entries: readonly Entry<Recipe>[]): Promise<void> {
-    const { number, peers } = this.#parts.node;
+    const { number, peers } = this.#deps.node;
     const peerIds = peers.ids();
     const nodes = home === number ? [] : home !== undefined && peerIds.includes(home) ? [home] : peerIds;
     let unused = entries;

@@ -35,11 +35,11 @@ export interface Welcome extends Hello {
   readonly session: string;
 }
 
-type Part = string | number;
+type Field = string | number;
 
 /** HMAC-SHA256 over a purpose and its data, in hex. */
-function sign(key: string, purpose: string, ...parts: readonly Part[]): string {
-  return new Bun.CryptoHasher("sha256", key).update(JSON.stringify([purpose, ...parts])).digest("hex");
+function sign(key: string, purpose: string, ...fields: readonly Field[]): string {
+  return new Bun.CryptoHasher("sha256", key).update(JSON.stringify([purpose, ...fields])).digest("hex");
 }
 
 export const newNonce = () => randomBytes(16).toString("hex");
@@ -47,7 +47,7 @@ export const newNonce = () => randomBytes(16).toString("hex");
 export const proveHello = (secret: string, { version, node, nonce }: Omit<Hello, "proof">) =>
   sign(secret, "hello", version, node, nonce);
 
-const transcript = (hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">): Part[] => [
+const transcript = (hello: Omit<Hello, "proof">, welcome: Omit<Welcome, "proof">): Field[] => [
   ...[hello.version, hello.node, hello.nonce],
   ...[welcome.version, welcome.node, welcome.nonce, welcome.session],
 ];

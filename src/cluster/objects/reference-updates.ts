@@ -11,7 +11,7 @@ import type { ExportedObjects } from "./references/exported-objects.ts";
 import type { FreedNotices } from "./references/freed-notices.ts";
 import type { HeldReferences } from "./references/held-references.ts";
 
-/** The parts of a node that follow the objects in its store. */
+/** The components of a node that follow the objects in its store. */
 interface Followers {
   readonly held: HeldReferences;
   readonly exported: ExportedObjects;

@@ -5,7 +5,7 @@ import type { Store } from "../../store/store.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { MethodCall } from "../../tasks/protocol/task-call.ts";
-import type { TaskParts } from "./parts.ts";
+import type { TaskDeps } from "./deps.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
@@ -25,7 +25,7 @@ interface Call {
 
 /** Calls the actors of other nodes. The calls go directly to the creating node, wherever that has placed the actor. */
 export class ActorCalls {
-  readonly #parts: TaskParts;
+  readonly #deps: TaskDeps;
   /** A random id that changes when the server restarts. */
   readonly #epoch = crypto.randomUUID();
   readonly #calls = new Map<number, Call>();
@@ -34,8 +34,8 @@ export class ActorCalls {
   readonly #unsent = new Map<string, SentActorCall[]>();
   #lastNumber = 0;
 
-  constructor(parts: TaskParts) {
-    this.#parts = parts;
+  constructor(deps: TaskDeps) {
+    this.#deps = deps;
   }
 
   call(address: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
@@ -82,16 +82,16 @@ export class ActorCalls {
     for (const call of this.#calls.values()) {
       const { number, node, isSent } = call;
       if (!isSent) continue;
-      const state = this.#parts.peers.stateOf(node);
+      const state = this.#deps.peers.stateOf(node);
       if (state === "gone" || state === "restarting") this.#lose(number, "has left");
       else numbers.getOrInsert(node, []).push(number);
       this.#sendCancel(call);
     }
     const poll = async ([node, parts]: [string, number[]]) => {
-      const states = checkStates(await this.#parts.peers.send(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
+      const states = checkStates(await this.#deps.peers.send(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
       for (const [i, state] of states.entries()) {
         if (state === "unknown") this.#lose(parts[i]!, "was restarted or cut off");
-        else if (state !== "running") gateOf(this.#parts.store).unlessStuck(store => this.#finish(store, node, state));
+        else if (state !== "running") gateOf(this.#deps.store).unlessStuck(store => this.#finish(store, node, state));
       }
     };
     // If a peer does not reply, or the lock is stuck, the next poll finds the same states.
@@ -104,7 +104,7 @@ export class ActorCalls {
     while (unsent.length > 0) {
       const parts = unsent.splice(0);
       try {
-        await this.#parts.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
+        await this.#deps.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
         for (const call of parts.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
           call.isSent = true;
           this.#sendCancel(call);
@@ -120,7 +120,7 @@ export class ActorCalls {
     if (!call.isSent || !call.isCancelDue) return;
     call.isCancelDue = false;
     const message = { epoch: this.#epoch, parts: Array(call.cancels).fill(call.number) };
-    this.#parts.peers.send(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
+    this.#deps.peers.send(call.node, TaskPath.CANCEL, message).catch(() => (call.isCancelDue = true));
   }
 
   #finish(store: Store, node: string, { number, slots }: DoneCall): void {
@@ -133,15 +133,15 @@ export class ActorCalls {
   #lose(number: number, what: string): void {
     const call = this.#calls.get(number);
     if (call === undefined) return;
-    const message = `the actor of call "${call.method}" is gone: node ${this.#parts.peers.nameOf(call.node)} ${what}`;
-    rejectResults(this.#parts.store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
+    const message = `the actor of call "${call.method}" is gone: node ${this.#deps.peers.nameOf(call.node)} ${what}`;
+    rejectResults(this.#deps.store, [call.result], new Failure({ kind: "actor", message, task: call.method, pid: 0 }));
     this.#end(call);
   }
 
   #end({ number, args, result, end }: Call): void {
     this.#calls.delete(number);
     this.#byResult.delete(refKey(result));
-    for (const ref of [args, result]) this.#parts.host.release(ref);
+    for (const ref of [args, result]) this.#deps.host.release(ref);
     end.resolve();
   }
 }

@@ -6,7 +6,7 @@ import { gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { cancelledCall, failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
 import { CALL_DEDUPLICATION_MS } from "../timeouts.ts";
-import type { TaskParts } from "./parts.ts";
+import type { TaskDeps } from "./deps.ts";
 import { promiseResult } from "./results.ts";
 import { type CallState, type CallsOf, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
@@ -35,20 +35,20 @@ interface Caller {
 
 /** Passes the calls of other nodes to this node's actors. */
 export class ActorService {
-  readonly #parts: TaskParts;
+  readonly #deps: TaskDeps;
   readonly #callers = new Map<string, Caller>();
   /** The reports that are not acknowledged yet. */
   readonly reports = new WaitGroup();
 
-  constructor(parts: TaskParts) {
-    this.#parts = parts;
+  constructor(deps: TaskDeps) {
+    this.#deps = deps;
   }
 
   /** A peer's calls run in order, even if their arguments arrive out of order. Duplicates are ignored. */
   call(node: string, { epoch, parts }: CallsOf<SentActorCall>): void {
     if (this.#callers.get(node)?.epoch !== epoch) {
       this.#remove(node);
-      const newUntil = now() + this.#parts.node.directory.timeoutMs;
+      const newUntil = now() + this.#deps.node.directory.timeoutMs;
       this.#callers.set(node, { node, epoch, calls: new Map(), outbox: [], lastCall: Promise.resolve(), newUntil });
     }
     const caller = this.#callers.get(node)!;
@@ -72,7 +72,7 @@ export class ActorService {
       const call = caller!.calls.get(number);
       for (; call !== undefined && call.end === undefined && call.cancels < length; call.cancels++) {
         if (call.arrival !== undefined) call.arrival.abort();
-        else this.#parts.host.cancel(store, call.result!);
+        else this.#deps.host.cancel(store, call.result!);
       }
     }
   }
@@ -80,7 +80,7 @@ export class ActorService {
   /** Forgets the calls of nodes that have left. */
   update(): void {
     for (const [node, caller] of this.#callers) {
-      if (this.#parts.peers.stateOf(node) !== "gone") caller.newUntil = 0;
+      if (this.#deps.peers.stateOf(node) !== "gone") caller.newUntil = 0;
       else if (now() >= caller.newUntil) this.#remove(node);
     }
   }
@@ -94,7 +94,7 @@ export class ActorService {
     const arrival = new AbortController();
     const entry: IncomingCall = { result: undefined, end: undefined, arrival, cancels: 0 };
     caller.calls.set(sent.number, entry);
-    gateOf(this.#parts.store).run(store => this.#start(store, caller, entry, arrival, sent));
+    gateOf(this.#deps.store).run(store => this.#start(store, caller, entry, arrival, sent));
   }
 
   #start(store: Store, caller: Caller, entry: IncomingCall, arrival: AbortController, sent: SentActorCall): void {
@@ -111,7 +111,7 @@ export class ActorService {
       const own = await gateOf(store).retry(store => pendingOf(store).promise(promised));
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
-      this.#parts.host.callActor(
+      this.#deps.host.callActor(
         { number: actor },
         { method, args: given, result: own, caller: `${caller.node} ${sent.caller}`, needs },
       );
@@ -123,20 +123,20 @@ export class ActorService {
     caller.lastCall = caller.lastCall.then(call).catch(fail);
     store.wait([promised]).then(
       () => {
-        for (const ref of needs ?? []) this.#parts.host.release(ref);
+        for (const ref of needs ?? []) this.#deps.host.release(ref);
         entry.end = { number, slots: [promised.slot >>> 0] };
         if (caller.outbox.push(entry.end) > 1) return;
         this.reports.add();
         inNextTurn(() => void this.#report(caller).finally(() => this.reports.done()));
       },
-      error => this.#parts.log("waiting for an actor call failed", error),
+      error => this.#deps.log("waiting for an actor call failed", error),
     );
   }
 
   async #report(caller: Caller): Promise<void> {
     const parts = caller.outbox.splice(0);
     try {
-      await this.#parts.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
+      await this.#deps.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
       this.#onReported(caller, parts);
     } catch {
       // The peer also polls the states of its calls, and learns of the results that way.
@@ -146,7 +146,7 @@ export class ActorService {
   #onReported({ node, calls }: Caller, parts: readonly DoneCall[]): void {
     for (const call of parts.map(({ number }) => calls.get(number))) {
       if (call?.result === undefined) continue;
-      this.#parts.held.hold([call.result], node);
+      this.#deps.held.hold([call.result], node);
       call.result = undefined;
     }
     startTimeout(() => {

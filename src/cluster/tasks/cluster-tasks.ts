@@ -6,7 +6,7 @@ import { now, sleep, startInterval, type Timeout } from "../../runtime/time/cloc
 import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
-import { openGate } from "../../tasks/client/stream.ts";
+import { resumeStream } from "../../tasks/client/stream.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
@@ -21,10 +21,10 @@ import {
 } from "../timeouts.ts";
 import { ActorCalls } from "./actor-calls.ts";
 import { ActorService } from "./actor-service.ts";
+import type { TaskDeps } from "./deps.ts";
 import { GuestCode } from "./guest-code.ts";
 import { bestNodeFor } from "./locality.ts";
 import { ModuleBundles } from "./module-bundles.ts";
-import type { TaskParts } from "./parts.ts";
 import { HeldResults } from "./results.ts";
 import { ASK_DETAILS, type BundleReply, checkFoundActors, TaskPath, type TaskRequests } from "./task-messages.ts";
 import { type CommonPath, codeOfNode, type TaskNode } from "./task-node.ts";
@@ -32,7 +32,7 @@ import { TaskQueue } from "./task-queue.ts";
 
 /** Connects a node's task host to the cluster: its tasks to the queue, and its actor calls to other nodes. */
 export class ClusterTasks implements Placement {
-  readonly #parts: TaskParts;
+  readonly #deps: TaskDeps;
   readonly #queue: TaskQueue;
   readonly #bundles = new ModuleBundles();
   readonly #actorCalls: ActorCalls;
@@ -40,14 +40,14 @@ export class ClusterTasks implements Placement {
   readonly #timer: Timeout;
   #isClosed = false;
 
-  constructor(given: Omit<TaskParts, "peers" | "held">, taskNode: TaskNode) {
+  constructor(given: Omit<TaskDeps, "peers" | "held">, taskNode: TaskNode) {
     const { node, host } = given;
-    const parts = { ...given, peers: node.peers, held: new HeldResults(node, host) };
-    const guestCode = new GuestCode(parts, this.#bundles);
-    this.#parts = parts;
-    this.#queue = new TaskQueue({ ...parts, taskNode, guestCode, place: job => this.#place(job) });
-    this.#actorCalls = new ActorCalls(parts);
-    this.#actorService = new ActorService(parts);
+    const deps = { ...given, peers: node.peers, held: new HeldResults(node, host) };
+    const guestCode = new GuestCode(deps, this.#bundles);
+    this.#deps = deps;
+    this.#queue = new TaskQueue({ ...deps, taskNode, guestCode, place: job => this.#place(job) });
+    this.#actorCalls = new ActorCalls(deps);
+    this.#actorService = new ActorService(deps);
     node.onActorLost = name => host.loseActorName(name);
     this.#timer = startInterval(() => {
       this.#queue.update();
@@ -74,13 +74,13 @@ export class ClusterTasks implements Placement {
       this.#queue.close(now() + LAST_REPORTS_TIMEOUT_MS),
       this.#actorService.reports.wait(end - now()),
     ]);
-    await this.#parts.held.close(end);
+    await this.#deps.held.close(end);
     this.#isClosed = true;
     this.#bundles.clear();
   }
 
   get node(): string {
-    return this.#parts.node.number;
+    return this.#deps.node.number;
   }
 
   get otherWorkers(): number {
@@ -88,7 +88,7 @@ export class ClusterTasks implements Placement {
   }
 
   nameOf(node: string): string {
-    return this.#parts.peers.recordOf(node)?.name ?? node;
+    return this.#deps.peers.recordOf(node)?.name ?? node;
   }
 
   awaitedBy(job: Job): string {
@@ -97,16 +97,16 @@ export class ClusterTasks implements Placement {
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
-    this.#place(this.#parts.host.scheduler.submit(call, owner, parent, true));
+    this.#place(this.#deps.host.scheduler.submit(call, owner, parent, true));
   }
 
   #place(job: Job): void {
-    gateOf(this.#parts.store).run(store => this.#submitWhenReady(store, job));
+    gateOf(this.#deps.store).run(store => this.#submitWhenReady(store, job));
   }
 
   #submitWhenReady(store: Store, job: Job): void {
     const { call } = job;
-    const { scheduler } = this.#parts.host;
+    const { scheduler } = this.#deps.host;
     // First wait for the local calls that compute its arguments, because the job should run where their results are.
     const ends = [...(call.needs ?? []), ...(call.near === undefined ? [] : [call.near])]
       .filter(ref => refsOf(store).originOf(ref)?.node === this.node && pendingOf(store).isPending(ref))
@@ -118,7 +118,7 @@ export class ClusterTasks implements Placement {
   #submit(store: Store, job: Job): void {
     if (job.state !== "away" || job.isHeld) return;
     job.queuedAt = now();
-    const best = bestNodeFor(job.call, store, this.#parts.node);
+    const best = bestNodeFor(job.call, store, this.#deps.node);
     this.#queue.emit({ type: "submit", job, node: typeof best === "string" ? best : undefined });
     if (typeof best !== "string") void best.then(node => this.#queue.emit({ type: "located", job, node }));
   }
@@ -129,12 +129,12 @@ export class ClusterTasks implements Placement {
       return;
     }
     job.call.lacksCode = true;
-    this.#parts.host.scheduler.emit({ type: "sendAway", job });
+    this.#deps.host.scheduler.emit({ type: "sendAway", job });
     this.#queue.emit({ type: "submit", job, node: this.node });
   }
 
   hasExecutable(version: string): boolean {
-    return this.#parts.peers.ids().some(id => codeOfNode(this.#parts.peers.recordOf(id)!).executable === version);
+    return this.#deps.peers.ids().some(id => codeOfNode(this.#deps.peers.recordOf(id)!).executable === version);
   }
 
   isPlacing(owner: number): boolean {
@@ -144,7 +144,7 @@ export class ClusterTasks implements Placement {
   onEnd(job: Job, isKept: boolean): void {
     if (this.#queue.has(job)) this.#queue.emit({ type: "closed", job, isKept });
     // A subtask may have been submitted, and granted to another node, after its client had gone.
-    if (job.parent !== undefined && this.#parts.host.clients.hasEnded(job.owner)) this.onDisconnect(job.owner);
+    if (job.parent !== undefined && this.#deps.host.clients.hasEnded(job.owner)) this.onDisconnect(job.owner);
   }
 
   onDisconnect(owner: number): void {
@@ -156,31 +156,31 @@ export class ClusterTasks implements Placement {
     for (let attempt = 0; ; attempt++) {
       let node: string | undefined;
       try {
-        node = await this.#parts.node.directory.nodeOfActor(name);
+        node = await this.#deps.node.directory.nodeOfActor(name);
         return node === undefined ? undefined : await this.#findActorOn(node, name);
       } catch (error) {
         // The node may have just joined, or have died and soon lose the name. An outage does not end that wait.
         const isAway =
           error instanceof NodeUnavailableError || (attempt > 0 && error instanceof DirectoryUnavailableError);
-        if (!isAway || this.#isClosed || this.#parts.peers.isOverdue(node ?? this.node, since)) throw error;
+        if (!isAway || this.#isClosed || this.#deps.peers.isOverdue(node ?? this.node, since)) throw error;
       }
       await sleep(backoffDelay(ACTOR_NODE_BACKOFF_MS, attempt));
     }
   }
 
   async #findActorOn(node: string, name: string): Promise<FoundActor | undefined> {
-    if (node === this.#parts.node.number) return this.#parts.host.findOwnActor(name);
-    const [found] = checkFoundActors(await this.#parts.peers.send(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
+    if (node === this.#deps.node.number) return this.#deps.host.findOwnActor(name);
+    const [found] = checkFoundActors(await this.#deps.peers.send(node, TaskPath.FIND_ACTOR, [name, ASK_DETAILS]));
     if (found === undefined) return undefined;
-    return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#parts.store.name };
+    return { ...(typeof found === "number" ? { number: found } : found), node, store: this.#deps.store.name };
   }
 
   reserveName(name: string): Promise<boolean> {
-    return this.#parts.node.directory.reserveActor(name);
+    return this.#deps.node.directory.reserveActor(name);
   }
 
   releaseName(name: string): Promise<void> {
-    return this.#parts.node.directory.releaseActor(name);
+    return this.#deps.node.directory.releaseActor(name);
   }
 
   callActor(actor: ActorAddress, call: MethodCall): void {
@@ -196,26 +196,26 @@ export class ClusterTasks implements Placement {
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
-    await this.#parts.peers.send(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
+    await this.#deps.peers.send(node!, TaskPath.END_ACTOR, [number], { timeoutMs: END_ACTOR_TIMEOUT_MS });
   }
 
   neededBy(ref: ObjectRef): string[] {
-    return this.#parts.node.exported.neededBy(ref);
+    return this.#deps.node.exported.neededBy(ref);
   }
 
   async isAnyInUse(refs: readonly ObjectRef[]): Promise<boolean> {
     const nodes = new Set(refs.flatMap(ref => this.neededBy(ref)));
     const texts = refs.map(localText);
-    const answers = await Promise.all([...nodes].map(node => this.#parts.peers.send(node, TaskPath.KEEP, texts)));
+    const answers = await Promise.all([...nodes].map(node => this.#deps.peers.send(node, TaskPath.KEEP, texts)));
     return answers.some(isKept => isKept !== false);
   }
 
   // Resumes or stops a generator paused on another node. Retries, because a lost message would leave it paused.
-  async openGate(node: string, gate: string, goesOn: boolean): Promise<void> {
-    const { peers } = this.#parts;
+  async resumeStream(node: string, checkpoint: string, goesOn: boolean): Promise<void> {
+    const { peers } = this.#deps;
     while (!this.#isClosed && peers.ids().includes(node)) {
       try {
-        await peers.send(node, TaskPath.GATE, { gate, goesOn });
+        await peers.send(node, TaskPath.RESUME, { gate: checkpoint, goesOn });
         return;
       } catch {
         await sleep(PEER_RETRY_MS);
@@ -229,24 +229,24 @@ export class ClusterTasks implements Placement {
     [TaskPath.DONE]: (calls, peer, store) => this.#actorCalls.finish(store, peer, calls),
     [TaskPath.STATES]: (calls, peer) => this.#actorService.states(peer, calls),
     [TaskPath.CANCEL]: (calls, peer, store) => this.#actorService.cancel(store, peer, calls),
-    [TaskPath.GATE]: ({ gate, goesOn }, _, store) => openGate(store, ObjectRef.parse(gate), goesOn),
+    [TaskPath.RESUME]: ({ gate, goesOn }, _, store) => resumeStream(store, ObjectRef.parse(gate), goesOn),
     [TaskPath.FIND_ACTOR]: names => {
-      const found = names.flatMap(name => this.#parts.host.findOwnActor(name) ?? []);
+      const found = names.flatMap(name => this.#deps.host.findOwnActor(name) ?? []);
       return names[1] === ASK_DETAILS ? found : found.map(({ number }) => number);
     },
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#actorService.call(peer, calls),
-    [TaskPath.END_ACTOR]: ids => Promise.all(ids.map(number => this.#parts.host.endActor({ number }))).then(() => null),
-    [TaskPath.KEEP]: (refs, _, store) => refs.some(ref => this.#parts.host.isInUse(store, ObjectRef.parse(ref))),
+    [TaskPath.END_ACTOR]: ids => Promise.all(ids.map(number => this.#deps.host.endActor({ number }))).then(() => null),
+    [TaskPath.KEEP]: (refs, _, store) => refs.some(ref => this.#deps.host.isInUse(store, ObjectRef.parse(ref))),
   };
 
   async #bundleOf(module: string, version: string): Promise<BundleReply> {
     try {
-      const own = this.#parts.code.admit(module).version;
+      const own = this.#deps.code.admit(module).version;
       // Release 0.3 asks for the relative part.
       const wanted = relativePartOf(own) === version ? own : version;
       return { isBuilt: true, text: await this.#bundles.bundleOf(module, wanted) };
     } catch (error) {
-      this.#parts.log("sending a module to another node failed", error);
+      this.#deps.log("sending a module to another node failed", error);
       return { isBuilt: false, text: (error as Error).message };
     }
   }

@@ -8,7 +8,7 @@ import type { ActorPlan } from "../../tasks/protocol/messages.ts";
 import type { ActorJob } from "../../tasks/protocol/task-call.ts";
 import { ACTOR_MOVE_GRACE_MS } from "../../tasks/timeouts.ts";
 import { fulfilWhenFits } from "../../tasks/worker/fulfil.ts";
-import type { TaskParts } from "./parts.ts";
+import type { TaskDeps } from "./deps.ts";
 import { promiseResult, writeInline } from "./results.ts";
 import type { Guest } from "./state-machine/events.ts";
 import type { ActorReport, SentCommand, SentMethodCall } from "./task-messages.ts";
@@ -19,7 +19,7 @@ import type { ActorReport, SentCommand, SentMethodCall } from "./task-messages.t
  */
 export class GuestActor implements ActorJob {
   readonly plan: ActorPlan;
-  readonly #parts: TaskParts;
+  readonly #parts: TaskDeps;
   readonly #guest: Guest;
   readonly #report: (report: ActorReport, result?: ObjectRef) => void;
   /** The results of the unfinished calls, by the owner's numbers. */
@@ -29,12 +29,7 @@ export class GuestActor implements ActorJob {
   #isEvicted = false;
   isLeaving = false;
 
-  constructor(
-    parts: TaskParts,
-    guest: Guest,
-    plan: ActorPlan,
-    report: (body: ActorReport, result?: ObjectRef) => void,
-  ) {
+  constructor(parts: TaskDeps, guest: Guest, plan: ActorPlan, report: (body: ActorReport, result?: ObjectRef) => void) {
     this.plan = plan;
     this.#parts = parts;
     this.#guest = guest;

@@ -1,7 +1,7 @@
 import type { LocalCode } from "../../tasks/code/served-code.ts";
 import { relativePartOf } from "../../tasks/code/version.ts";
+import type { TaskDeps } from "./deps.ts";
 import { type BundleFile, type ModuleBundles, packageDirectoryOf } from "./module-bundles.ts";
-import type { TaskParts } from "./parts.ts";
 import { checkBundleReply, type SentCall, TaskPath } from "./task-messages.ts";
 
 /** A node announces and watches at most this many modules that it lacks. */
@@ -23,7 +23,7 @@ type Wanted = Pick<SentCall, "module" | "version" | "fullVersion">;
 
 /** Finds the code for the tasks of other nodes, and reports what is missing. */
 export class GuestCode {
-  readonly #parts: TaskParts;
+  readonly #deps: TaskDeps;
   readonly #bundles: ModuleBundles;
   /** The last refusal of each module, oldest first. */
   readonly #missing = new Map<string, Wanted & { readonly owner: string; readonly reason: string }>();
@@ -31,8 +31,8 @@ export class GuestCode {
   /** The module that was checked last in this turn. The calls of a grant usually share it. */
   #checked: { readonly sent: SentCall; readonly outcome: CodeSource | Refusal } | undefined;
 
-  constructor(parts: TaskParts, bundles: ModuleBundles) {
-    this.#parts = parts;
+  constructor(deps: TaskDeps, bundles: ModuleBundles) {
+    this.#deps = deps;
     this.#bundles = bundles;
   }
 
@@ -51,14 +51,14 @@ export class GuestCode {
   /** The modules that this node has refused and still lacks, or undefined if there are none. */
   missing(): { module: string; reason: string }[] | undefined {
     for (const [module, wanted] of this.#missing)
-      if (this.#parts.peers.stateOf(wanted.owner) === "gone" || this.#find(wanted) !== undefined)
+      if (this.#deps.peers.stateOf(wanted.owner) === "gone" || this.#find(wanted) !== undefined)
         this.#missing.delete(module);
     if (this.#missing.size === 0) return undefined;
     return [...this.#missing.values()].map(({ module, reason }) => ({ module, reason }));
   }
 
   #search(owner: string, sent: SentCall): CodeSource | Refusal {
-    const { allowsCode } = this.#parts.code.rules;
+    const { allowsCode } = this.#deps.code.rules;
     const local = sent.code ? undefined : this.#find(sent);
     if (local !== undefined) {
       if (!sent.isExact) this.#missing.delete(sent.module);
@@ -69,17 +69,13 @@ export class GuestCode {
   }
 
   #find({ module, version, fullVersion }: Wanted): LocalCode | undefined {
-    return this.#parts.code.find(
-      module,
-      fullVersion ?? version,
-      fullVersion === undefined ? relativePartOf : undefined,
-    );
+    return this.#deps.code.find(module, fullVersion ?? version, fullVersion === undefined ? relativePartOf : undefined);
   }
 
   #fetchBundle(owner: string, sent: SentCall): BundleFile {
     const [module, version] = [sent.module, versionOf(sent)];
     const fetch = async () => {
-      const reply = await this.#parts.peers.send(owner, TaskPath.BUNDLE, { module, version });
+      const reply = await this.#deps.peers.send(owner, TaskPath.BUNDLE, { module, version });
       const { isBuilt, text } = checkBundleReply(reply);
       if (!isBuilt) throw this.#refuse(owner, sent, text);
       this.#missing.delete(module);
@@ -87,14 +83,14 @@ export class GuestCode {
     };
     return (
       this.#bundles.fileOf(module, version) ??
-      this.#bundles.saveBundle(module, version, fetch, packageDirectoryOf(this.#parts.code.program.file))
+      this.#bundles.saveBundle(module, version, fetch, packageDirectoryOf(this.#deps.code.program.file))
     );
   }
 
   #refuse(owner: string, sent: SentCall, why: string): Refusal {
     const { module, version, fullVersion, code, isExact } = sent;
-    const peer = `node ${this.#parts.peers.nameOf(owner)}`;
-    const hasOther = !code && !this.#parts.code.rules.candidatesFor(module).next().done;
+    const peer = `node ${this.#deps.peers.nameOf(owner)}`;
+    const hasOther = !code && !this.#deps.code.rules.candidatesFor(module).next().done;
     const reason = code ? "needs --allow-code" : hasOther ? `differs from ${peer}` : "missing";
     // An exact version may be an old one that a recomputation needs. Lacking that is normal, so it is not announced.
     if (!isExact) {
@@ -105,7 +101,7 @@ export class GuestCode {
     const key = `${module} ${versionOf(sent)}`;
     if (!this.#logged.has(key)) {
       if (this.#logged.add(key).size > MAX_LOGGED) this.#logged.delete(this.#logged.values().next().value!);
-      this.#parts.log(
+      this.#deps.log(
         "tasks are refused for their code",
         `${peer} offers tasks of ${module} (here: ${reason}), but ${why}`,
       );

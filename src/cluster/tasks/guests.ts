@@ -11,9 +11,9 @@ import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS } from "../../tasks/timeouts.ts";
 import { DETACHED_RESULT_HOLD_MS } from "../timeouts.ts";
+import type { TaskDeps } from "./deps.ts";
 import { GuestActor } from "./guest-actor.ts";
 import { type CodeSource, type GuestCode, Refusal } from "./guest-code.ts";
-import type { TaskParts } from "./parts.ts";
 import { promiseResult, readInline, writeInline } from "./results.ts";
 import type { Effect, Event, Guest, GuestClient, ReturnReason } from "./state-machine/events.ts";
 import { isAnnouncedOnYield } from "./state-machine/runner.ts";
@@ -32,7 +32,7 @@ interface Holdings {
 
 /** Performs the effects that concern the tasks of other nodes. */
 export class Guests {
-  readonly #parts: TaskParts;
+  readonly #deps: TaskDeps;
   readonly #code: GuestCode;
   readonly #emit: (event: Event) => void;
   readonly #holdings = new Map<Guest, Holdings>();
@@ -42,8 +42,8 @@ export class Guests {
   /** The results behind each report that is not acknowledged yet. */
   readonly #reported = new WeakMap<SentResults, readonly ObjectRef[]>();
 
-  constructor(parts: TaskParts, code: GuestCode, emit: (event: Event) => void) {
-    this.#parts = parts;
+  constructor(deps: TaskDeps, code: GuestCode, emit: (event: Event) => void) {
+    this.#deps = deps;
     this.#code = code;
     this.#emit = emit;
   }
@@ -54,7 +54,7 @@ export class Guests {
 
   perform(effect: Extract<Effect, { guest: Guest }>): void {
     const { guest } = effect;
-    const gate = gateOf(this.#parts.store);
+    const gate = gateOf(this.#deps.store);
     const reject = (error: unknown) => this.#reject(guest, error);
     if (effect.type === "prepare") gate.run(store => this.#prepare(store, guest), reject);
     else if (effect.type === "discard") gate.run(store => this.#discard(store, guest, effect.hasStarted));
@@ -63,13 +63,13 @@ export class Guests {
     if (effect.type === "start") this.#start(holdings);
     else if (effect.type === "command") this.#command(holdings, effect.body as SentCommand);
     else if (effect.type === "leave") void holdings.actor?.leave();
-    else if (effect.type === "announced") this.#parts.held.hold(holdings.results.splice(1), guest.client.owner);
+    else if (effect.type === "announced") this.#deps.held.hold(holdings.results.splice(1), guest.client.owner);
   }
 
   disconnect(client: GuestClient): void {
     const owner = this.#clients.get(client);
     this.#clients.delete(client);
-    if (owner !== undefined) this.#parts.host.disconnect(owner);
+    if (owner !== undefined) this.#deps.host.disconnect(owner);
   }
 
   /** Returns a queued guest whose code version is gone to its owner, which may have the same new code by now. */
@@ -81,8 +81,8 @@ export class Guests {
   /** Releases reported results: at once if their owner has stored all values, and otherwise once it refers to them. */
   onAcknowledged(owner: string, sent: SentResults, isStored: boolean): void {
     const results = this.#reported.get(sent) ?? [];
-    if (!isStored || sent.some(value => typeof value === "number")) this.#parts.held.hold(results, owner);
-    else for (const result of results) this.#parts.host.release(result);
+    if (!isStored || sent.some(value => typeof value === "number")) this.#deps.held.hold(results, owner);
+    else for (const result of results) this.#deps.host.release(result);
   }
 
   #prepare(store: Store, guest: Guest): void {
@@ -105,7 +105,7 @@ export class Guests {
           () => this.#emit({ type: "prepared", guest }),
           error => guest.state === "arriving" && this.#reject(guest, error),
         )
-        .finally(() => needs?.forEach(ref => void this.#parts.host.release(ref)));
+        .finally(() => needs?.forEach(ref => void this.#deps.host.release(ref)));
     }
   }
 
@@ -115,7 +115,7 @@ export class Guests {
     const options = receivedOptions(sent.options);
     const { priority, usedRetries } = guest.grant;
     const results = sent.results.map(words => promiseResult(store, refAt(words)));
-    const actor = sent.actor && new GuestActor(this.#parts, guest, sent.actor, this.#report.bind(this, guest));
+    const actor = sent.actor && new GuestActor(this.#deps, guest, sent.actor, this.#report.bind(this, guest));
     const call: TaskCall = {
       module,
       task,
@@ -140,7 +140,7 @@ export class Guests {
   }
 
   async #awaitList(args: ObjectRef, sent: SentCall, signal: AbortSignal): Promise<void> {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const gate = gateOf(store);
     if (typeof sent.args !== "string") {
       if (!isPending(store, args)) return;
@@ -166,7 +166,7 @@ export class Guests {
   #start(holdings: Holdings): void {
     const { guest, call } = holdings;
     this.#byCall.set(call, holdings);
-    const job = this.#parts.host.scheduler.submit(call, this.#ownerFor(guest.client));
+    const job = this.#deps.host.scheduler.submit(call, this.#ownerFor(guest.client));
     this.#emit({ type: "scheduled", guest, job });
     if (isAnnouncedOnYield(guest.grant) && this.#holdings.has(guest)) this.#awaitValue(holdings);
   }
@@ -174,11 +174,11 @@ export class Guests {
   #command({ guest, actor }: Holdings, command: SentCommand): void {
     // For example, the object table is full.
     const refuse = (error: unknown) => this.#report(guest, { called: command.call?.number, error: String(error) });
-    gateOf(this.#parts.store).run(store => actor?.perform(store, command), refuse);
+    gateOf(this.#deps.store).run(store => actor?.perform(store, command), refuse);
   }
 
   #report(guest: Guest, body: ActorReport, result?: ObjectRef): void {
-    const results = result && [readInline(this.#parts.store, result) ?? result.slot >>> 0];
+    const results = result && [readInline(this.#deps.store, result) ?? result.slot >>> 0];
     if (results !== undefined) this.#reported.set(results, [result!]);
     this.#emit({ type: "report", guest, body, results });
   }
@@ -188,12 +188,12 @@ export class Guests {
     holdings.wait = new AbortController();
     const { signal } = holdings.wait;
     // The wait is aborted when the guest ends.
-    this.#parts.store.wait([results[1]!], { signal }).then(() => this.#emit({ type: "yielded", guest }), ignore);
+    this.#deps.store.wait([results[1]!], { signal }).then(() => this.#emit({ type: "yielded", guest }), ignore);
   }
 
   #ownerFor(client: GuestClient): number {
     return this.#clients.getOrInsertComputed(client, () =>
-      this.#parts.host.clients.add({
+      this.#deps.host.clients.add({
         send: message => "printed" in message && this.#emit({ type: "printed", client, lines: message }),
         onEnd: job => this.#onEnd(job),
         onFetchError: ({ call }, error) => {
@@ -206,7 +206,7 @@ export class Guests {
 
   #onEnd({ call, state, hasLeftResults }: Job): void {
     const holdings = this.#byCall.get(call);
-    if (holdings === undefined) for (const result of call.isGuest ? call.results : []) this.#parts.host.release(result);
+    if (holdings === undefined) for (const result of call.isGuest ? call.results : []) this.#deps.host.release(result);
     else if (hasLeftResults) this.#emit({ type: "rejected", guest: holdings.guest, reason: "interrupted", detail: "" });
     else this.#finish(holdings, state !== "done");
   }
@@ -216,11 +216,11 @@ export class Guests {
     this.#forget(holdings);
     let usedBytes = 0;
     const sent = call.results.map(result => {
-      const bytes = guest.grant.call.stream ? undefined : readInline(this.#parts.store, result, usedBytes);
+      const bytes = guest.grant.call.stream ? undefined : readInline(this.#deps.store, result, usedBytes);
       usedBytes += bytes?.length ?? 0;
       return bytes ?? result.slot >>> 0;
     });
-    if (guest.state === "detached") this.#parts.held.hold(results, guest.client.owner, DETACHED_RESULT_HOLD_MS);
+    if (guest.state === "detached") this.#deps.held.hold(results, guest.client.owner, DETACHED_RESULT_HOLD_MS);
     else this.#reported.set(sent, results);
     this.#emit({ type: "finished", guest, hasFailed, results: sent });
   }
@@ -238,7 +238,7 @@ export class Guests {
     this.#forget(holdings);
     // While the job runs, its results stay marked as lost. Otherwise it could fulfil those of the next attempt.
     const isRunning = hasStarted && !isFinal(guest.job!.state);
-    if (!isRunning) for (const result of results) this.#parts.host.release(result);
+    if (!isRunning) for (const result of results) this.#deps.host.release(result);
   }
 
   #forget({ guest, call, wait }: Holdings): void {
@@ -246,8 +246,8 @@ export class Guests {
     this.#holdings.delete(guest);
     this.#byCall.delete(call);
     // A list that came in the grant is a private copy. Any other is freed by the owner, which needs it for a retry.
-    if (typeof (guest.grant.call as SentCall).args !== "string") freeArguments(this.#parts.store, call.args);
-    this.#parts.host.release(call.args);
+    if (typeof (guest.grant.call as SentCall).args !== "string") freeArguments(this.#deps.store, call.args);
+    this.#deps.host.release(call.args);
   }
 }
 

@@ -24,7 +24,7 @@ export const TaskPath = {
   /** Asks for the sizes of objects on the receiver. */
   BYTES: "/v1/cluster/tasks/bytes",
   /** Resumes or stops a generator task that is paused on the receiver. */
-  GATE: "/v1/cluster/tasks/gate",
+  RESUME: "/v1/cluster/tasks/gate",
   /** Looks up a named actor on the receiver. The reply lists its number or, after `ASK_DETAILS`, its description. */
   FIND_ACTOR: "/v1/cluster/tasks/find-actor",
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
@@ -196,7 +196,7 @@ const REQUEST_SCHEMAS = {
   [TaskPath.BUNDLE]: is.object({ module: is.string, version: is.string }),
   [TaskPath.PROBE]: is.boolean,
   [TaskPath.BYTES]: isStrings,
-  [TaskPath.GATE]: is.object({ gate: is.string, goesOn: is.boolean }),
+  [TaskPath.RESUME]: is.object({ gate: is.string, goesOn: is.boolean }),
   [TaskPath.FIND_ACTOR]: isStrings,
   [TaskPath.CALL_ACTOR]: isCallsOf(isActorCall),
   [TaskPath.DONE]: isCallsOf(isDoneCall),

@@ -10,9 +10,9 @@ import type { ClusterQueue } from "../../tasks/scheduler/executor.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import type { MembershipEvent } from "../directory/members.ts";
 import { MIN_DIALOG_LOSS_MS, PEER_RETRY_MS } from "../timeouts.ts";
+import type { TaskDeps } from "./deps.ts";
 import type { GuestCode } from "./guest-code.ts";
 import { Guests } from "./guests.ts";
-import type { TaskParts } from "./parts.ts";
 import { collectResults, readInline } from "./results.ts";
 import { dialogIdFor } from "./state-machine/dialogs.ts";
 import type { Batch, Effect, Event, Message } from "./state-machine/events.ts";
@@ -34,7 +34,7 @@ import type { TaskNode } from "./task-node.ts";
 
 const DISPATCH: Event = { type: "dispatch" };
 
-export interface QueueParts extends TaskParts {
+export interface QueueDeps extends TaskDeps {
   readonly taskNode: TaskNode;
   readonly guestCode: GuestCode;
   /** Chooses a node for a job that is away, and submits it. */
@@ -44,7 +44,7 @@ export interface QueueParts extends TaskParts {
 /** Drives the state machine: feeds it events, and performs its effects. */
 export class TaskQueue implements ClusterQueue {
   readonly guests: Guests;
-  readonly #parts: QueueParts;
+  readonly #deps: QueueDeps;
   readonly #state: State;
   readonly #streams: Streams;
   readonly #stopListening: () => void;
@@ -62,9 +62,9 @@ export class TaskQueue implements ClusterQueue {
   /** The number of workers that other nodes have for this one's tasks. */
   otherWorkers = 0;
 
-  constructor(parts: QueueParts) {
-    const { node, host, taskNode, log } = parts;
-    this.#parts = parts;
+  constructor(deps: QueueDeps) {
+    const { node, host, taskNode, log } = deps;
+    this.#deps = deps;
     const config = {
       node: node.number,
       epoch: node.peers.recordOf(node.number)!.epoch,
@@ -72,10 +72,10 @@ export class TaskQueue implements ClusterQueue {
       silentMs: timeouts.fetchSilenceMs,
       lostMs: Math.max(MIN_DIALOG_LOSS_MS, 2 * node.directory.timeoutMs, 2 * timeouts.fetchSilenceMs),
       settleMs: node.directory.timeoutMs,
-      scaleUpMs: parts.scaleUpMs,
+      scaleUpMs: deps.scaleUpMs,
     };
     this.#state = new State(config, host.scheduler.state);
-    this.guests = new Guests(parts, parts.guestCode, this.emit);
+    this.guests = new Guests(deps, deps.guestCode, this.emit);
     this.#streams = new Streams(node, { queue: taskNode.queue, log, onChange: () => this.update() });
     taskNode.onProblem = () => this.update();
     host.scheduler.queue = this;
@@ -114,7 +114,7 @@ export class TaskQueue implements ClusterQueue {
   }
 
   resume(job: Job): void {
-    this.#parts.place(job);
+    this.#deps.place(job);
   }
 
   readonly emit = (event: Event): void => {
@@ -135,13 +135,13 @@ export class TaskQueue implements ClusterQueue {
     const reply = { session: dialogIdFor(this.#state, node), isStored: this.#isStored };
     // The other node holds its results only briefly after this reply.
     if (this.#remoteResults.length > 0)
-      await this.#parts.node.held.reportNeeded(this.#parts.node.messages, this.#remoteResults.splice(0));
+      await this.#deps.node.held.reportNeeded(this.#deps.node.messages, this.#remoteResults.splice(0));
     return reply;
   }
 
   /** Checks whether this node can exchange tasks, and tells the state machine and the other nodes of a change. */
   update(): void {
-    const { node, taskNode, log } = this.#parts;
+    const { node, taskNode, log } = this.#deps;
     const state = this.#state;
     if (this.#isClosed) return;
     if (!node.directory.isAvailable) this.#streams.fail();
@@ -151,8 +151,8 @@ export class TaskQueue implements ClusterQueue {
     if (problem === acl && state.problem !== acl) log("tasks stay on this node", acl);
     if (isUp !== state.isUp || problem !== state.problem) this.emit({ type: "health", isUp, problem });
     const ownProblem = problem ?? (state.slots === 0 ? "its workers fail to start" : undefined);
-    const { executable } = this.#parts.code;
-    const missingCode = this.#parts.guestCode.missing();
+    const { executable } = this.#deps.code;
+    const missingCode = this.#deps.guestCode.missing();
     taskNode.announce({ isPaused: state.isDraining, problem: ownProblem, executable, missingCode });
   }
 
@@ -177,7 +177,7 @@ export class TaskQueue implements ClusterQueue {
       if (members.get(id)?.workers) this.#streams.remove(id);
       this.emit({ type: "left", node: id });
     } else {
-      const member = this.#parts.taskNode.memberOf(event.node);
+      const member = this.#deps.taskNode.memberOf(event.node);
       if (Bun.deepEquals(member, members.get(id))) return;
       this.emit({ type: "member", member });
     }
@@ -217,15 +217,15 @@ export class TaskQueue implements ClusterQueue {
 
   // The state already reflects the effect, so nothing else would end the task that it was for.
   #onError(effect: Effect, error: unknown): void {
-    this.#parts.log(`the task queue's step "${effect.type}" failed`, error);
+    this.#deps.log(`the task queue's step "${effect.type}" failed`, error);
     const subject = effect.type === "schedule" ? effect.event : effect;
     if ("guest" in subject) this.emit({ type: "rejected", guest: subject.guest, reason: "lost", detail: `${error}` });
-    else if ("job" in subject) this.#parts.host.scheduler.fail(subject.job, error);
+    else if ("job" in subject) this.#deps.host.scheduler.fail(subject.job, error);
     else if (effect.type === "recall") this.emit({ type: "recalled" });
   }
 
   #perform(effect: Effect): void {
-    const { host, store, node } = this.#parts;
+    const { host, store, node } = this.#deps;
     switch (effect.type) {
       case "schedule":
         host.scheduler.emit(effect.event);
@@ -284,7 +284,7 @@ export class TaskQueue implements ClusterQueue {
   }
 
   #onReport({ call: { actor } }: Job, node: string, { status, called, error }: ActorReport, sent?: SentResults): void {
-    const { host, store, peers } = this.#parts;
+    const { host, store, peers } = this.#deps;
     if (status !== undefined) actor?.onStatus?.(status);
     if (called === undefined) return;
     actor?.onCalled?.(called, ({ method: task, result }) => {
@@ -299,18 +299,18 @@ export class TaskQueue implements ClusterQueue {
     const { results } = job.call;
     this.#store(job.call.task, results, node, sent);
     if (job.call.stream || !sent.some(value => typeof value === "number")) return;
-    this.#parts.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results));
+    this.#deps.host.scheduler.planner.onRemoteResults(job, () => this.#bytesOn(node, results));
   }
 
   #store(task: string, results: readonly ObjectRef[], node: string, sent: SentResults): void {
     let isStored = false;
     // Stays false if the work is postponed, so that the other node keeps the results.
-    gateOf(this.#parts.store).run(
+    gateOf(this.#deps.store).run(
       store => (isStored = collectResults(store, results, node, sent)),
       error => {
-        this.#parts.log("collecting results failed", error);
-        const message = `the result from node ${this.#parts.peers.nameOf(node)} could not be recorded: ${error}`;
-        rejectResults(this.#parts.store, results, new Failure({ kind: "task", message, task, pid: 0 }));
+        this.#deps.log("collecting results failed", error);
+        const message = `the result from node ${this.#deps.peers.nameOf(node)} could not be recorded: ${error}`;
+        rejectResults(this.#deps.store, results, new Failure({ kind: "task", message, task, pid: 0 }));
       },
     );
     this.#isStored &&= isStored;
@@ -321,17 +321,15 @@ export class TaskQueue implements ClusterQueue {
   async #bytesOn(node: string, refs: readonly ObjectRef[]): Promise<number> {
     // Formatting a ref can time out on the lock. This method is async so that the error does not fail the task.
     const texts = refs.map(String);
-    return checkNumbers(await this.#parts.peers.send(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
+    return checkNumbers(await this.#deps.peers.send(node, TaskPath.BYTES, texts)).reduce((a, b) => a + b, 0);
   }
 
   async #send(node: string, batch: Batch): Promise<void> {
     let reply: BatchReply | undefined;
     try {
       // Formatting a ref needs the store's lock.
-      const messages = await gateOf(this.#parts.store).retry(() =>
-        batch.messages.map(message => this.#encode(message)),
-      );
-      reply = checkBatchReply(await this.#parts.peers.send(node, TaskPath.BATCH, { ...batch, messages }));
+      const messages = await gateOf(this.#deps.store).retry(() => batch.messages.map(message => this.#encode(message)));
+      reply = checkBatchReply(await this.#deps.peers.send(node, TaskPath.BATCH, { ...batch, messages }));
     } catch {
       // The state machine sends the batch again, and acts on a lasting silence.
     }
@@ -347,15 +345,15 @@ export class TaskQueue implements ClusterQueue {
 
   #encode(message: Message): Message {
     if (message.type === "cancel")
-      return { ...message, by: this.#parts.host.scheduler.jobs.get(message.number)?.cancelledBy };
+      return { ...message, by: this.#deps.host.scheduler.jobs.get(message.number)?.cancelledBy };
     if (message.type === "command") return { ...message, body: this.#sentCommand(message.body as ActorCommand) };
     if (message.type !== "grant") return message;
     // Update the code version only on the first send, because a grant that is sent again may have arrived already.
     const isNew = !this.#encoded.has(message);
     const grants = message.grants.map(grant => {
-      const own = this.#parts.host.scheduler.jobs.get(grant.number)?.call;
+      const own = this.#deps.host.scheduler.jobs.get(grant.number)?.call;
       if (isNew && own?.version !== undefined && !own.isExact)
-        this.#parts.host.setVersion(own, this.#parts.code.currentVersionOf(own.module) ?? own.version);
+        this.#deps.host.setVersion(own, this.#deps.code.currentVersionOf(own.module) ?? own.version);
       return { ...grant, call: this.#sentCall(grant.call as TaskCall, grant.usedRetries, own?.version) };
     });
     this.#encoded.add(message);
@@ -374,7 +372,7 @@ export class TaskQueue implements ClusterQueue {
       code,
       each,
       stream,
-      args: readInline(this.#parts.store, args) ?? String(args),
+      args: readInline(this.#deps.store, args) ?? String(args),
       results: results.map(wordsOf),
       needs: needs?.map(String),
       sizes: sizes && [...sizes],
@@ -387,7 +385,7 @@ export class TaskQueue implements ClusterQueue {
     if (!("call" in command)) return command;
     const { method, caller, args, result, needs = [] } = command.request;
     const refs = { args: String(args), result: wordsOf(result), needs: needs.map(String) };
-    const list = readInline(this.#parts.store, args);
+    const list = readInline(this.#deps.store, args);
     return { call: { number: command.call, method, caller: String(caller), list, ...refs } };
   }
 }

@@ -22,8 +22,8 @@ export class BufferList {
     }
     for (; this.length < buffers.length; this.length++) {
       const bytes = buffers[this.length]!;
-      const parts = this.indexes.getOrInsertComputed(bytes.buffer, () => new Map());
-      parts.getOrInsert(rangeKey(bytes), this.length);
+      const pieces = this.indexes.getOrInsertComputed(bytes.buffer, () => new Map());
+      pieces.getOrInsert(rangeKey(bytes), this.length);
     }
   }
 

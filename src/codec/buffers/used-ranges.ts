@@ -65,7 +65,7 @@ export class BufferRanges {
     return this.offsets[range]! + start - this.starts[range]!;
   }
 
-  parts(): Iterable<Uint8Array> {
+  pieces(): Iterable<Uint8Array> {
     return this.isExact ? [this.copy()] : this.ranges();
   }
 
@@ -84,9 +84,9 @@ export class BufferRanges {
       return copy;
     }
     let at = 0;
-    for (const part of this.ranges()) {
-      copy.set(part, at);
-      at += part.length;
+    for (const piece of this.ranges()) {
+      copy.set(piece, at);
+      at += piece.length;
     }
     return copy;
   }

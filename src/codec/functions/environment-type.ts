@@ -15,11 +15,11 @@ export const environmentType: Composite<Environment> = {
   prototypes: [Environment.prototype, BuiltEnvironment.prototype],
   pairs: false,
   step: () => "",
-  partsToCreate: 2,
+  fieldsToCreate: 2,
   guard: refuseCode,
   owns: () => true,
 
-  parts: environment => [environment.names().join(" "), environment.outer],
+  fields: environment => [environment.names().join(" "), environment.outer],
 
   create([names, outer]) {
     if (typeof names !== "string" || (outer !== null && !(outer instanceof BuiltEnvironment))) return null;
@@ -27,7 +27,7 @@ export const environmentType: Composite<Environment> = {
     return list.every(isVariableName) ? adopt(new BuiltEnvironment(list, outer)) : null;
   },
 
-  fill: (_, parts) => parts.length === 2,
+  fill: (_, fields) => fields.length === 2,
 };
 
 /** A scope's variable values. Encoded as the map `{ null: environment, true: outer bindings or null, name: value }`. */
@@ -37,28 +37,28 @@ export const bindingsType: Composite<Bindings> = {
   prototypes: [Bindings.prototype],
   pairs: true,
   step: (index, key) => (index % 2 === 1 && typeof key === "string" ? `.(captured ${key})` : ""),
-  partsToCreate: 2,
+  fieldsToCreate: 2,
   guard: refuseCode,
   owns: () => true,
 
-  parts({ environment }) {
+  fields({ environment }) {
     const values = environment.read();
-    const parts: unknown[] = [null, environment, true, environment.outer?.bindings ?? null];
-    for (const name of environment.names()) parts.push(name, toEncodable(values[name]));
-    return parts;
+    const fields: unknown[] = [null, environment, true, environment.outer?.bindings ?? null];
+    for (const name of environment.names()) fields.push(name, toEncodable(values[name]));
+    return fields;
   },
 
   create([mark, environment]) {
     return mark === null && environment instanceof BuiltEnvironment ? environment.bindings : null;
   },
 
-  fill({ environment }, parts) {
+  fill({ environment }, fields) {
     const names = environment.names();
     const values = new Array<unknown>(names.length).fill(undefined);
-    for (let i = 4; i < parts.length; i += 2) {
-      const at = names.indexOf(parts[i] as string);
+    for (let i = 4; i < fields.length; i += 2) {
+      const at = names.indexOf(fields[i] as string);
       if (at < 0) return false;
-      const value = parts[i + 1];
+      const value = fields[i + 1];
       values[at] = value instanceof BuiltEnvironment ? value.captures : value;
     }
     (environment as BuiltEnvironment).assign(values);

@@ -15,7 +15,7 @@ import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code
 /** Bit flags of an encoded function; bits 0 and 1 hold its `KIND`. The values are part of the wire format. */
 const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
 
-/** An encoded function is an array: this many fixed parts, then the function's properties. */
+/** An encoded function is an array: this many fixed fields, then the function's properties. */
 const HEAD = 6;
 const HEAD_STEPS = ["", "", "", "", "", ".(parent)"];
 
@@ -32,10 +32,10 @@ export const functionType: Composite<Function> = {
     if (index < HEAD) return HEAD_STEPS[index]!;
     return index >= HEAD && (index - HEAD) % 3 === 2 ? memberStep(1, key) : "";
   },
-  partsToCreate: 4,
+  fieldsToCreate: 4,
   guard: refuseCode,
 
-  parts(fn) {
+  fields(fn) {
     const reason = unsupportedCode(fn);
     if (reason !== null) throw new TypeError(reason);
     const source = sourceOf(fn);
@@ -45,8 +45,8 @@ export const functionType: Composite<Function> = {
     return [...head, parentOf(fn), ...membersOf(fn)];
   },
 
-  create(parts, decoder) {
-    const [text, traits, id, environment] = parts;
+  create(fields, decoder) {
+    const [text, traits, id, environment] = fields;
     if (typeof text !== "string" || typeof traits !== "number") return null;
     if (id !== null && typeof id !== "string") return null;
     if (environment !== null && !(environment instanceof BuiltEnvironment)) return null;
@@ -59,18 +59,18 @@ export const functionType: Composite<Function> = {
     return fn;
   },
 
-  fill(fn, parts) {
+  fill(fn, fields) {
     // If `create` returned a class that this process already had, leave the class unchanged.
     if (!unfilled.delete(fn)) return true;
-    const traits = parts[1] as number;
-    const id = parts[2];
-    if (parts.length < HEAD || (parts.length - HEAD) % 3 !== 0) return false;
-    if (!inherit(fn, parts[HEAD - 1], traits)) return false;
+    const traits = fields[1] as number;
+    const id = fields[2];
+    if (fields.length < HEAD || (fields.length - HEAD) % 3 !== 0) return false;
+    if (!inherit(fn, fields[HEAD - 1], traits)) return false;
     if (traits & TRAIT.noConstructor) delete (fn.prototype as { constructor?: unknown } | undefined)?.constructor;
-    for (let i = HEAD; i < parts.length; i += 3) {
-      const key = parts[i + 1];
+    for (let i = HEAD; i < fields.length; i += 3) {
+      const key = fields[i + 1];
       if (key !== null && typeof key !== "string" && typeof key !== "symbol") return false;
-      if (!setMember(fn, parts[i] as number, key as string, parts[i + 2])) return false;
+      if (!setMember(fn, fields[i] as number, key as string, fields[i + 2])) return false;
     }
     // `preventExtensions` also restores sealed and frozen objects, because each member already has its own flags.
     if (traits & TRAIT.closed) Object.preventExtensions(fn);
@@ -135,11 +135,11 @@ export const builtinType: Composite = {
   prototypes: [BuiltinValue.prototype, Imported.prototype],
   pairs: false,
   step: () => "",
-  partsToCreate: 2,
+  fieldsToCreate: 2,
   guard: refuseCode,
   owns: () => true,
 
-  parts(value) {
+  fields(value) {
     if (value instanceof Imported) {
       const { module, name } = value;
       return [module, name === "default" ? nameOfDefault(value.value as object, module) : name];
@@ -162,7 +162,7 @@ export const builtinType: Composite = {
     return value as object;
   },
 
-  fill: (_, parts) => parts.length === 2,
+  fill: (_, fields) => fields.length === 2,
 };
 
 /** Selects the type for a function when the `code` option is set. */

@@ -8,11 +8,11 @@ import * as c from "../wire/constants.ts";
 import { isStoredError } from "../wire/errors.ts";
 
 /** Maximum number of values that `refersBefore` scans to improve an error message. */
-const MAX_SCANNED_PARTS = 1000;
+const MAX_SCANNED_FIELDS = 1000;
 const MAYBE_INCOMPLETE =
   "; its data refers to objects that may not be complete yet, because they contain this one; store the references and read them later";
 
-/** Reads the parts of a `Composite`, and builds its object. `DecodeContext` documents the abstract members. */
+/** Reads the fields of a `Composite`, and builds its object. `DecodeContext` documents the abstract members. */
 export abstract class CompositeReader extends BackReferenceReader implements DecodeContext {
   /** @internal */
   abstract readonly code: boolean;
@@ -35,43 +35,43 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   protected readShapedComposite({ head, keys }: ReadShape, type: Composite, depth: number): object {
     const start = this.p;
     const object = this.create(type, head, this.reserve(), start);
-    const parts = head.slice();
-    for (const key of keys) parts.push(key, this.read(depth));
-    this.fill(type, object, parts, start);
+    const fields = head.slice();
+    for (const key of keys) fields.push(key, this.read(depth));
+    this.fill(type, object, fields, start);
     return object;
   }
 
   protected readComposite(type: Composite, depth: number): object {
     const start = this.p;
     const slot = this.reserveFor(type);
-    const count = this.readPartCount(type);
-    const parts: unknown[] = new Array(count);
+    const count = this.readFieldCount(type);
+    const fields: unknown[] = new Array(count);
     let object: object | null = null;
     for (let i = 0; i < count; i++) {
-      if (i === type.partsToCreate) object = this.create(type, parts.slice(0, i), slot, start);
-      this.checkPart(type);
-      parts[i] = this.read(depth);
+      if (i === type.fieldsToCreate) object = this.create(type, fields.slice(0, i), slot, start);
+      this.checkField(type);
+      fields[i] = this.read(depth);
     }
-    object ??= this.create(type, parts, slot, start);
-    this.fill(type, object, parts, start);
-    this.defineShape(type, parts);
+    object ??= this.create(type, fields, slot, start);
+    this.fill(type, object, fields, start);
+    this.defineShape(type, fields);
     return object;
   }
 
-  /** @internal Rejects a repeated string as the next part, unless the type allows it. */
-  checkPart(type: Composite): void {
+  /** @internal Rejects a repeated string as the next field, unless the type allows it. */
+  checkField(type: Composite): void {
     if (type.repeatsStrings === true || this.peekExtCode() !== c.EXT_REPEATED_STRING) return;
     this.fail(`a repeated string as a part of extension type ${type.code}`);
   }
 
   /** @internal Call at the end of each composite that was read with its keys. */
-  defineShape(type: Composite, parts: readonly unknown[]): void {
+  defineShape(type: Composite, fields: readonly unknown[]): void {
     const { firstKey } = type;
-    if (firstKey !== undefined) this.shapes?.define(everySecond(parts, firstKey), type, parts.slice(0, firstKey));
+    if (firstKey !== undefined) this.shapes?.define(everySecond(fields, firstKey), type, fields.slice(0, firstKey));
   }
 
-  /** @internal Reads the header of a composite's payload and returns its number of parts. */
-  readPartCount(type: Composite): number {
+  /** @internal Reads the header of a composite's payload and returns its number of fields. */
+  readFieldCount(type: Composite): number {
     const start = this.p;
     const lead = this.readByte();
     const fix = type.pairs ? c.FIXMAP : c.FIXARRAY;
@@ -81,10 +81,10 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
     else if (lead === lead16) count = this.readU16();
     else if (lead === lead16 + 1) count = this.readU32();
     else this.fail(`extension type ${type.code} must contain ${type.pairs ? "a map" : "an array"}`, start);
-    const parts = type.pairs ? count * 2 : count;
-    this.chargeElements(parts);
+    const fields = type.pairs ? count * 2 : count;
+    this.chargeElements(fields);
     type.guard?.(this);
-    return parts;
+    return fields;
   }
 
   /** @internal Reserves an object's back-reference number. Returns -1 for a type that only wraps another object. */
@@ -93,46 +93,46 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   }
 
   /** @internal */
-  create(type: Composite, parts: readonly unknown[], slot: number, at: number): object {
+  create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
     let object: object | null = null;
     try {
-      if (parts.length >= type.partsToCreate) object = type.create(parts, this);
+      if (fields.length >= type.fieldsToCreate) object = type.create(fields, this);
     } catch (error) {
-      this.failParts(type, at, error, this.refersBefore(parts, slot) ? MAYBE_INCOMPLETE : "");
+      this.failFields(type, at, error, this.refersBefore(fields, slot) ? MAYBE_INCOMPLETE : "");
     }
-    if (object === null) return this.failParts(type, at);
+    if (object === null) return this.failFields(type, at);
     if (slot >= 0) this.settle(slot, object);
     return object;
   }
 
   /** @internal */
-  fill(type: Composite, object: object, parts: readonly unknown[], at: number): void {
+  fill(type: Composite, object: object, fields: readonly unknown[], at: number): void {
     let isValid = false;
     try {
-      isValid = type.fill(object, parts, this);
+      isValid = type.fill(object, fields, this);
     } catch (error) {
-      this.failParts(type, at, error);
+      this.failFields(type, at, error);
     }
-    if (!isValid) this.failParts(type, at);
+    if (!isValid) this.failFields(type, at);
   }
 
-  /** Whether `parts` refer to an earlier object, which may be an ancestor that is still being decoded. */
-  private refersBefore(parts: readonly unknown[], slot: number): boolean {
+  /** Whether `fields` refer to an earlier object, which may be an ancestor that is still being decoded. */
+  private refersBefore(fields: readonly unknown[], slot: number): boolean {
     const earlier = new Set(this.objects?.slice(0, Math.max(slot, 0)));
-    const open: unknown[] = [...parts];
-    for (let i = 0; i < open.length && i < MAX_SCANNED_PARTS && earlier.size > 0; i++) {
-      const part = open[i];
-      if (typeof part !== "object" || part === null) continue;
-      if (earlier.has(part)) return true;
-      if (ArrayBuffer.isView(part)) continue;
+    const open: unknown[] = [...fields];
+    for (let i = 0; i < open.length && i < MAX_SCANNED_FIELDS && earlier.size > 0; i++) {
+      const field = open[i];
+      if (typeof field !== "object" || field === null) continue;
+      if (earlier.has(field)) return true;
+      if (ArrayBuffer.isView(field)) continue;
       // Getters are not called: they may throw, or decode a whole collection.
-      for (const key of Object.keys(part).slice(0, MAX_SCANNED_PARTS))
-        open.push(Object.getOwnPropertyDescriptor(part, key)?.value);
+      for (const key of Object.keys(field).slice(0, MAX_SCANNED_FIELDS))
+        open.push(Object.getOwnPropertyDescriptor(field, key)?.value);
     }
     return false;
   }
 
-  private failParts(type: Composite, at: number, error?: unknown, hint = ""): never {
+  private failFields(type: Composite, at: number, error?: unknown, hint = ""): never {
     if ((error !== undefined && error === this.failure) || isStoredError(error)) throw error;
     if (error === undefined) this.fail(`invalid contents for extension type ${type.code}`, at);
     this.fail((error instanceof Error ? error.message : String(error)) + hint, at, error);

@@ -12,13 +12,13 @@ interface IterativeDecoder extends ValueDecoder {
   readonly shapes: ReadShapes | null;
   shapeInSlot(lead: number): ReadShape | null;
   readShape(): ReadShape;
-  defineShape(type: Composite, parts: readonly unknown[]): void;
-  checkPart(type: Composite): void;
+  defineShape(type: Composite, fields: readonly unknown[]): void;
+  checkField(type: Composite): void;
   skipHole(): boolean;
   reserveFor(type: Composite): number;
-  readPartCount(type: Composite): number;
-  create(type: Composite, parts: readonly unknown[], slot: number, at: number): object;
-  fill(type: Composite, object: object, parts: readonly unknown[], at: number): void;
+  readFieldCount(type: Composite): number;
+  create(type: Composite, fields: readonly unknown[], slot: number, at: number): object;
+  fill(type: Composite, object: object, fields: readonly unknown[], at: number): void;
 }
 
 interface Frame {
@@ -100,15 +100,15 @@ class ObjectFrame implements Frame {
 
 class ShapedFrame implements Frame {
   private next = 0;
-  /** The parts so far, if the object is a composite. */
-  private readonly parts: unknown[] | null;
+  /** The fields so far, if the object is a composite. */
+  private readonly fields: unknown[] | null;
 
   constructor(
     private readonly shape: ReadShape,
     private readonly object: object,
     private readonly start: number,
   ) {
-    this.parts = shape.type === null ? null : shape.head.slice();
+    this.fields = shape.type === null ? null : shape.head.slice();
   }
 
   advance(): boolean {
@@ -117,18 +117,18 @@ class ShapedFrame implements Frame {
 
   put(child: unknown): void {
     const key = this.shape.keys[this.next++]!;
-    if (this.parts !== null) this.parts.push(key, child);
+    if (this.fields !== null) this.fields.push(key, child);
     else setProperty(this.object as Record<string, unknown>, key, child);
   }
 
   close(decoder: IterativeDecoder): unknown {
-    if (this.parts !== null) decoder.fill(this.shape.type!, this.object, this.parts, this.start);
+    if (this.fields !== null) decoder.fill(this.shape.type!, this.object, this.fields, this.start);
     return this.object;
   }
 }
 
 class CompositeFrame implements Frame {
-  private readonly parts: unknown[] = [];
+  private readonly fields: unknown[] = [];
   private object: object | null = null;
 
   constructor(
@@ -140,24 +140,24 @@ class CompositeFrame implements Frame {
   ) {}
 
   advance(decoder: IterativeDecoder): boolean {
-    const { type, parts } = this;
-    if (parts.length === type.partsToCreate && this.object === null) {
-      this.object = decoder.create(type, parts, this.slot, this.start);
+    const { type, fields } = this;
+    if (fields.length === type.fieldsToCreate && this.object === null) {
+      this.object = decoder.create(type, fields, this.slot, this.start);
     }
-    if (parts.length === this.count) return false;
-    decoder.checkPart(type);
+    if (fields.length === this.count) return false;
+    decoder.checkField(type);
     return true;
   }
 
   put(child: unknown): void {
-    this.parts.push(child);
+    this.fields.push(child);
   }
 
   close(decoder: IterativeDecoder): unknown {
-    const { type, parts, start, end } = this;
-    const object = this.object ?? decoder.create(type, parts, this.slot, start);
-    decoder.fill(type, object, parts, start);
-    decoder.defineShape(type, parts);
+    const { type, fields, start, end } = this;
+    const object = this.object ?? decoder.create(type, fields, this.slot, start);
+    decoder.fill(type, object, fields, start);
+    decoder.defineShape(type, fields);
     if (decoder.p !== end) decoder.fail("extension contents don't match the declared size", start);
     return object;
   }
@@ -185,7 +185,7 @@ export const openFrame = {
   composite(decoder: IterativeDecoder, type: Composite, end: number): Frame {
     const start = decoder.p;
     const slot = decoder.reserveFor(type);
-    return new CompositeFrame(type, decoder.readPartCount(type), slot, start, end);
+    return new CompositeFrame(type, decoder.readFieldCount(type), slot, start, end);
   },
 };
 

@@ -11,10 +11,10 @@ interface IterativeEncoder extends EncodeContext {
   readonly shapes: WrittenShapes;
   openCustom: number;
   typeIn(value: object): Leaf | Composite | null;
-  partsOf(type: Composite, value: object): readonly unknown[];
+  fieldsOf(type: Composite, value: object): readonly unknown[];
   writeShallow(value: unknown, p: number): number;
   writeLeaf(type: Leaf, value: object, p: number): number;
-  writePartsHeader(type: Composite, count: number, p: number): number;
+  writeFieldsHeader(type: Composite, count: number, p: number): number;
   beginCreate(object: object): void;
   endCreate(): void;
 }
@@ -81,7 +81,7 @@ export function writeIteratively(encoder: IterativeEncoder, root: object, type: 
     } else if (typeof child === "string" && frame.type !== null && frame.type.repeatsStrings !== true) {
       p = encoder.writeFullText(child, p);
     } else if (index === 0 && frame.type?.wraps === true) {
-      // The first part is the object itself, to be written as its underlying built-in type (array, Map, etc.).
+      // The first field is the object itself, to be written as its underlying built-in type (array, Map, etc.).
       const base = baseTypeOf(child as object);
       if (base?.kind !== "leaf") return open(child as object, base);
       p = encoder.writeLeaf(base, base.unwrap?.(child as object) ?? (child as object), p);
@@ -109,31 +109,31 @@ export function writeIteratively(encoder: IterativeEncoder, root: object, type: 
       }
       type = sparseArray as unknown as Composite;
     }
-    const parts = type === null ? membersOf(value as Record<string, unknown>) : encoder.partsOf(type, value);
-    const frame = new Frame(value, parts);
+    const fields = type === null ? membersOf(value as Record<string, unknown>) : encoder.fieldsOf(type, value);
+    const frame = new Frame(value, fields);
     const firstKey = type === null ? 0 : type.firstKey;
     if (firstKey !== undefined && encoder.format === 2) {
       frame.shape = {
-        keys: everySecond<string>(parts, firstKey),
-        kind: type === null ? PLAIN : kindAmong(parts, firstKey),
+        keys: everySecond<string>(fields, firstKey),
+        kind: type === null ? PLAIN : kindAmong(fields, firstKey),
       };
       const { shapes } = encoder;
       const q = shapes.writeReference(encoder, shapes.find(frame.shape.keys, frame.shape.kind), p);
       if (q >= 0) {
         p = q;
-        return new Frame(value, everySecond(parts, firstKey + 1));
+        return new Frame(value, everySecond(fields, firstKey + 1));
       }
     }
     if (type === null) {
       frame.isPlainMap = true;
-      p = encoder.writeMapHeader(parts.length / 2, p);
+      p = encoder.writeMapHeader(fields.length / 2, p);
       return frame;
     }
     frame.type = type;
     frame.start = p;
-    p = encoder.writePartsHeader(type, parts.length, p);
-    if (type.wraps !== true && type.partsToCreate > 0) {
-      frame.createdAfter = type.partsToCreate;
+    p = encoder.writeFieldsHeader(type, fields.length, p);
+    if (type.wraps !== true && type.fieldsToCreate > 0) {
+      frame.createdAfter = type.fieldsToCreate;
       encoder.beginCreate(value);
     }
     return frame;

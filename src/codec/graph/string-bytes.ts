@@ -1,8 +1,8 @@
 import { isSerialized, REDUCE } from "../classes/serializers.ts";
 import { utf8Length } from "../wire/text.ts";
 
-/** The scan gives up on values with more parts than this. */
-const MAX_PARTS = 1_000_000;
+/** The scan gives up on values with more nested fields than this. */
+const MAX_FIELDS = 1_000_000;
 
 /**
  * Whether the strings in a value certainly exceed `limit` bytes, so that an oversized message fails before gigabytes
@@ -20,7 +20,7 @@ export function stringsExceed(root: unknown, limit: number): boolean {
 function countStringBytes(root: unknown, limit: number): number {
   const pending: unknown[] = [root];
   const seen = new Set<object>();
-  let left = MAX_PARTS;
+  let left = MAX_FIELDS;
   let bytes = 0;
   while (pending.length > 0 && bytes <= limit) {
     const value = pending.pop();
@@ -30,7 +30,7 @@ function countStringBytes(root: unknown, limit: number): number {
     seen.add(value);
     left -= sizeOf(value);
     if (left < 0) return 0;
-    for (const part of partsOf(value)) pending.push(part);
+    for (const field of fieldsOf(value)) pending.push(field);
   }
   return bytes;
 }
@@ -40,7 +40,7 @@ function sizeOf(value: object): number {
   return value instanceof Map || value instanceof Set ? value.size : 1;
 }
 
-function partsOf(value: object): Iterable<unknown> {
+function fieldsOf(value: object): Iterable<unknown> {
   if (Array.isArray(value)) return value;
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null || isSerialized(prototype) || REDUCE in value) return [];

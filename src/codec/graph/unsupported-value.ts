@@ -69,10 +69,10 @@ export function unsupportedReason(value: unknown, encoder: EncodeContext): strin
     const type = typeIn(value, encoder);
     if (type === null) return null;
     if (type.kind === "leaf") return type.unsupportedReason(value, encoder);
-    type.parts(value, encoder);
+    type.fields(value, encoder);
     const base = type.wraps === true ? baseTypeOf(value) : null;
     if (base?.kind === "leaf") return base.unsupportedReason(value, encoder);
-    base?.parts(value, encoder);
+    base?.fields(value, encoder);
     return null;
   } catch (error) {
     if (error instanceof UnsupportedValue) return error.message;
@@ -90,7 +90,7 @@ function unsupportedFunctionReason(fn: Callable, encoder: EncodeContext): string
   const reason = unsupportedCode(fn);
   if (reason !== null) return reason;
   try {
-    codeType(fn).parts(fn, encoder);
+    codeType(fn).fields(fn, encoder);
     return null;
   } catch (error) {
     return (error as Error).message;
@@ -113,10 +113,10 @@ export interface Contents {
  */
 export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
   const type = typeIn(value, encoder);
-  if (type?.kind !== "composite" || type.wraps !== true) return partsOf(type, value, encoder);
-  const extras = type.parts(value, encoder);
+  if (type?.kind !== "composite" || type.wraps !== true) return fieldsOf(type, value, encoder);
+  const extras = type.fields(value, encoder);
   return [
-    ...partsOf(baseTypeOf(value), value, encoder),
+    ...fieldsOf(baseTypeOf(value), value, encoder),
     {
       step: (i, key) => type.step(i + 1, key),
       needed: 0,
@@ -126,13 +126,13 @@ export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
   ];
 }
 
-function partsOf(type: Leaf | Composite | null, value: object, encoder: EncodeContext): Contents[] {
+function fieldsOf(type: Leaf | Composite | null, value: object, encoder: EncodeContext): Contents[] {
   if (type?.kind === "leaf") return [];
-  if (type !== null) return [{ step: type.step, needed: type.partsToCreate, children: type.parts(value, encoder) }];
+  if (type !== null) return [{ step: type.step, needed: type.fieldsToCreate, children: type.fields(value, encoder) }];
   if (!Array.isArray(value))
     return [{ step: memberStep, needed: 0, children: membersOf(value as Record<string, unknown>) }];
   if (!isSparse(value)) return [{ step: elementStep, needed: 0, children: value }];
-  return [{ step: sparseArray.step, needed: 0, children: sparseArray.parts(value, encoder) }];
+  return [{ step: sparseArray.step, needed: 0, children: sparseArray.fields(value, encoder) }];
 }
 
 function typeIn(value: object, encoder: EncodeContext): Leaf | Composite | null {

@@ -41,7 +41,7 @@ const MAX_RECORD_KEYS = 128;
 /** The largest size estimate of such an object, which recognizes a large dictionary before its keys are listed. */
 const MAX_RECORD_SIZE = 640;
 
-/** Walks a value and writes its parts. `EncodeContext` documents the fields. */
+/** Walks a value and writes it. `EncodeContext` documents the fields. */
 export abstract class ValueWriter extends BackReferenceWriter implements ValueEncoder {
   abstract readonly acceptReferences: boolean;
   abstract readonly code: boolean;
@@ -321,55 +321,55 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
       const packed = writePackedMap(this, value as Map<unknown, unknown>, p, depth);
       if (packed >= 0) return packed;
     }
-    const parts = this.partsOf(type, value);
-    if (type.code === c.EXT_SET && parts.length >= c.PACKED_MIN) {
-      const packed = writePackedSet(this, parts, p, depth);
+    const fields = this.fieldsOf(type, value);
+    if (type.code === c.EXT_SET && fields.length >= c.PACKED_MIN) {
+      const packed = writePackedSet(this, fields, p, depth);
       if (packed >= 0) return packed;
     }
     const { firstKey } = type;
-    if (firstKey === undefined || this.format === 1) return this.writeParts(type, value, parts, p, depth);
-    const keys = everySecond<string>(parts, firstKey);
-    const kind = kindAmong(parts, firstKey);
+    if (firstKey === undefined || this.format === 1) return this.writeFields(type, value, fields, p, depth);
+    const keys = everySecond<string>(fields, firstKey);
+    const kind = kindAmong(fields, firstKey);
     const shape = this.shapes.find(keys, kind);
     let q = this.shapes.writeReference(this, shape, p);
     if (q >= 0) {
-      for (let i = firstKey + 1; i < parts.length; i += 2) q = this.write(parts[i], q, depth);
+      for (let i = firstKey + 1; i < fields.length; i += 2) q = this.write(fields[i], q, depth);
       return q;
     }
-    q = this.writeParts(type, value, parts, p, depth);
+    q = this.writeFields(type, value, fields, p, depth);
     this.shapes.define(this, keys, kind, q, shape);
     return q;
   }
 
-  private writeParts(type: Composite, value: object, parts: readonly unknown[], p: number, depth: number): number {
-    let q = this.writePartsHeader(type, parts.length, p);
+  private writeFields(type: Composite, value: object, fields: readonly unknown[], p: number, depth: number): number {
+    let q = this.writeFieldsHeader(type, fields.length, p);
     let i = 0;
     if (type.wraps === true) {
-      const base = baseTypeOf(parts[i++] as object);
+      const base = baseTypeOf(fields[i++] as object);
       q = this.writeAs(base, base?.unwrap?.(value) ?? value, q, depth);
-    } else if (type.partsToCreate > 0) {
+    } else if (type.fieldsToCreate > 0) {
       this.beginCreate(value);
-      q = this.writePart(type, parts[i++], q, depth);
+      q = this.writeField(type, fields[i++], q, depth);
       if (type.isCustom === true) this.openCustom++;
-      for (; i < type.partsToCreate; i++) q = this.writePart(type, parts[i], q, depth);
+      for (; i < type.fieldsToCreate; i++) q = this.writeField(type, fields[i], q, depth);
       this.endCreate();
     }
-    for (; i < parts.length; i++) q = this.writePart(type, parts[i], q, depth);
+    for (; i < fields.length; i++) q = this.writeField(type, fields[i], q, depth);
     if (type.isCustom === true) this.openCustom--;
     this.closeExt(p, q);
     return q;
   }
 
-  private writePart(type: Composite, part: unknown, p: number, depth: number): number {
-    if (typeof part === "string" && type.repeatsStrings !== true) return this.writeFullText(part, p);
-    return this.write(part, p, depth);
+  private writeField(type: Composite, field: unknown, p: number, depth: number): number {
+    if (typeof field === "string" && type.repeatsStrings !== true) return this.writeFullText(field, p);
+    return this.write(field, p, depth);
   }
 
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number {
     return writeList(this, values, count, p, depth);
   }
 
-  /** Forbids back references to `object` until `endCreate`, while the parts needed to construct it are written. */
+  /** Forbids back references to `object` until `endCreate`, while the fields needed to construct it are written. */
   beginCreate(object: object): void {
     this.uncreated.push(this.memo.find(object));
   }
@@ -383,14 +383,14 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     this.uncreated.pop();
   }
 
-  writePartsHeader(type: Composite, count: number, p: number): number {
+  writeFieldsHeader(type: Composite, count: number, p: number): number {
     const q = this.writeOpenExtHeader(type.code, 0, p);
     return type.pairs ? this.writeMapHeader(count / 2, q) : this.writeArrayHeader(count, q);
   }
 
-  partsOf(type: Composite, value: object): readonly unknown[] {
+  fieldsOf(type: Composite, value: object): readonly unknown[] {
     try {
-      return type.parts(value, this);
+      return type.fields(value, this);
     } catch (error) {
       if (error instanceof UnsupportedValue) this.refuse(value, error.cause);
       if (!(error instanceof TypeError)) throw error;

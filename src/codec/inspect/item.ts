@@ -163,7 +163,7 @@ type PayloadReader = (bytes: Bytes, size: number, name: string, how: How) => Ite
 
 const index: PayloadReader = (bytes, size, name, how) => leaf(name, String(bytes.uint(size)), undefined, how);
 
-const onePart: PayloadReader = (bytes, size, name) => container(name, 1, noStep, bytes.p + size);
+const oneField: PayloadReader = (bytes, size, name) => container(name, 1, noStep, bytes.p + size);
 
 const elements: PayloadReader = (bytes, size, name, how) => {
   const kind = bytes.uint(1);
@@ -215,8 +215,8 @@ const READERS: ReadonlyMap<number, PayloadReader> = new Map<number, PayloadReade
       return container(`${viewName(kind)}(${bytes.count()})${at === 0 ? "" : ` at byte ${at}`}`, 1, noStep, end);
     },
   ],
-  [c.EXT_PACKED_ARRAY, onePart],
-  [c.EXT_PACKED_SET, onePart],
+  [c.EXT_PACKED_ARRAY, oneField],
+  [c.EXT_PACKED_SET, oneField],
   [
     c.EXT_PACKED_MAP,
     (bytes, size, name) => container(name, 2, at => (at === 0 ? ".keys()" : ".values()"), bytes.p + size),
@@ -247,10 +247,10 @@ function readPayload(bytes: Bytes, size: number, code: number, name: string, how
   const type = compositeOf(code);
   if (type === undefined) return leaf(name, null, undefined, how);
   const end = bytes.p + size;
-  const parts = bytes.sizeOf(type.pairs);
-  if (parts < 0) bytes.fail(`${name} must contain ${type.pairs ? "a map" : "an array"}`);
-  const count = type.pairs ? parts * 2 : parts;
-  const label = code === c.EXT_MAP || code === c.EXT_SET ? `${name}(${parts})` : name;
+  const fields = bytes.sizeOf(type.pairs);
+  if (fields < 0) bytes.fail(`${name} must contain ${type.pairs ? "a map" : "an array"}`);
+  const count = type.pairs ? fields * 2 : fields;
+  const label = code === c.EXT_MAP || code === c.EXT_SET ? `${name}(${fields})` : name;
   return { ...container(label, count, type.step, end, how), firstKey: type.firstKey };
 }
 

@@ -1,8 +1,8 @@
 import { isArrayBuffer } from "../buffers/buffer-fields.ts";
 import { ELEMENT_BYTES, KIND_UINT8, KIND_UINT16, KIND_UINT32 } from "../buffers/typed-array.ts";
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
-import { BufferPart } from "../tables/back-reference-reader.ts";
-import { failPart } from "../types/views.ts";
+import { BufferSlice } from "../tables/back-reference-reader.ts";
+import { failSlice } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
 import { type List, type Packer, selectWhere } from "./packer.ts";
 
@@ -72,7 +72,7 @@ export function readBackReferences(decoder: ValueDecoder, size: number): unknown
   for (let i = 0, p = start + 1; i < count; i++, p += width) {
     const number = width === 1 ? view.getUint8(p) : width === 2 ? view.getUint16(p, true) : view.getUint32(p, true);
     const value = number === none ? null : decoder.objectOf(number, p);
-    if (value instanceof BufferPart) failPart(decoder, p);
+    if (value instanceof BufferSlice) failSlice(decoder, p);
     values[i] = value;
   }
   return values;

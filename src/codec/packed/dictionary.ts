@@ -123,17 +123,17 @@ function writeDictionary(encoder: ValueEncoder, values: List, count: number, p: 
   return end;
 }
 
-/** Reads a dictionary list that ends at `end`. `readPart` reads one of its two lists. */
-export function readDictionary(decoder: ValueDecoder, end: number, readPart: () => unknown[]): unknown[] {
+/** Reads a dictionary list that ends at `end`. `readSublist` reads one of its two lists. */
+export function readDictionary(decoder: ValueDecoder, end: number, readSublist: () => unknown[]): unknown[] {
   const start = decoder.p;
-  const entries = readPart();
+  const entries = readSublist();
   for (const entry of entries) {
     if (entry === null) continue;
     if (typeof entry !== "string") decoder.fail("a dictionary entry is not a string or null", start);
     // Otherwise a small message could repeat a huge string, which a Set or Map would compare for each index.
     if (!isShortString(entry)) decoder.fail(`a dictionary entry has ${NULL_8} or more UTF-16 units`, start);
   }
-  const indexes = readPart();
+  const indexes = readSublist();
   if (decoder.p !== end) decoder.fail("a dictionary list doesn't match the declared size", start);
   const values: unknown[] = new Array(indexes.length);
   for (let i = 0; i < indexes.length; i++) {

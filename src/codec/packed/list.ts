@@ -164,16 +164,16 @@ export function readPacked(decoder: ValueDecoder, depth: number, slot: number, n
     case c.EXT_TUPLES:
       return readTuples(decoder, end, depth, slot);
     case c.EXT_SPLIT:
-      return readSplit(decoder, end, slot, partReader(decoder, depth, nesting, start));
+      return readSplit(decoder, end, slot, sublistReader(decoder, depth, nesting, start));
     case c.EXT_DICTIONARY:
-      return readDictionary(decoder, end, partReader(decoder, depth, nesting, start));
+      return readDictionary(decoder, end, sublistReader(decoder, depth, nesting, start));
     default:
       return decoder.fail(`extension type ${code} where a packed list is expected`, start);
   }
 }
 
 /** Returns a function that reads the next list inside the split or dictionary list at `start`. */
-function partReader(decoder: ValueDecoder, depth: number, nesting: number, start: number): () => unknown[] {
+function sublistReader(decoder: ValueDecoder, depth: number, nesting: number, start: number): () => unknown[] {
   if (nesting >= MAX_NESTING) decoder.fail(`more than ${MAX_NESTING} split or dictionary lists in each other`, start);
   return () => readList(decoder, depth, nesting + 1);
 }
@@ -190,10 +190,10 @@ function writeSplitHeader(encoder: ValueEncoder, count: number, missed: readonly
 }
 
 /**
- * Reads a split list that ends at `end`. `slot` is the back-reference number reserved for the list, and `readPart`
+ * Reads a split list that ends at `end`. `slot` is the back-reference number reserved for the list, and `readSublist`
  * reads one of its two lists, which charge the elements to the budget.
  */
-function readSplit(decoder: ValueDecoder, end: number, slot: number, readPart: () => unknown[]): unknown[] {
+function readSplit(decoder: ValueDecoder, end: number, slot: number, readSublist: () => unknown[]): unknown[] {
   const start = decoder.p;
   const count = decoder.readUint();
   const bits = decoder.p;
@@ -201,8 +201,8 @@ function readSplit(decoder: ValueDecoder, end: number, slot: number, readPart: (
   decoder.p = bits + Math.ceil(count / 8);
   const values: unknown[] = new Array(count);
   if (slot >= 0) decoder.settle(slot, values);
-  const first = readPart();
-  const second = readPart();
+  const first = readSublist();
+  const second = readSublist();
   if (decoder.p !== end) decoder.fail("a split list doesn't match the declared size", start);
   if (
     first.length + second.length !== count ||

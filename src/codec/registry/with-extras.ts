@@ -47,10 +47,10 @@ export const withExtras: Composite = {
   prototypes: [],
   pairs: false,
   step,
-  partsToCreate: 1,
+  fieldsToCreate: 1,
   wraps: true,
 
-  parts(value, encoder) {
+  fields(value, encoder) {
     if (value instanceof OpaqueValue) return [value, ...(value.around ?? [])];
     const base = baseTypeOf(value);
     const type = extraClass(value, base, encoder);
@@ -78,16 +78,16 @@ export const withExtras: Composite = {
       decoder.fail("extra properties are allowed only on objects that the message creates");
   },
 
-  create(parts) {
-    const object = parts[0];
+  create(fields) {
+    const object = fields[0];
     return typeof object === "object" ? object : null;
   },
 
-  fill(object, parts) {
-    const [, type, level, flags] = parts;
-    if (typeof flags !== "string" || parts.length !== FIRST_KEY + flags.length * 2) return false;
+  fill(object, fields) {
+    const [, type, level, flags] = fields;
+    if (typeof flags !== "string" || fields.length !== FIRST_KEY + flags.length * 2) return false;
     if (object instanceof OpaqueValue) {
-      object.around = parts.slice(1);
+      object.around = fields.slice(1);
       return true;
     }
     if (isOpaqueClass(type)) {
@@ -100,7 +100,7 @@ export const withExtras: Composite = {
       Object.setPrototypeOf(object, prototype);
     }
     for (let i = 0; i < flags.length; i++) {
-      if (!define(object, parts[FIRST_KEY + i * 2], parts[FIRST_KEY + 1 + i * 2], flags.charCodeAt(i) - 0x30))
+      if (!define(object, fields[FIRST_KEY + i * 2], fields[FIRST_KEY + 1 + i * 2], flags.charCodeAt(i) - 0x30))
         return false;
     }
     return setIntegrityLevel(object, level);
@@ -124,12 +124,12 @@ function memberOf(value: object, key: string | symbol, { get, enumerable }: Prop
   }
 }
 
-/** Returns the key if part `index` of a `withExtras` payload is the value of a non-enumerable property. */
-export function hiddenAt(parts: readonly unknown[], index: number): unknown {
+/** Returns the key if field `index` of a `withExtras` payload is the value of a non-enumerable property. */
+export function hiddenAt(fields: readonly unknown[], index: number): unknown {
   const member = index - FIRST_KEY;
   if (member < 0 || member % 2 === 0) return undefined;
-  const flags = (parts[FIRST_KEY - 1] as string).charCodeAt(member >> 1) - 0x30;
-  return (flags & ENUMERABLE) === 0 ? parts[index - 1] : undefined;
+  const flags = (fields[FIRST_KEY - 1] as string).charCodeAt(member >> 1) - 0x30;
+  return (flags & ENUMERABLE) === 0 ? fields[index - 1] : undefined;
 }
 
 /** Whether an object has "extras": a subclass, added properties, or a frozen, sealed or non-extensible state. */

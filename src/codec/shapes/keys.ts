@@ -44,9 +44,9 @@ export function areSameKeys(a: readonly string[], b: readonly string[]): boolean
   return true;
 }
 
-/** Returns every second part from the index `first`: the keys or the values of a composite. */
-export function everySecond<T>(parts: readonly unknown[], first: number): T[] {
+/** Returns every second field from the index `first`: the keys or the values of a composite. */
+export function everySecond<T>(fields: readonly unknown[], first: number): T[] {
   const picked: T[] = [];
-  for (let i = first; i < parts.length; i += 2) picked.push(parts[i] as T);
+  for (let i = first; i < fields.length; i += 2) picked.push(fields[i] as T);
   return picked;
 }

@@ -14,7 +14,7 @@ export class ReadShape {
 
   /**
    * @param type null for plain objects
-   * @param head the parts of the composite that precede its keys, such as the class
+   * @param head the fields of the composite that precede its keys, such as the class
    */
   constructor(
     readonly keys: readonly string[],
@@ -23,7 +23,7 @@ export class ReadShape {
   ) {}
 }
 
-const NO_PARTS: readonly unknown[] = [];
+const NO_FIELDS: readonly unknown[] = [];
 
 /** The decoder's table of shapes, for one message of format 2. */
 export class ReadShapes {
@@ -36,7 +36,7 @@ export class ReadShapes {
   private longReferences = 0;
 
   /** Call at the end of each object that was read with its keys. */
-  define(keys: readonly string[], type: Composite | null = null, head = NO_PARTS): void {
+  define(keys: readonly string[], type: Composite | null = null, head = NO_FIELDS): void {
     if (definesShape(keys.length)) this.shapes[this.defined++ % c.SHAPE_NUMBERS] = new ReadShape(keys, type, head);
   }
 

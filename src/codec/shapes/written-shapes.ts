@@ -10,9 +10,9 @@ const classKinds = new WeakMap<object, number>();
 let lastKind = WITHOUT_PROTOTYPE;
 
 /** Returns the kind of a composite whose keys start at the index `firstKey`, after its class if it has one. */
-export function kindAmong(parts: readonly unknown[], firstKey: number): number {
+export function kindAmong(fields: readonly unknown[], firstKey: number): number {
   if (firstKey === 0) return WITHOUT_PROTOTYPE;
-  return classKinds.getOrInsertComputed(parts[firstKey - 1] as object, nextKind);
+  return classKinds.getOrInsertComputed(fields[firstKey - 1] as object, nextKind);
 }
 
 function nextKind(): number {

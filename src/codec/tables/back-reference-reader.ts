@@ -139,7 +139,7 @@ export abstract class BackReferenceReader extends Input {
   }
 
   /** @internal Reads an out-of-band buffer index and returns the caller's buffer. */
-  readOutOfBand(size: number): ArrayBuffer | BufferPart {
+  readOutOfBand(size: number): ArrayBuffer | BufferSlice {
     const start = this.p;
     const index = this.readIndex(size);
     const { buffers } = this;
@@ -149,12 +149,12 @@ export abstract class BackReferenceReader extends Input {
     }
     if (!ArrayBuffer.isView(buffer)) return this.track(buffer as ArrayBuffer);
     if (buffer.byteLength === buffer.buffer.byteLength) return this.track(buffer.buffer as ArrayBuffer);
-    return this.track(new BufferPart(buffer));
+    return this.track(new BufferSlice(buffer));
   }
 }
 
 /** An out-of-band buffer that is a slice of a larger ArrayBuffer, so that only views can be decoded from it. */
-export class BufferPart {
+export class BufferSlice {
   constructor(readonly bytes: Uint8Array) {}
 
   get byteLength(): number {

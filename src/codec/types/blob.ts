@@ -29,10 +29,10 @@ export const blob: Composite<Blob> = {
   isInstance: value => accepts(typeOfBlob, value),
   pairs: false,
   step: () => "",
-  partsToCreate: 4,
+  fieldsToCreate: 4,
   owns: (value, key) => isPolyfill(EngineBlob, value) || isBlobState(value as Blob, key),
 
-  parts(value, encoder) {
+  fields(value, encoder) {
     const blobs = encoder.attachment;
     if (!(blobs instanceof BlobSource))
       throw new UnsupportedValue(`its bytes can only be read asynchronously; ${AWAIT_BLOB}`);
@@ -47,7 +47,7 @@ export const blob: Composite<Blob> = {
     return new (currentClass(EngineFile, "arrayBuffer"))([part], name, { type, lastModified });
   },
 
-  fill: (_, parts) => parts.length === 4,
+  fill: (_, fields) => fields.length === 4,
 };
 
 /** Returns a Blob's metadata. In Bun, Blob and File share one prototype. */

@@ -21,14 +21,14 @@ export const boxed: Composite = {
   isInstance: types.isBoxedPrimitive,
   pairs: false,
   step: () => ".valueOf()",
-  partsToCreate: 1,
+  fieldsToCreate: 1,
 
   owns(value, key) {
     if (typeof key === "symbol" || !types.isStringObject(value)) return false;
     return key === "length" || (`${+key >>> 0}` === key && +key < value.length);
   },
 
-  parts(value) {
+  fields(value) {
     const primitive = unboxed(value);
     if (nativeAncestor(value) !== nativeAncestor(Object(primitive) as object))
       throw new TypeError("the boxed value's prototype doesn't match its type");
@@ -39,7 +39,7 @@ export const boxed: Composite = {
     return PRIMITIVES.includes(typeof primitive) ? (Object(primitive) as object) : null;
   },
 
-  fill: (_, parts) => parts.length === 1,
+  fill: (_, fields) => fields.length === 1,
 };
 
 function unboxed(value: object): unknown {

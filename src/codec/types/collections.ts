@@ -28,22 +28,22 @@ export const map: Composite<Map<unknown, unknown>> = {
   pairs: true,
   step: entryStep,
   repeatsStrings: true,
-  partsToCreate: 0,
+  fieldsToCreate: 0,
 
-  parts(value) {
-    const parts = new Array<unknown>(mapSize.call(value) * 2);
+  fields(value) {
+    const fields = new Array<unknown>(mapSize.call(value) * 2);
     let i = 0;
     forEachEntry.call(value, (entry, key) => {
-      parts[i++] = key;
-      parts[i++] = entry;
+      fields[i++] = key;
+      fields[i++] = entry;
     });
-    return parts;
+    return fields;
   },
 
   create: () => new Map(),
 
-  fill(object, parts) {
-    for (let i = 0; i < parts.length; i += 2) object.set(parts[i], parts[i + 1]);
+  fill(object, fields) {
+    for (let i = 0; i < fields.length; i += 2) object.set(fields[i], fields[i + 1]);
     return true;
   },
 };
@@ -57,21 +57,21 @@ export const set: Composite<Set<unknown>> = {
   pairs: false,
   step: valueStep,
   repeatsStrings: true,
-  partsToCreate: 0,
+  fieldsToCreate: 0,
 
-  parts(value) {
-    const parts = new Array<unknown>(setSize.call(value));
+  fields(value) {
+    const fields = new Array<unknown>(setSize.call(value));
     let i = 0;
     forEachMember.call(value, entry => {
-      parts[i++] = entry;
+      fields[i++] = entry;
     });
-    return parts;
+    return fields;
   },
 
   create: () => new Set(),
 
-  fill(object, parts) {
-    for (const part of parts) object.add(part);
+  fill(object, fields) {
+    for (const field of fields) object.add(field);
     return true;
   },
 };
@@ -86,17 +86,17 @@ export const nullObject: Composite<Record<string, unknown>> = {
   step: memberStep,
   repeatsStrings: true,
   firstKey: 0,
-  partsToCreate: 0,
+  fieldsToCreate: 0,
 
-  parts: membersOf,
+  fields: membersOf,
 
   create: () => Object.create(null),
 
-  fill(object, parts) {
-    for (let i = 0; i < parts.length; i += 2) {
-      const key = parts[i];
+  fill(object, fields) {
+    for (let i = 0; i < fields.length; i += 2) {
+      const key = fields[i];
       if (typeof key !== "string") return false;
-      setProperty(object, key, parts[i + 1]);
+      setProperty(object, key, fields[i + 1]);
     }
     return true;
   },

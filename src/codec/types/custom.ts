@@ -19,7 +19,7 @@ import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { REDUCE_FOR_STORE } from "../wire/parts.ts";
 import type { Step } from "../wire/path.ts";
-import { keepParts } from "./instance.ts";
+import { keepFields } from "./instance.ts";
 import { setProperty } from "./property.ts";
 
 const reduceStep: Step = index => `.reduce()[${index}]`;
@@ -43,9 +43,9 @@ export const reduced: Composite = {
   pairs: false,
   step: reduceStep,
   isCustom: true,
-  partsToCreate: 2,
+  fieldsToCreate: 2,
 
-  parts(value, encoder) {
+  fields(value, encoder) {
     const result = callUser("reduce", () =>
       encoder.destination !== null && REDUCE_FOR_STORE in value
         ? (value[REDUCE_FOR_STORE] as (encoder: EncodeContext) => unknown)(encoder)
@@ -54,12 +54,12 @@ export const reduced: Composite = {
     const problem = describeInvalid(result);
     if (problem !== null)
       throw new UnsupportedValue(`its reduce method returned ${problem}; return [build, args] or [build, args, state]`);
-    const parts = result as readonly unknown[];
-    return parts[2] === undefined ? [parts[0], parts[1]] : parts;
+    const fields = result as readonly unknown[];
+    return fields[2] === undefined ? [fields[0], fields[1]] : fields;
   },
 
-  create(parts, decoder) {
-    const [build, args] = parts;
+  create(fields, decoder) {
+    const [build, args] = fields;
     if (!Array.isArray(args)) return null;
     if (build instanceof OpaqueName) return new OpaqueValue(c.EXT_REDUCED, build, [build, args]);
     if (typeof build !== "function") return null;
@@ -75,11 +75,11 @@ export const reduced: Composite = {
     return value;
   },
 
-  fill(object, parts) {
-    if (object instanceof OpaqueValue) return keepParts(object, parts);
-    if (parts.length === 2) return true;
-    if (parts.length !== 3) return false;
-    const state = parts[2];
+  fill(object, fields) {
+    if (object instanceof OpaqueValue) return keepFields(object, fields);
+    if (fields.length === 2) return true;
+    if (fields.length !== 3) return false;
+    const state = fields[2];
     const restore = (object as { [RESTORE]?: unknown })[RESTORE];
     if (typeof restore === "function") restore.call(object, state);
     else if (typeof state === "object" && state !== null) {
@@ -111,9 +111,9 @@ export const serialized: Composite = {
   pairs: false,
   step: serializeStep,
   isCustom: true,
-  partsToCreate: 2,
+  fieldsToCreate: 2,
 
-  parts(value) {
+  fields(value) {
     const custom = customOf(value);
     if (custom === null || custom === REDUCE) throw new UnsupportedValue("its class changed while it was encoded");
     const own = constructorOf(value);
@@ -133,7 +133,7 @@ export const serialized: Composite = {
     return expectObject(serializer.deserialize(data, type as Class), "deserialize");
   },
 
-  fill: (_, parts) => parts.length === 2,
+  fill: (_, fields) => fields.length === 2,
 };
 
 /** Describes a wrong result of a reduce method; null if it is valid. */
@@ -202,7 +202,7 @@ type DirentClass = new (name: unknown, kind: number, path: unknown) => DirentLik
 export const dirent: Composite = {
   ...reduced,
 
-  parts(value) {
+  fields(value) {
     const entry = value as DirentLike;
     if (!Object.isExtensible(entry))
       throw new UnsupportedValue("its frozen state can't be preserved; encode a copy: { ...value }");

@@ -48,40 +48,40 @@ export const error: Composite<Error> = {
   isInstance: isError,
   pairs: true,
   step,
-  partsToCreate: 2,
+  fieldsToCreate: 2,
 
   owns(value, key) {
     if (key === "stack" || isOrigin(value, key)) return true;
     return HIDDEN.includes(key as string) && isHidden(value, key as string);
   },
 
-  parts(value, encoder) {
+  fields(value, encoder) {
     const isPlain = isPlainError(value, encoder);
     if (!isError(value) && !isPlain && !isLegacyError(value)) throw new TypeError("not an Error");
-    const parts: unknown[] = [null, kindOf(value)];
+    const fields: unknown[] = [null, kindOf(value)];
     for (const key of HIDDEN)
-      if (isHidden(value, key)) parts.push(key, (value as unknown as Record<string, unknown>)[key]);
-    if (isPlain) parts.push(...inheritedParts(value, parts[1] as string));
+      if (isHidden(value, key)) fields.push(key, (value as unknown as Record<string, unknown>)[key]);
+    if (isPlain) fields.push(...inheritedFields(value, fields[1] as string));
     const prototype = Object.getPrototypeOf(value) as Record<string, unknown> | null;
     if (prototype !== null && isCodedPrototype(prototype)) {
-      const inherited = INHERITED.filter(key => !Object.hasOwn(value, key) && prototype[key] !== parts[1]);
-      for (const key of inherited) parts.push(key, prototype[key]);
+      const inherited = INHERITED.filter(key => !Object.hasOwn(value, key) && prototype[key] !== fields[1]);
+      for (const key of inherited) fields.push(key, prototype[key]);
     }
     const stack: unknown = encoder.errorStacks ? value.stack : undefined;
-    if (stack !== undefined) parts.push("stack", stack);
-    return parts;
+    if (stack !== undefined) fields.push("stack", stack);
+    return fields;
   },
 
   create: ([mark, name]) => (mark === null ? createError(name as string) : null),
 
-  fill(object, parts) {
-    for (let i = 2; i < parts.length; i += 2) {
-      const key = parts[i];
+  fill(object, fields) {
+    for (let i = 2; i < fields.length; i += 2) {
+      const key = fields[i];
       if (key !== "stack" && !HIDDEN.includes(key as string) && !INHERITED.includes(key as string)) return false;
-      hide(object, key as string, parts[i + 1]);
+      hide(object, key as string, fields[i + 1]);
     }
     // If no stack was sent, replace the one that points into the decoder.
-    if (parts.lastIndexOf("stack") % 2 !== 0) hide(object, "stack", Error.prototype.toString.call(object));
+    if (fields.lastIndexOf("stack") % 2 !== 0) hide(object, "stack", Error.prototype.toString.call(object));
     return true;
   },
 };
@@ -127,13 +127,13 @@ export function isPlainError(value: object, { plainErrors }: TypeOptions): boole
 }
 
 /** Returns the inherited `message`, `code` and `name`, which an error would lose if encoded as a built-in error. */
-function inheritedParts(value: Error & { readonly code?: unknown }, kind: string): unknown[] {
-  const parts: unknown[] = [];
-  if (!Object.hasOwn(value, "message") && value.message !== "") parts.push("message", value.message);
-  if (!Object.hasOwn(value, "code") && value.code !== undefined) parts.push("code", value.code);
+function inheritedFields(value: Error & { readonly code?: unknown }, kind: string): unknown[] {
+  const fields: unknown[] = [];
+  if (!Object.hasOwn(value, "message") && value.message !== "") fields.push("message", value.message);
+  if (!Object.hasOwn(value, "code") && value.code !== undefined) fields.push("code", value.code);
   const name = value.name === kind ? constructorOf(value)?.name : value.name;
-  if (!Object.hasOwn(value, "name") && name) parts.push("name", name);
-  return parts;
+  if (!Object.hasOwn(value, "name") && name) fields.push("name", name);
+  return fields;
 }
 
 /** Whether this is the prototype of errors with a Node error code, such as ERR_INVALID_ARG_TYPE. Each code has its own. */
@@ -169,10 +169,10 @@ export const domException: Composite<DOMException> = {
   isInstance: value => accepts(domName, value),
   pairs: false,
   step: () => "",
-  partsToCreate: 2,
+  fieldsToCreate: 2,
   owns: (value, key) => key === "stack" || isOrigin(value, key) || isPolyfill(EngineDOMException, value),
 
-  parts(value, encoder) {
+  fields(value, encoder) {
     const foreign = isPolyfill(EngineDOMException, value);
     const name = foreign ? String(value.name) : domName.call(value);
     const message = foreign ? String(value.message) : domMessage.call(value);
@@ -185,9 +185,9 @@ export const domException: Composite<DOMException> = {
     return new (currentClass(EngineDOMException, "toString"))(message, name);
   },
 
-  fill(object, parts) {
-    if (parts.length === 3) hide(object, "stack", parts[2]);
-    return parts.length <= 3;
+  fill(object, fields) {
+    if (fields.length === 3) hide(object, "stack", fields[2]);
+    return fields.length <= 3;
   },
 };
 

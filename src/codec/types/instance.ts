@@ -18,16 +18,16 @@ export const instance: Composite<Record<string, unknown>> = {
   step,
   repeatsStrings: true,
   firstKey: 2,
-  partsToCreate: 2,
+  fieldsToCreate: 2,
 
-  parts(value) {
-    const parts: unknown[] = [null, constructorOf(value)];
-    for (const key of Object.keys(value)) parts.push(key, value[key]);
-    return parts;
+  fields(value) {
+    const fields: unknown[] = [null, constructorOf(value)];
+    for (const key of Object.keys(value)) fields.push(key, value[key]);
+    return fields;
   },
 
-  create(parts) {
-    const [mark, type] = parts;
+  create(fields) {
+    const [mark, type] = fields;
     if (mark !== null) return null;
     if (type instanceof OpaqueName) return new OpaqueValue(c.EXT_INSTANCE, type, [mark, type]) as never;
     const prototype = typeof type === "function" ? (type.prototype as unknown) : undefined;
@@ -41,10 +41,10 @@ export const instance: Composite<Record<string, unknown>> = {
     return object;
   },
 
-  fill(object, parts) {
-    for (let i = 2; i < parts.length; i += 2) if (typeof parts[i] !== "string") return false;
-    if (object instanceof OpaqueValue) return keepParts(object, parts);
-    for (let i = 2; i < parts.length; i += 2) setOwn(object, parts[i] as string, parts[i + 1]);
+  fill(object, fields) {
+    for (let i = 2; i < fields.length; i += 2) if (typeof fields[i] !== "string") return false;
+    if (object instanceof OpaqueValue) return keepFields(object, fields);
+    for (let i = 2; i < fields.length; i += 2) setOwn(object, fields[i] as string, fields[i + 1]);
     return true;
   },
 };
@@ -56,9 +56,9 @@ function setOwn(object: Record<string, unknown>, key: string, value: unknown): v
   else setProperty(object, key, value);
 }
 
-/** Appends the remaining parts to an OpaqueValue. */
-export function keepParts(object: OpaqueValue, parts: readonly unknown[]): boolean {
+/** Appends the remaining fields to an OpaqueValue. */
+export function keepFields(object: OpaqueValue, fields: readonly unknown[]): boolean {
   const kept = object.parts as unknown[];
-  for (let i = kept.length; i < parts.length; i++) kept.push(parts[i]);
+  for (let i = kept.length; i < fields.length; i++) kept.push(fields[i]);
   return true;
 }

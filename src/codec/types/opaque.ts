@@ -11,16 +11,16 @@ const byCode = new Map<number, Composite>(
 const UNNAMED = new OpaqueName("", null);
 
 function asRead(type: Composite): Composite {
-  const { kind, code, pairs, step, partsToCreate, isCustom, repeatsStrings, firstKey, create, fill } = type;
+  const { kind, code, pairs, step, fieldsToCreate, isCustom, repeatsStrings, firstKey, create, fill } = type;
   return {
-    ...{ kind, code, pairs, step, partsToCreate, isCustom, repeatsStrings, firstKey, create, fill },
+    ...{ kind, code, pairs, step, fieldsToCreate, isCustom, repeatsStrings, firstKey, create, fill },
     prototypes: [OpaqueValue.prototype],
     owns: (_, key) => typeof key === "string",
-    parts: value => (value as OpaqueValue).parts,
+    fields: value => (value as OpaqueValue).parts,
   };
 }
 
-/** Creates an OpaqueValue of any composite type, still without its parts. */
+/** Creates an OpaqueValue of any composite type, still without its fields. */
 export function opaqueValueOf(type: Composite): OpaqueValue {
   if (!byCode.has(type.code)) byCode.set(type.code, asRead(type));
   return new OpaqueValue(type.code, UNNAMED, []);

@@ -47,14 +47,14 @@ export const regexp: Composite<RegExp> = {
   isBare: value => Reflect.ownKeys(value).length === 1 && Object.isExtensible(value),
   pairs: false,
   step: index => (index === 2 ? ".lastIndex" : ""),
-  partsToCreate: 2,
+  fieldsToCreate: 2,
   owns: (_, key) => key === "lastIndex",
 
-  parts(value) {
+  fields(value) {
     const { lastIndex } = value;
-    const parts: unknown[] = [sourceOf.call(value), flagsOf(value)];
-    if (!Object.is(lastIndex, 0)) parts.push(lastIndex);
-    return parts;
+    const fields: unknown[] = [sourceOf.call(value), flagsOf(value)];
+    if (!Object.is(lastIndex, 0)) fields.push(lastIndex);
+    return fields;
   },
 
   create([source, flags], decoder) {
@@ -65,8 +65,8 @@ export const regexp: Composite<RegExp> = {
     return new RegExp(source, flags);
   },
 
-  fill(object, parts) {
-    if (parts.length === 3) object.lastIndex = parts[2] as number;
-    return parts.length <= 3;
+  fill(object, fields) {
+    if (fields.length === 3) object.lastIndex = fields[2] as number;
+    return fields.length <= 3;
   },
 };

@@ -41,17 +41,17 @@ export const sparseArray: Composite<unknown[]> = {
   pairs: true,
   step: (index, key) => (index % 2 === 0 ? "" : `[${String(key)}]`),
   repeatsStrings: true,
-  partsToCreate: 2,
+  fieldsToCreate: 2,
 
-  parts(value) {
-    const parts: unknown[] = [null, value.length];
+  fields(value) {
+    const fields: unknown[] = [null, value.length];
     for (const key of Object.keys(value)) {
       const index = Number(key);
       // Stop at the first named property. Indexes are listed first, and named properties are not written here.
       if (!isIndex(index) || String(index) !== key) break;
-      parts.push(index, value[index]);
+      fields.push(index, value[index]);
     }
-    return parts;
+    return fields;
   },
 
   create([mark, length]) {
@@ -63,12 +63,12 @@ export const sparseArray: Composite<unknown[]> = {
     return array;
   },
 
-  fill(object, parts) {
+  fill(object, fields) {
     const length = object.length;
-    for (let i = 2; i < parts.length; i += 2) {
-      const index = parts[i];
+    for (let i = 2; i < fields.length; i += 2) {
+      const index = fields[i];
       if (!isIndex(index) || index >= length) return false;
-      object[index] = parts[i + 1];
+      object[index] = fields[i + 1];
     }
     return true;
   },

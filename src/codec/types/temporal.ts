@@ -75,9 +75,9 @@ export const temporal: Composite = {
   isInstance: value => [...kinds.values()].some(({ holds }) => holds(value)),
   pairs: false,
   step: () => "",
-  partsToCreate: 2,
+  fieldsToCreate: 2,
 
-  parts(value) {
+  fields(value) {
     const kind = kindOf(value);
     return [kind.name, kind.write(value)];
   },
@@ -89,7 +89,7 @@ export const temporal: Composite = {
     return kind.read(text);
   },
 
-  fill: (_, parts) => parts.length === 2,
+  fill: (_, fields) => fields.length === 2,
 };
 
 function kindOf(value: object): Kind {

@@ -8,7 +8,7 @@ import * as c from "../wire/constants.ts";
 import { failResized } from "../wire/deferred-chunks.ts";
 
 /** A view of the bytes `[start, end)` of a buffer. */
-interface Part {
+interface ViewRange {
   readonly buffer: ArrayBuffer;
   readonly kind: number;
   readonly start: number;
@@ -57,12 +57,12 @@ export function writeViewWithBackReference(
 }
 
 /** Writes a view on a buffer of which only `extent` is encoded. */
-export function writePart(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
-  return encoder.writeRewritable(at => writeInExtent(encoder, part, extent, at), p, extent);
+export function writeRange(encoder: EncodeContext, range: ViewRange, extent: Extent, p: number): number {
+  return encoder.writeRewritable(at => writeInExtent(encoder, range, extent, at), p, extent);
 }
 
-function writeInExtent(encoder: EncodeContext, part: Part, extent: Extent, p: number): number {
-  const { buffer, kind, start, end, number } = part;
+function writeInExtent(encoder: EncodeContext, range: ViewRange, extent: Extent, p: number): number {
+  const { buffer, kind, start, end, number } = range;
   const { ranges } = extent;
   const at = ranges === null ? start - extent.start : ranges.offsetOf(start);
   const bytes = end - start;
@@ -90,7 +90,7 @@ function writeCompacted(
     if (encoder.isOutOfBand(copy.buffer as ArrayBuffer, 0, copy.length))
       return writeOutOfBandView(encoder, kind, at, bytes, copy, p);
   }
-  return writeWithBuffer(encoder, kind, at, bytes, ranges.bytes, ranges.parts(), p);
+  return writeWithBuffer(encoder, kind, at, bytes, ranges.bytes, ranges.pieces(), p);
 }
 
 function writeOutOfBandView(
@@ -105,14 +105,14 @@ function writeOutOfBandView(
   return closeShortView(encoder, p, encoder.writeIndexExt(c.EXT_OUT_OF_BAND, encoder.addOutOfBand(all), q));
 }
 
-/** Writes a view with a nested buffer of `size` bytes, concatenated from `parts`. */
+/** Writes a view with a nested buffer of `size` bytes, concatenated from `pieces`. */
 function writeWithBuffer(
   encoder: EncodeContext,
   kind: number,
   at: number,
   bytes: number,
   size: number,
-  parts: Iterable<Uint8Array>,
+  pieces: Iterable<Uint8Array>,
   p: number,
 ): number {
   let q = writeViewFields(
@@ -123,7 +123,7 @@ function writeWithBuffer(
     encoder.writeOpenExtHeader(c.EXT_VIEW, 0, p),
   );
   q = encoder.writeExtHeader(c.EXT_BUFFER, size, q);
-  for (const part of parts) q = encoder.writeBytes(part, q);
+  for (const piece of pieces) q = encoder.writeBytes(piece, q);
   encoder.closeExt(p, q);
   return q;
 }

@@ -26,7 +26,7 @@ import { engineClass, isEngineClass } from "../classes/intrinsics.ts";
 import { isSerialized } from "../classes/serializers.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf, PayloadReader } from "../extension.ts";
-import { BufferPart } from "../tables/back-reference-reader.ts";
+import { BufferSlice } from "../tables/back-reference-reader.ts";
 import * as c from "../wire/constants.ts";
 import { isEmptyAndExtensible } from "./property.ts";
 import {
@@ -34,7 +34,7 @@ import {
   writeBuffer,
   writeInline,
   writeOutOfBand,
-  writePart,
+  writeRange,
   writeShortView,
   writeViewWithBackReference,
 } from "./view-encodings.ts";
@@ -110,7 +110,7 @@ export const view: Leaf<ArrayBufferView> = {
     const { usedRanges } = encoder;
     const number = encoder.memo.add(buffer);
     const extent = number < 0 ? usedRanges.addFirstView(buffer, start, end) : usedRanges.addRange(buffer, start, end);
-    if (extent !== undefined) return writePart(encoder, { buffer, kind, start, end, number }, extent, p);
+    if (extent !== undefined) return writeRange(encoder, { buffer, kind, start, end, number }, extent, p);
     if (number >= 0) return writeViewWithBackReference(encoder, kind, start, bytes, number, p);
     if (encoder.isOutOfBand(buffer, 0, bytes))
       return writeOutOfBand(encoder, kind, new Uint8Array(buffer, 0, bytes), p);
@@ -341,7 +341,7 @@ function readView(decoder: DecodeContext): ArrayBufferView {
   let buffer = readViewBuffer(decoder);
   let base = 0;
   let bytes = buffer.byteLength;
-  if (buffer instanceof BufferPart) {
+  if (buffer instanceof BufferSlice) {
     base = buffer.bytes.byteOffset;
     bytes = buffer.bytes.byteLength;
     buffer = buffer.bytes.buffer as ArrayBuffer;
@@ -364,12 +364,12 @@ function readView(decoder: DecodeContext): ArrayBufferView {
 function readOutOfBand(decoder: DecodeContext, size: number): ArrayBuffer {
   const start = decoder.p;
   const buffer = decoder.readOutOfBand(size);
-  if (buffer instanceof BufferPart) return failPart(decoder, start);
+  if (buffer instanceof BufferSlice) return failSlice(decoder, start);
   return decoder.noteArray(buffer);
 }
 
 /** Reads a view's buffer: inline, out of band, or a back reference. */
-function readViewBuffer(decoder: DecodeContext): ArrayBufferLike | BufferPart {
+function readViewBuffer(decoder: DecodeContext): ArrayBufferLike | BufferSlice {
   const start = decoder.p;
   const lead = decoder.readByte();
   if (c.isExt(lead)) {
@@ -381,13 +381,13 @@ function readViewBuffer(decoder: DecodeContext): ArrayBufferLike | BufferPart {
     if (code === c.EXT_RESIZABLE) return readResizable(decoder, size);
     if (code === c.EXT_SHARED) return readShared(decoder, size);
     const buffer = code === c.EXT_BACK_REFERENCE ? decoder.readBackReference(size) : undefined;
-    if (types.isAnyArrayBuffer(buffer) || buffer instanceof BufferPart) return buffer;
+    if (types.isAnyArrayBuffer(buffer) || buffer instanceof BufferSlice) return buffer;
   }
   return decoder.fail("expected a view's buffer", start);
 }
 
 /** Rejects a slice of a buffer where an ArrayBuffer is needed, since converting it would silently copy. */
-export function failPart(decoder: DecodeContext, at: number): never {
+export function failSlice(decoder: DecodeContext, at: number): never {
   return decoder.fail(
     "the message needs a whole ArrayBuffer, but the given buffer is part of a larger one; pass a copy: .slice()",
     at,

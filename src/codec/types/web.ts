@@ -42,9 +42,9 @@ export const url: Composite<URL> = {
   isBare: isEmptyAndExtensible,
   pairs: false,
   step: () => ".href",
-  partsToCreate: 1,
+  fieldsToCreate: 1,
   owns: value => isPolyfill(EngineURL, value),
-  parts: value => [isPolyfill(EngineURL, value) ? String(value.href) : hrefOf.call(value)],
+  fields: value => [isPolyfill(EngineURL, value) ? String(value.href) : hrefOf.call(value)],
   create([href], decoder) {
     if (typeof href !== "string") return null;
     if (href.length > LONG_HOST) {
@@ -55,7 +55,7 @@ export const url: Composite<URL> = {
     }
     return new (currentClass(EngineURL, "toJSON"))(href);
   },
-  fill: (_, parts) => parts.length === 1,
+  fill: (_, fields) => fields.length === 1,
   refine(value, encoder) {
     if (isEngineURL(value)) encoder.stateOf(UrlLinks).add(value);
     return undefined;
@@ -107,7 +107,7 @@ export const headers: Composite<Headers> = {
 /** The `searchParams` of a URL in the same message. The decoder gets them from that URL, so they stay linked. */
 const linkedParams: Composite = {
   ...reduced,
-  parts: (value, encoder) => [searchParamsOf, [encoder.stateOf(UrlLinks).ownerOf(value)]],
+  fields: (value, encoder) => [searchParamsOf, [encoder.stateOf(UrlLinks).ownerOf(value)]],
 };
 
 /** Estimated time per pair of headers, since Bun compares each new name with all earlier ones. */
@@ -121,16 +121,16 @@ function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): O
     isBare: isEmptyAndExtensible,
     pairs: false,
     step: entryStep,
-    partsToCreate: 0,
+    fieldsToCreate: 0,
     owns: value => isPolyfill(found().type, value),
 
-    parts(value) {
+    fields(value) {
       const { type, forEach } = found();
-      const parts: string[] = [];
-      const add = (entry: string, name: string) => void parts.push(name, entry);
+      const fields: string[] = [];
+      const add = (entry: string, name: string) => void fields.push(name, entry);
       if (!isPolyfill(type, value)) {
         forEach.call(value, add);
-        return parts;
+        return fields;
       }
       // Native Headers yield each cookie separately, but polyfills join them into a string that can't be split.
       const cookies = value.getSetCookie?.() ?? [];
@@ -138,17 +138,17 @@ function pairsType<T extends Pairs>(code: number, found: () => FoundPairs<T>): O
         if (cookies.length === 0 || name.toLowerCase() !== "set-cookie") add(entry, name);
       });
       for (const cookie of cookies) add(cookie, "set-cookie");
-      return parts;
+      return fields;
     },
 
     create: () => new (currentClass(found().type, "append"))(),
 
-    fill(object, parts, decoder) {
-      if (parts.length % 2 === 1) return false;
-      if (code === c.EXT_HEADERS) decoder.chargeWork((parts.length / 2) ** 2 * MS_PER_NAME_PAIR, "many headers");
-      for (let i = 0; i < parts.length; i += 2) {
-        const name = parts[i];
-        const value = parts[i + 1];
+    fill(object, fields, decoder) {
+      if (fields.length % 2 === 1) return false;
+      if (code === c.EXT_HEADERS) decoder.chargeWork((fields.length / 2) ** 2 * MS_PER_NAME_PAIR, "many headers");
+      for (let i = 0; i < fields.length; i += 2) {
+        const name = fields[i];
+        const value = fields[i + 1];
         if (typeof name !== "string" || typeof value !== "string") return false;
         object.append(name, value);
       }

@@ -131,9 +131,9 @@ function extension(bytes: Uint8Array, p: number, end: number, lead: number, cont
     return { next: body + size, level: null, value: context.strings[bigEndian(bytes, body, size)] };
   const type = context.steps[code!];
   if (type === undefined || body > end) return { next: body + size, level: null };
-  const parts = readItem(bytes, body, end, context);
-  if (parts === null || parts.level === null) return { next: body + size, level: null };
-  return { next: parts.next, level: { ...parts.level, step: type.step } };
+  const fields = readItem(bytes, body, end, context);
+  if (fields === null || fields.level === null) return { next: body + size, level: null };
+  return { next: fields.next, level: { ...fields.level, step: type.step } };
 }
 
 /** Size of the length field, by first byte. */

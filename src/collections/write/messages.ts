@@ -17,21 +17,21 @@ const IN_PLACE_BYTES = 32768;
 const BUFFER_ALIGNMENT = 64;
 
 /** Records the highest format version of nested collections, because the outer collection must declare it too. */
-class PartEncoder extends Encoder {
+class EmbeddedEncoder extends Encoder {
   nestedVersion = 1;
 
-  override partsOf(type: Composite, value: object): readonly unknown[] {
-    const parts = super.partsOf(type, value);
-    if (type === reduced && nameOf(parts[0] as Callable)?.module === f.MODULE) {
-      this.nestedVersion = Math.max(this.nestedVersion, (parts[1] as [f.Layout])[0].version);
+  override fieldsOf(type: Composite, value: object): readonly unknown[] {
+    const fields = super.fieldsOf(type, value);
+    if (type === reduced && nameOf(fields[0] as Callable)?.module === f.MODULE) {
+      this.nestedVersion = Math.max(this.nestedVersion, (fields[1] as [f.Layout])[0].version);
     }
-    return parts;
+    return fields;
   }
 }
 
 /** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */
 export class Messages {
-  readonly #encoder: PartEncoder;
+  readonly #encoder: EmbeddedEncoder;
   readonly #buffers = new AreaBuilder(BUFFER_ALIGNMENT);
   readonly #refs: unknown[] = [];
   readonly #refNumbers = new WeakMap<object, number>();
@@ -48,7 +48,7 @@ export class Messages {
       this.#newRefs.add(number);
       return number;
     };
-    this.#encoder = new PartEncoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
+    this.#encoder = new EmbeddedEncoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
     this.#encoder.copiesShared = true;
     this.#encoder.sizeLimit = ENTRY_LIMIT;
   }

@@ -178,7 +178,7 @@ export class ValueWriter extends ByteWriter {
   }
 
   #writeObject(object: object, p: number, depth: number): number {
-    if (depth >= f.MAX_DEPTH) return this.#writePart(object, p);
+    if (depth >= f.MAX_DEPTH) return this.#writeEmbedded(object, p);
     if (Array.isArray(object)) {
       if (isPlainArray(object) && !hasHoles(object)) return this.#writeArray(f.ARRAY, object, p, depth + 1);
       return this.#writeSpecial(object, p, depth);
@@ -195,7 +195,7 @@ export class ValueWriter extends ByteWriter {
 
   /** Writes an object that is not plain data. */
   #writeSpecial(object: object, p: number, depth: number): number {
-    if (!this.#allowsVersion2) return this.#writePart(object, p);
+    if (!this.#allowsVersion2) return this.#writeEmbedded(object, p);
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (Array.isArray(object)) {
       if (prototype === Array.prototype && isOnlyFrozen(object, object.length + 1) && !hasHoles(object)) {
@@ -211,7 +211,7 @@ export class ValueWriter extends ByteWriter {
       const kind = kindOf(object, prototype);
       if (kind !== null) return this.#writeRecord(object as Row, Object.keys(object), kind, p, depth + 1);
     }
-    return this.#writePart(object, p);
+    return this.#writeEmbedded(object, p);
   }
 
   #writeArray(tag: number, array: readonly unknown[], p: number, depth: number): number {
@@ -262,7 +262,7 @@ export class ValueWriter extends ByteWriter {
   }
 
   /** Embeds an object as a message, and checks that it shares no object with the rest of the value. */
-  #writePart(part: object, p: number): number {
+  #writeEmbedded(part: object, p: number): number {
     // The encoder's fast path for a lone Uint8Array does not report its buffer.
     const objects = new Set<object>(types.isUint8Array(part) ? [part.buffer] : []);
     const end = this.writeMessage(part, p, objects);

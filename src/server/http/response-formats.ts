@@ -157,7 +157,7 @@ export function isSentAsJson(table: unknown, accept: string | undefined): boolea
 }
 
 /** Maximum nested values converted to JSON for one response. More would block other requests for too long. */
-const MAX_PARTS = 1_000_000;
+const MAX_VALUES = 1_000_000;
 
 /** Maximum length of a table's JSON. A small table can expand enormously if it uses run-end or dictionary encoding. */
 const MAX_TABLE_CHARACTERS = 2 ** 27;
@@ -165,7 +165,7 @@ const MAX_TABLE_CHARACTERS = 2 ** 27;
 function approximateJson(value: unknown): Body {
   const maxLength = isTable(value) ? MAX_TABLE_CHARACTERS : undefined;
   try {
-    return { type: JSON_TYPE, bytes: Buffer.from(toJson(value, { maxParts: MAX_PARTS, maxLength })) };
+    return { type: JSON_TYPE, bytes: Buffer.from(toJson(value, { maxValues: MAX_VALUES, maxLength })) };
   } catch (error) {
     if (error instanceof DecodeError) throw error;
     throw unacceptable(`${(error as Error).message}: get it as application/x-plasmid, or read it with the library`);

@@ -106,7 +106,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
     taskMessage(TaskPath.DONE, "Reports the results of actor calls that another node has run."),
     taskMessage(TaskPath.STATES, "Returns the states of another node's actor calls."),
     taskMessage(TaskPath.CANCEL, "Cancels another node's actor calls."),
-    taskMessage(TaskPath.GATE, "Resumes or stops a generator task whose consumer is on another node."),
+    taskMessage(TaskPath.RESUME, "Resumes or stops a generator task whose consumer is on another node."),
     taskMessage(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
     taskMessage(TaskPath.CALL_ACTOR, "Calls actors for another node."),
     taskMessage(TaskPath.END_ACTOR, "Stops actors for another node."),

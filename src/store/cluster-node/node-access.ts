@@ -35,7 +35,7 @@ export interface FetchRequest {
   readonly priority: number;
 }
 
-interface NodeParts {
+interface NodeDeps {
   readonly segment: Segment;
   readonly waits: WaitQueue;
   readonly reclaimer: SpaceReclaimer;
@@ -57,20 +57,20 @@ export class NodeAccess {
   readonly changes: SlotChanges;
   readonly exports: Pick<Exports, "pin" | "timeLeft">;
   readonly #segment: Segment;
-  readonly #parts: NodeParts;
+  readonly #deps: NodeDeps;
   readonly #requested = new RemoteRows(ROWS);
   readonly #item = new Uint32Array(Item.size / 4);
 
-  constructor(parts: NodeParts) {
-    this.changes = new SlotChanges(parts.segment);
-    this.exports = parts.exports;
-    this.#segment = parts.segment;
-    this.#parts = parts;
+  constructor(deps: NodeDeps) {
+    this.changes = new SlotChanges(deps.segment);
+    this.exports = deps.exports;
+    this.#segment = deps.segment;
+    this.#deps = deps;
   }
 
   /** The number that identifies this node in its cluster; undefined before `join`. */
   get number(): string | undefined {
-    return this.#parts.refs.origins.node;
+    return this.#deps.refs.origins.node;
   }
 
   /** Returns the time since the machine booted, which is the same in every time namespace. */
@@ -110,7 +110,7 @@ export class NodeAccess {
       count = this.#segment.check(core.plasmid_requests(at, rows.words, ROWS));
       return count > 0;
     };
-    await this.#parts.waits.until(poll, { signal });
+    await this.#deps.waits.until(poll, { signal });
     const requestOf = (i: number) => ({
       ref: rows.ref(i),
       remote: rows.remote(i),
@@ -130,7 +130,7 @@ export class NodeAccess {
       missing = missing.filter(ref => this.#segment.check(this.#segment.byRef.watch(ref)) !== 0);
       return missing.length === 0;
     };
-    await this.#parts.waits.until(poll, { signal });
+    await this.#deps.waits.until(poll, { signal });
   }
 
   /**
@@ -156,7 +156,7 @@ export class NodeAccess {
           const [found, at] = hasEnded ? [this.#promiseStandIn(), 0] : [rows, i];
           const [token, ref] = [found.field(at, "token"), found.ref(at)];
           if (token !== 0) tokens.push(token);
-          refs.push(this.#parts.refs.borrow(ref));
+          refs.push(this.#deps.refs.borrow(ref));
           if (hasEnded) ended.push({ ref, code });
           else if (failure === 0) failure = code;
         }
@@ -164,7 +164,7 @@ export class NodeAccess {
       }
       return await use(refs);
     } finally {
-      for (const { ref, code } of ended) this.#parts.pending.fail(ref, code);
+      for (const { ref, code } of ended) this.#deps.pending.fail(ref, code);
       for (const token of tokens) core.plasmid_forget(at, token);
     }
   }
@@ -184,7 +184,7 @@ export class NodeAccess {
 
   /** Adds to each local ref the home of its object. */
   remoteRefsOf(refs: readonly RefId[]): RemoteRef[] {
-    const self = this.#parts.refs.origins.id;
+    const self = this.#deps.refs.origins.id;
     const home = packHome();
     return refs.map(ref => {
       const isLocal = this.#segment.checkLock(this.#segment.byRef.homeOf(ref, home)) < 0 || u64(home, Home.node) === 0;
@@ -221,7 +221,7 @@ export class NodeAccess {
     let code = object.create();
     if (SpaceReclaimer.isOutOfSpace(code)) {
       const bytes = layout.buffers.reduce((sum, length) => sum + length, layout.inband);
-      code = await this.#parts.reclaimer.reclaimOrOverflow(onDisk => object.create(onDisk), bytes, options);
+      code = await this.#deps.reclaimer.reclaimOrOverflow(onDisk => object.create(onDisk), bytes, options);
     }
     this.#segment.check(code);
     return object;
@@ -239,7 +239,7 @@ export class NodeAccess {
       return code !== undefined;
     };
     try {
-      await this.#parts.waits.until(poll, { signal });
+      await this.#deps.waits.until(poll, { signal });
     } finally {
       receive.end();
     }
@@ -266,7 +266,7 @@ export class NodeAccess {
     };
     const timer = startInterval(poll, UPLOAD_PROGRESS_INTERVAL_MS);
     try {
-      await this.#parts.waits.until(poll, { signal });
+      await this.#deps.waits.until(poll, { signal });
     } finally {
       timer.cancel();
       send.end();
@@ -359,7 +359,7 @@ export class NodeAccess {
   /** Asks all processes of this store, including this one, to collect garbage because another node needs space. */
   collectAll(): void {
     this.#segment.core.plasmid_request_collection(this.#segment.at);
-    this.#parts.gc.serveRequest();
+    this.#deps.gc.serveRequest();
   }
 
   /** Frees the local copy of an object. */
@@ -374,7 +374,7 @@ export class NodeAccess {
 
   // Makes a call whose result does not matter, but which must not be skipped because the lock is stuck.
   #whenUnlocked(call: () => number): void {
-    this.#parts.waits.lock.run(() => this.#segment.checkLock(call()));
+    this.#deps.waits.lock.run(() => this.#segment.checkLock(call()));
   }
 
   // Stores a large received object in two steps, create and seal, so the core copies it without holding its lock.

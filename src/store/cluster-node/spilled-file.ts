@@ -14,7 +14,7 @@ const MAX_BUFFERS = 4096;
 const refWords = new Int32Array(MAX_REFS * REF_WORDS);
 
 /** A byte range of the payload. */
-interface Part {
+interface Section {
   readonly at: number;
   readonly bytes: number;
 }
@@ -25,7 +25,7 @@ export class SpilledFile {
   readonly #place: Uint32Array;
   readonly #file: FileHandle;
   /** The byte ranges of the encoded value and then of each buffer. */
-  readonly #parts: Part[];
+  readonly #sections: Section[];
   /** The first bytes of the encoded value. */
   readonly #head: Uint8Array;
   /** The refs in the value. They don't retain their objects. */
@@ -35,8 +35,8 @@ export class SpilledFile {
     this.#segment = segment;
     this.#place = place;
     this.#file = file;
-    this.#parts = [{ at: 0, bytes: place[DiskPlace.inband >> 2]! }];
-    this.#head = new Uint8Array(Math.min(MAX_HEADER_BYTES, this.#parts[0]!.bytes));
+    this.#sections = [{ at: 0, bytes: place[DiskPlace.inband >> 2]! }];
+    this.#head = new Uint8Array(Math.min(MAX_HEADER_BYTES, this.#sections[0]!.bytes));
     this.references = references;
   }
 
@@ -72,7 +72,7 @@ export class SpilledFile {
 
   /** The length of the encoded value, then of each buffer. */
   get lengths(): number[] {
-    return this.#parts.map(({ bytes }) => bytes);
+    return this.#sections.map(({ bytes }) => bytes);
   }
 
   /** Verifies the payload's checksum. Don't trust any other data of this object until this returns true. */
@@ -95,15 +95,15 @@ export class SpilledFile {
 
   /** Streams the encoded value and the buffers, starting at byte `from`. @throws if the file cannot be read */
   async *chunks(from: number): AsyncGenerator<Uint8Array, void> {
-    let left = this.#parts.reduce((sum, { bytes }) => sum + bytes, -from);
-    let part = 0;
+    let left = this.#sections.reduce((sum, { bytes }) => sum + bytes, -from);
+    let section = 0;
     let at = from;
     while (left > 0) {
       const chunk = new Uint8Array(Math.min(left, CHUNK_BYTES));
       for (let filled = 0; filled < chunk.length; ) {
-        while (at >= this.#parts[part]!.bytes) at -= this.#parts[part++]!.bytes;
-        const piece = chunk.subarray(filled, filled + this.#parts[part]!.bytes - at);
-        await this.#read(piece, this.#parts[part]!.at + at);
+        while (at >= this.#sections[section]!.bytes) at -= this.#sections[section++]!.bytes;
+        const piece = chunk.subarray(filled, filled + this.#sections[section]!.bytes - at);
+        await this.#read(piece, this.#sections[section]!.at + at);
         filled += piece.length;
         at += piece.length;
       }
@@ -119,9 +119,9 @@ export class SpilledFile {
   // Reads each buffer's offset and length from the table that follows the encoded value.
   async #readTable(): Promise<void> {
     const table = new Uint32Array((this.#place[DiskPlace.buffers >> 2]! * Span.size) / 4);
-    await this.#read(new Uint8Array(table.buffer), Math.ceil(this.#parts[0]!.bytes / 8) * 8);
+    await this.#read(new Uint8Array(table.buffer), Math.ceil(this.#sections[0]!.bytes / 8) * 8);
     for (let row = 0; row < table.byteLength; row += Span.size)
-      this.#parts.push({ at: u64(table, row + Span.address), bytes: u64(table, row + Span.bytes) });
+      this.#sections.push({ at: u64(table, row + Span.address), bytes: u64(table, row + Span.bytes) });
   }
 
   async #read(to: Uint8Array, at: number): Promise<void> {

@@ -33,7 +33,7 @@ const OPTIONS = '{ pin: "name" }';
 const OVERTAKEN = Symbol("overtaken");
 
 /** The components of a Store that an update uses. */
-interface Parts {
+interface Deps {
   readonly segment: Segment;
   readonly refs: Refs;
   readonly resolver: Resolver;
@@ -53,16 +53,16 @@ type Change = (old: never) => unknown;
 
 /** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
 export class Updater {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #turns: Turns;
   readonly #store: string;
   /** The collection that the last update stored. Weak, because it holds its parts. */
   #last: Weak<{ name: string; ref: ObjectRef; recreate: () => unknown }> | undefined;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#turns = new Turns(parts.segment, parts.refs, parts.gc);
-    this.#store = parts.segment.name;
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#turns = new Turns(deps.segment, deps.refs, deps.gc);
+    this.#store = deps.segment.name;
   }
 
   /** Returns the turn for one update of the name. The caller must dispose of it. */
@@ -84,7 +84,7 @@ export class Updater {
 
   // A method of its own, so that an update that waits for its turn does not hold the version that it lost with.
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
-    const old = this.#lastVersion(options.name) ?? this.#parts.resolver.resolveVersion(options.name, ReadMode.BLOCKING);
+    const old = this.#lastVersion(options.name) ?? this.#deps.resolver.resolveVersion(options.name, ReadMode.BLOCKING);
     const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
     return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
   }
@@ -93,12 +93,12 @@ export class Updater {
   put(value: unknown, old: Version, options: NamedPutOptions, turn: Turn): Updated | undefined {
     let ref: BareRef;
     try {
-      ref = this.#parts.writer.putIf(value, options, this.#conditionOf(old, turn, false));
+      ref = this.#deps.writer.putIf(value, options, this.#conditionOf(old, turn, false));
     } catch (error) {
       if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;
     }
-    if (ref.token !== 0) ref.handle = this.#parts.segment.handle(ref.token);
+    if (ref.token !== 0) ref.handle = this.#deps.segment.handle(ref.token);
     else this.#remember(options.name, ref, value, old);
     return { value: this.#stored(ref, value, ReadMode.BLOCKING), ref };
   }
@@ -112,7 +112,7 @@ export class Updater {
     using turn = this.turnFor(name);
     // A function of its own, for the same reason as `#attempt`.
     const attempt = async (): Promise<Updated | undefined> => {
-      const old = this.#lastVersion(name) ?? this.#parts.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
+      const old = this.#lastVersion(name) ?? this.#deps.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
       const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
       if (current === undefined) return undefined;
       let value = change(current.value as never);
@@ -148,7 +148,7 @@ export class Updater {
   // Spares a run of updates from reading what each has just written.
   #lastVersion(name: string): Version | undefined {
     const last = this.#last?.deref();
-    const { byRef, privatized } = this.#parts.segment;
+    const { byRef, privatized } = this.#deps.segment;
     // After a write through a view, the parts may differ from the store's.
     const isCurrent = last?.name === name && privatized[0] === 0 && byRef.isBound(last.ref) === 1;
     return isCurrent ? { ref: last.ref, value: last.recreate() } : undefined;
@@ -161,7 +161,7 @@ export class Updater {
     options: NamedPutOptions & WaitOptions,
   ): Promise<ObjectRef | undefined> {
     try {
-      return await this.#parts.writer.putAsync(value, { ...options, [CONDITION]: () => condition });
+      return await this.#deps.writer.putAsync(value, { ...options, [CONDITION]: () => condition });
     } catch (error) {
       if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;
@@ -170,7 +170,7 @@ export class Updater {
 
   #conditionOf({ ref }: Version, turn: Turn, isAsync: boolean): PutCondition {
     const onLongWork = () => {
-      if ((ref !== undefined && this.#parts.segment.byRef.isBound(ref) === 0) || !turn.claim(isAsync)) throw OVERTAKEN;
+      if ((ref !== undefined && this.#deps.segment.byRef.isBound(ref) === 0) || !turn.claim(isAsync)) throw OVERTAKEN;
     };
     return { ...updateOf(ref), onLongWork };
   }
@@ -190,7 +190,7 @@ export class Updater {
     options: WaitOptions,
     deadline: number,
   ): Promise<Version | undefined> {
-    const { pendingReads, resolver } = this.#parts;
+    const { pendingReads, resolver } = this.#deps;
     try {
       const timeoutMs = Math.max(0, deadline - now());
       return { ref, value: await pendingReads.get(ref!, { signal: options.signal, timeoutMs }) };
@@ -205,7 +205,7 @@ export class Updater {
   #stored(ref: ObjectRef, value: unknown, mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY): unknown {
     if (ref.handle === null) return value;
     try {
-      const found = this.#parts.resolver.resolve(ref, mode);
+      const found = this.#deps.resolver.resolve(ref, mode);
       return "absent" in found ? value : found.value;
     } catch (error) {
       // The update has happened, so it must not appear to have failed.

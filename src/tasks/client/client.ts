@@ -18,7 +18,7 @@ import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
 import { Shutdown } from "./shutdown.ts";
 import { Signals } from "./signals.ts";
-import { cancelWhenDropped, openGate, RefStream, type StreamCell, withoutValues } from "./stream.ts";
+import { cancelWhenDropped, RefStream, resumeStream, type StreamCell, withoutValues } from "./stream.ts";
 import { jobOptionsOf } from "./submit-options.ts";
 import {
   type BoundTask,
@@ -277,9 +277,9 @@ export abstract class PoolClient implements TaskPool {
   /** @internal @throws InvalidArgumentError if the pool is closed */
   protected checkOpen(): void {}
 
-  /** @internal Resumes or stops a generator task that is paused at `gate`. */
-  openGate(gate: ObjectRef, shouldContinue: boolean): void {
-    openGate(this.store, gate, shouldContinue);
+  /** @internal Resumes or stops a generator task that is paused at `checkpoint`. */
+  resumeStream(checkpoint: ObjectRef, shouldContinue: boolean): void {
+    resumeStream(this.store, checkpoint, shouldContinue);
   }
 
   /**

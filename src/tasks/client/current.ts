@@ -8,8 +8,8 @@ import type { Store } from "../../store/store.ts";
 export interface OpenPool {
   /** The store that holds arguments and results. */
   readonly store: Store;
-  /** @internal See `PoolClient.openGate`. */
-  openGate(gate: ObjectRef, shouldContinue: boolean): void;
+  /** @internal See `PoolClient.resumeStream`. */
+  resumeStream(checkpoint: ObjectRef, shouldContinue: boolean): void;
 }
 
 const pools = keptAcrossReloads("pools", (): OpenPool[] => []);

@@ -13,7 +13,7 @@ export const MAX_GROUP_LENGTH = 16;
 export interface StreamCell {
   readonly item: ObjectRef;
   readonly next: ObjectRef;
-  /** For backpressure: a pending object that the reader sets to true to request more values, or to false to stop. */
+  /** The checkpoint: a pending object that the reader sets to true to request more values, or to false to stop. */
   readonly gate: ObjectRef | undefined;
 }
 
@@ -59,15 +59,15 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
     this.#isBeingRead = true;
     // Use the pool that the refs belong to, which may no longer be the current pool.
     const pool = findPool(this.#end.home?.name, this.#end);
-    let gate: ObjectRef | undefined;
+    let checkpoint: ObjectRef | undefined;
     let isDone = false;
     try {
       for (;;) {
         const cell = await this.#readCell(pool.store);
         if (cell === null) break;
         if (cell.gate !== undefined) {
-          if (gate !== undefined) pool.openGate(gate, true);
-          gate = cell.gate;
+          if (checkpoint !== undefined) pool.resumeStream(checkpoint, true);
+          checkpoint = cell.gate;
         }
         this.#cell = cell.next as ObjectRef<StreamCell | null>;
         yield cell.item as ObjectRef<T>;
@@ -75,7 +75,7 @@ export class RefStream<T = unknown> implements AsyncIterable<ObjectRef<T>> {
       isDone = true;
     } finally {
       this.#isBeingRead = false;
-      if (!isDone && gate !== undefined) pool.openGate(gate, false);
+      if (!isDone && checkpoint !== undefined) pool.resumeStream(checkpoint, false);
     }
   }
 
@@ -117,10 +117,10 @@ export function withoutValues(store: Store, [end, first]: readonly ObjectRef[]):
   return [end!, refsOf(store).borrow(first!)];
 }
 
-/** Resumes or stops the generator that is paused at `gate`. No-op if its worker has exited. */
-export function openGate(store: Store, gate: ObjectRef, shouldContinue: boolean): void {
+/** Resumes or stops the generator that is paused at `checkpoint`. No-op if its worker has exited. */
+export function resumeStream(store: Store, checkpoint: ObjectRef, shouldContinue: boolean): void {
   try {
-    pendingOf(store).fulfil(pendingOf(store).promise(gate), shouldContinue);
+    pendingOf(store).fulfil(pendingOf(store).promise(checkpoint), shouldContinue);
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }

@@ -9,7 +9,7 @@ import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { FoundActor } from "../client/actor.ts";
 import type { Progress } from "../client/progress.ts";
-import { openGate, withoutValues } from "../client/stream.ts";
+import { resumeStream, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { OutputListener } from "../process/output-relay.ts";
 import { hasYielded } from "../protocol/arguments.ts";
@@ -96,7 +96,7 @@ export interface Placement extends OtherNodes {
   /** Whether another node's workers run this version of a compiled program. */
   hasExecutable(version: string): boolean;
   /** Resumes or stops a generator that is paused on another node. */
-  openGate(node: string, gate: string, goesOn: boolean): void;
+  resumeStream(node: string, checkpoint: string, goesOn: boolean): void;
   /** The number of workers on all other nodes. */
   readonly otherWorkers: number;
   /** This node's ID. */
@@ -387,7 +387,7 @@ export class TaskHost {
       this.clients.watch();
     },
     cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
-    gate: ({ gate, goesOn }, store) => this.#openGate(store, gate, goesOn),
+    gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
       const { method } = sent;
       // Jobs have positive numbers.
@@ -446,12 +446,12 @@ export class TaskHost {
     return this.clients.resubmits(owner, call.options) && !hasYielded(this.#store, call);
   }
 
-  #openGate(store: Store, text: string, goesOn: boolean): void {
-    const gate = ObjectRef.parse(text);
-    const node = parsedOriginOf(gate)?.node;
+  #resumeStream(store: Store, text: string, goesOn: boolean): void {
+    const checkpoint = ObjectRef.parse(text);
+    const node = parsedOriginOf(checkpoint)?.node;
     if (this.placement === undefined || node === undefined || node === this.placement.node)
-      openGate(store, gate, goesOn);
-    else this.placement.openGate(node, text, goesOn);
+      resumeStream(store, checkpoint, goesOn);
+    else this.placement.resumeStream(node, text, goesOn);
   }
 
   /** Runs a call here or on another node. @throws if the rules forbid its module, or it can never run */

@@ -92,9 +92,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  override openGate(gate: ObjectRef, goesOn: boolean): void {
-    if (this.isNode) this.#send({ gate: String(gate), goesOn });
-    else super.openGate(gate, goesOn);
+  override resumeStream(checkpoint: ObjectRef, goesOn: boolean): void {
+    if (this.isNode) this.#send({ gate: String(checkpoint), goesOn });
+    else super.resumeStream(checkpoint, goesOn);
   }
 
   /** @internal */

@@ -433,7 +433,7 @@ export interface ClientRequests {
     hasNewCode?: boolean | undefined;
   };
   cancel: { cancel: RefWords };
-  /** Resumes or stops a paused generator, which may be on another node. `gate` is the string form of its gate's ref. */
+  /** Resumes or stops a paused generator, which may be on another node. `gate` is the ref of its checkpoint. */
   gate: { gate: string; goesOn: boolean };
   /** Sent only by the host's child processes. `job` is the job that printed the output. */
   printed: Printed & { job?: number };

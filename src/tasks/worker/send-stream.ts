@@ -15,7 +15,7 @@ const GROUP_SHARE = 1 / 32;
 const MIN_CAPACITY = 2 ** 20;
 
 /**
- * Stores a generator's values as a linked list of cells, pausing at gates until the reader catches up. `results` holds
+ * Stores a generator's values as a linked list of cells, pausing at checkpoints for the reader. `results` holds
  * the `done` ref and the first cell. If cancelled, the reader gets the reason from `done`. An error before the first
  * value leaves both pending, if `retryOn` accepts it.
  */
@@ -37,12 +37,12 @@ export async function sendStream(
     maxBytes ??= store.stats().capacity * GROUP_SHARE;
     return bytes > maxBytes;
   };
-  /** The number and size of the values produced since the last gate, where the generator pauses for its reader. */
+  /** The number and size of the values produced since the last checkpoint, where the generator pauses for its reader. */
   let group = { count: MAX_GROUP_LENGTH, bytes: 0 };
   let isDone: boolean | undefined;
   const resume = () => values.next();
   try {
-    for (let gate: ObjectRef | undefined; !cancellation.signal.aborted; ) {
+    for (let checkpoint: ObjectRef | undefined; !cancellation.signal.aborted; ) {
       const turn = ownTurn();
       if (turn !== undefined) await turn;
       const stored = await whenReturned(resume, ({ done, value }) => {
@@ -54,15 +54,19 @@ export async function sendStream(
       if (stored === undefined || (count === 0 && cancellation.signal.aborted)) break;
       const { ref: item, bytes } = stored;
       const next = pendingOf(store).promise();
-      const isGate = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
-      const last = isGate ? gate : undefined;
-      if (isGate) gate = pendingOf(store).promise();
-      group = isGate ? { count: 1, bytes } : { count: group.count + 1, bytes: group.bytes + bytes };
+      const isCheckpoint = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
+      const last = isCheckpoint ? checkpoint : undefined;
+      if (isCheckpoint) checkpoint = pendingOf(store).promise();
+      group = isCheckpoint ? { count: 1, bytes } : { count: group.count + 1, bytes: group.bytes + bytes };
       count++;
-      await fulfilWhenFits(store, cell, { item, next, gate: isGate ? gate : undefined } satisfies StreamCell);
+      await fulfilWhenFits(store, cell, {
+        item,
+        next,
+        gate: isCheckpoint ? checkpoint : undefined,
+      } satisfies StreamCell);
       cell = next;
       // Pause until the reader has moved past the previous group of values, so that at most two groups are unread.
-      if (last !== undefined && !(await waitAtGate(store, last, cancellation.signal))) break;
+      if (last !== undefined && !(await waitForReader(store, last, cancellation.signal))) break;
     }
     if (!isDone) await values.return?.();
   } catch (error) {
@@ -85,9 +89,9 @@ export async function sendStream(
 }
 
 /** Pauses a generator until its reader asks for more. Returns false if the reader stopped or the task was cancelled. */
-async function waitAtGate(store: Store, gate: ObjectRef, signal: AbortSignal): Promise<boolean> {
+async function waitForReader(store: Store, checkpoint: ObjectRef, signal: AbortSignal): Promise<boolean> {
   try {
-    return (await store.get(gate, { signal })) === true;
+    return (await store.get(checkpoint, { signal })) === true;
   } catch (error) {
     if (signal.aborted) return false;
     throw error;

@@ -19,7 +19,7 @@ import type { Store } from "../../../store/store.ts";
 import { FETCH_BACKOFF_MS, SILENT_NODE_RETRY_MS } from "../../timeouts.ts";
 import { type ObjectAnswer, type PackedAnswers, unpackAnswers } from "../messages.ts";
 import { Receiver, type Sealed } from "./receiver.ts";
-import { type FetchParts, type PendingFetch, pendingFetch, Sources } from "./sources.ts";
+import { type FetchDeps, type PendingFetch, pendingFetch, Sources } from "./sources.ts";
 
 /** Maximum objects requested per message. */
 const BATCH = 256;
@@ -39,7 +39,7 @@ const ENDED: ReadonlySet<number> = new Set([Code.FREED, Code.LOST, Code.ALREADY_
 /** Fetches the remote objects that local processes are waiting for. */
 export class Fetcher {
   readonly receiver: Receiver;
-  readonly #parts: FetchParts;
+  readonly #deps: FetchDeps;
   readonly #sources: Sources;
   readonly #stop = new AbortController();
   /** The fetches that have yet to be requested, by home node. */
@@ -58,15 +58,15 @@ export class Fetcher {
   explainLoss: (ref: ObjectRef) => boolean = () => false;
 
   /** `capacity` is the size of the store. */
-  constructor(parts: FetchParts, capacity: number) {
+  constructor(deps: FetchDeps, capacity: number) {
     const { signal } = this.#stop;
-    this.#parts = parts;
-    this.#sources = new Sources(parts, signal);
-    this.receiver = new Receiver(parts, this.#sources, capacity, signal, {
+    this.#deps = deps;
+    this.#sources = new Sources(deps, signal);
+    this.receiver = new Receiver(deps, this.#sources, capacity, signal, {
       stored: ({ ref }, bytes) => {
         this.#counts.fetched++;
         this.#counts.fetchedBytes += bytes;
-        parts.copies.add(ref, bytes);
+        deps.copies.add(ref, bytes);
       },
       failed: (wanted, error) => this.#fail(wanted, error),
       retry: wanted => this.#retryLater(wanted, FETCH_BACKOFF_MS.max),
@@ -83,11 +83,11 @@ export class Fetcher {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       try {
-        for (const request of await nodeAccessOf(this.#parts.store).requests(signal))
+        for (const request of await nodeAccessOf(this.#deps.store).requests(signal))
           this.#enqueue(pendingFetch(request));
       } catch (error) {
         if (signal.aborted || error instanceof StoreDestroyedError) return;
-        this.#parts.log("reading fetch requests failed", error);
+        this.#deps.log("reading fetch requests failed", error);
         await sleep(FETCH_BACKOFF_MS.max);
       }
     }
@@ -152,7 +152,7 @@ export class Fetcher {
       answers = await this.#sources.describe(home, home, batch);
     } catch (error) {
       if (!(error instanceof NodeUnavailableError || error instanceof AbortedError))
-        this.#parts.log(`invalid reply from node ${home}`, error);
+        this.#deps.log(`invalid reply from node ${home}`, error);
       for (const wanted of batch) {
         wanted.silentSince ??= since;
         void this.#settle(wanted, store => this.#tryOtherHolders(store, wanted));
@@ -172,7 +172,7 @@ export class Fetcher {
     const refs = batch.map(({ ref }) => ref);
     const left: number[] = [];
     let bytes = 0;
-    const codes = nodeAccessOf(this.#parts.store).fill(refs, small, payload);
+    const codes = nodeAccessOf(this.#deps.store).fill(refs, small, payload);
     codes.forEach((code, i) => {
       if (code === 0) {
         this.#counts.fetched++;
@@ -181,14 +181,14 @@ export class Fetcher {
     });
     this.#running.done(batch.length - left.length);
     this.#counts.fetchedBytes += bytes;
-    this.#parts.traffic.addReceived(home, bytes);
+    this.#deps.traffic.addReceived(home, bytes);
     return left;
   }
 
   // Runs the rest of a fetch. After a stuck lock it starts over, because the peer's answer may be outdated by then.
   async #settle(wanted: PendingFetch, work: (store: Store) => Promise<void>): Promise<void> {
     try {
-      if (!(await gateOf(this.#parts.store).tryOnce(work)) && !this.#stop.signal.aborted) this.#retryLater(wanted, 0);
+      if (!(await gateOf(this.#deps.store).tryOnce(work)) && !this.#stop.signal.aborted) this.#retryLater(wanted, 0);
     } catch (error) {
       this.#fail(wanted, error);
     } finally {
@@ -201,7 +201,7 @@ export class Fetcher {
     // On shutdown, leave the fetch request in the store, so that the next server handles it.
     if (this.#stop.signal.aborted) return;
     this.#counts.failed++;
-    gateOf(this.#parts.store).run(store => this.#report(store, wanted, error));
+    gateOf(this.#deps.store).run(store => this.#report(store, wanted, error));
   }
 
   #report(store: Store, wanted: PendingFetch, error: unknown): void {
@@ -211,7 +211,7 @@ export class Fetcher {
     if (code !== Code.FREED && code !== Code.LOST) {
       // Don't record a failed prefetch: a later reader would get this error instead of a fresh attempt.
       if (wanted.priority < 2) return;
-      this.#parts.log("fetching an object failed", error);
+      this.#deps.log("fetching an object failed", error);
     }
     if (code !== Code.LOST) pendingOf(store).fail(wanted.ref, code);
     else if (!this.explainLoss(refsOf(store).borrow(wanted.ref))) nodeAccessOf(store).reportMissing(wanted.ref);
@@ -224,7 +224,7 @@ export class Fetcher {
     const bytes = answer.payload?.length ?? 0;
     this.#payloadBytes += bytes;
     try {
-      await this.#parts.held.during(references, () =>
+      await this.#deps.held.during(references, () =>
         nodeAccessOf(store).holding(references, children =>
           this.receiver.receive(store, wanted, answer, children, source),
         ),
@@ -247,12 +247,12 @@ export class Fetcher {
   async #tryOtherHolders(store: Store, wanted: PendingFetch, isLost = false): Promise<void> {
     const { home } = wanted;
     // Retry the object's home node once, before asking the other nodes.
-    if (!isLost && wanted.retries === 0 && this.#parts.peers.isServing(home))
+    if (!isLost && wanted.retries === 0 && this.#deps.peers.isServing(home))
       return this.#retryLater(wanted, FETCH_BACKOFF_MS.initial);
     const found = await this.#sources.findElsewhere(store, wanted, isLost);
     if (found !== undefined) return await this.#handleAnswer(store, wanted, found.answer, found.node);
     if (this.#sources.current(store, wanted) !== wanted) this.#retryLater(wanted, 0);
-    else this.#retryLater(wanted, this.#parts.peers.isRestarting(home) ? FETCH_BACKOFF_MS.max : SILENT_NODE_RETRY_MS);
+    else this.#retryLater(wanted, this.#deps.peers.isRestarting(home) ? FETCH_BACKOFF_MS.max : SILENT_NODE_RETRY_MS);
   }
 
   #retryLater(wanted: PendingFetch, maxPauseMs: number): void {
@@ -264,7 +264,7 @@ export class Fetcher {
     const again = () => {
       timer.cancel();
       this.#retries.delete(key);
-      gateOf(this.#parts.store).run(store => {
+      gateOf(this.#deps.store).run(store => {
         const current = this.#stop.signal.aborted ? undefined : this.#sources.current(store, wanted);
         if (current !== undefined) this.#enqueue(current);
       });

@@ -16,7 +16,7 @@ import {
 } from "../../timeouts.ts";
 import type { ObjectAnswer } from "../messages.ts";
 import { download } from "./download.ts";
-import type { FetchParts, PendingFetch, Sources } from "./sources.ts";
+import type { FetchDeps, PendingFetch, Sources } from "./sources.ts";
 
 /** Fraction of the store's capacity that objects still being downloaded may occupy. */
 const FETCH_SHARE = 0.5;
@@ -45,7 +45,7 @@ interface Outcomes {
 
 /** Stores the objects that other nodes have described: waits for space, and downloads their payloads. */
 export class Receiver {
-  readonly #parts: FetchParts;
+  readonly #deps: FetchDeps;
   readonly #sources: Sources;
   readonly #signal: AbortSignal;
   readonly #outcomes: Outcomes;
@@ -55,8 +55,8 @@ export class Receiver {
   /** Whether running tasks may still release space. Until then, a wait for space does not time out. */
   expectsSpace: () => boolean = () => false;
 
-  constructor(parts: FetchParts, sources: Sources, capacity: number, signal: AbortSignal, outcomes: Outcomes) {
-    this.#parts = parts;
+  constructor(deps: FetchDeps, sources: Sources, capacity: number, signal: AbortSignal, outcomes: Outcomes) {
+    this.#deps = deps;
     this.#sources = sources;
     this.#signal = signal;
     this.#outcomes = outcomes;
@@ -108,7 +108,7 @@ export class Receiver {
     try {
       if (answer.payload !== undefined) {
         object.fill(answer.payload);
-        this.#parts.traffic.addReceived(source, answer.payload.length);
+        this.#deps.traffic.addReceived(source, answer.payload.length);
         return true;
       }
       if (await this.#download(object, wanted, answer, source)) return true;
@@ -130,12 +130,12 @@ export class Receiver {
     try {
       // Whoever waits for the object expects to read it without another transfer.
       const parts = object.parts();
-      if (parts.length > 0) await nodeAccessOf(this.#parts.store).fetch(parts, this.#signal);
+      if (parts.length > 0) await nodeAccessOf(this.#deps.store).fetch(parts, this.#signal);
     } catch (error) {
       return this.#fail(object, wanted, error);
     }
     try {
-      await gateOf(this.#parts.store).retry(() => object.seal(holdMs), { signal: this.#signal });
+      await gateOf(this.#deps.store).retry(() => object.seal(holdMs), { signal: this.#signal });
     } catch {
       // The object, or an object that it contains, is gone. Any process still waiting will request it again.
       object.abort();
@@ -148,7 +148,7 @@ export class Receiver {
   // Downloads the payload, switching to another node if one fails. If all of them fail, it tries them again. Returns
   // false if the fetch must start over, so that its draft takes no space while the object is awaited or searched for.
   async #download(object: ArrivingObject, wanted: PendingFetch, answer: Sealed, source: string): Promise<boolean> {
-    const { store, peers, traffic } = this.#parts;
+    const { store, peers, traffic } = this.#deps;
     const [id, bytes, format] = [idText(wanted.ref), bytesOf(answer), answer.format ?? 1];
     const destinations = object.destinations();
     let from = 0;

@@ -17,8 +17,8 @@ import type { Traffic } from "../peers/traffic.ts";
 import type { Copies } from "../references/copies.ts";
 import type { HeldReferences } from "../references/held-references.ts";
 
-/** The parts of a node that fetching uses. */
-export interface FetchParts {
+/** The components of a node that fetching uses. */
+export interface FetchDeps {
   readonly store: GatedStore;
   readonly peers: Peers;
   readonly held: HeldReferences;
@@ -57,15 +57,15 @@ interface Described {
 
 /** Asks other nodes for objects, and decides when to stop waiting for one that does not respond. */
 export class Sources {
-  readonly #parts: FetchParts;
+  readonly #deps: FetchDeps;
   readonly #peers: Peers;
   readonly #search: ObjectSearch;
   readonly #signal: AbortSignal;
 
-  constructor(parts: FetchParts, signal: AbortSignal) {
-    this.#parts = parts;
-    this.#peers = parts.peers;
-    this.#search = new ObjectSearch(parts.peers);
+  constructor(deps: FetchDeps, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#peers = deps.peers;
+    this.#search = new ObjectSearch(deps.peers);
     this.#signal = signal;
   }
 
@@ -79,7 +79,7 @@ export class Sources {
 
   async describe(node: string, home: string, batch: readonly PendingFetch[]): Promise<PackedAnswers> {
     const isHome = node === home;
-    const { held } = this.#parts;
+    const { held } = this.#deps;
     // A slot is valid only on the object's home node.
     const refs = toRefList(batch.map(({ remote }) => (isHome ? remote : weakCopyOf(remote, null, 0))));
     const at = held.next();
@@ -133,7 +133,7 @@ export class Sources {
       const found = await this.#search.find(wanted.remote, home, timeoutMs);
       if (found.isFreed) throw new FreedError("the object was freed on another node");
       const next = found.home ?? (isGone ? found.drainingHome : undefined);
-      if (next !== undefined) return void (await this.#parts.moved.follow(store, [remoteRef(wanted.ref, next)]));
+      if (next !== undefined) return void (await this.#deps.moved.follow(store, [remoteRef(wanted.ref, next)]));
       const copy = await this.#describeAny(found.copies, wanted);
       if (copy !== undefined) return copy;
       if (isGone && mayHaveMoved && this.#expectsReply(found.silent, wanted)) return undefined;

@@ -1,32 +1,32 @@
 import { CHUNK_BYTES } from "../../../native/layout.ts";
 import { SUM_BYTES } from "../messages.ts";
 
-/** Splits a multi-part payload into chunks. Only chunks that span two or more parts are copied. */
-export function* chunksOf(parts: readonly Uint8Array[], from = 0, size = CHUNK_BYTES): Generator<Uint8Array, void> {
-  let part = 0;
+/** Splits a payload into chunks. Only chunks that span two or more sources are copied. */
+export function* chunksOf(sources: readonly Uint8Array[], from = 0, size = CHUNK_BYTES): Generator<Uint8Array, void> {
+  let source = 0;
   let at = from;
-  while (part < parts.length && at >= parts[part]!.length) at -= parts[part++]!.length;
-  while (part < parts.length) {
-    const current = parts[part]!;
-    if (current.length - at >= size || part === parts.length - 1) {
+  while (source < sources.length && at >= sources[source]!.length) at -= sources[source++]!.length;
+  while (source < sources.length) {
+    const current = sources[source]!;
+    if (current.length - at >= size || source === sources.length - 1) {
       const end = Math.min(current.length, at + size);
       if (end > at) yield current.subarray(at, end);
       at = end;
       if (at === current.length) {
-        part++;
+        source++;
         at = 0;
       }
       continue;
     }
     const chunk = new Uint8Array(size);
     let filled = 0;
-    while (filled < size && part < parts.length) {
-      const piece = parts[part]!.subarray(at, at + size - filled);
+    while (filled < size && source < sources.length) {
+      const piece = sources[source]!.subarray(at, at + size - filled);
       chunk.set(piece, filled);
       filled += piece.length;
       at += piece.length;
-      if (at === parts[part]!.length) {
-        part++;
+      if (at === sources[source]!.length) {
+        source++;
         at = 0;
       }
     }

@@ -33,7 +33,7 @@ import { Conversions, type Convert } from "./conversions.ts";
 const PACKED_BYTES = 1 << 20;
 
 /** Maximum refs and buffers per reply. Handling millions would stall both servers until peers presumed them dead. */
-const MAX_PARTS = 32_768;
+const MAX_ITEMS = 32_768;
 
 /** Maximum refs in an object sent to a peer. Each ref blocks both servers for about 5 µs, delaying heartbeats. */
 const MAX_REFERENCES = 262_144;
@@ -76,13 +76,13 @@ export class ObjectReader {
     const payload = this.#gathered.slice(0, bytes);
     const objects: ObjectAnswer[] = [];
     const deadline = now() + DESCRIBE_TIMEOUT_MS;
-    let parts = 0;
+    let items = 0;
     for (let i = small.indexOf(-1); i >= 0; i = small.indexOf(-1, i + 1)) {
       const answer: ObjectAnswer =
-        parts < MAX_PARTS
+        items < MAX_ITEMS
           ? await this.#describe(refsOf(this.#store).borrow(refIn(refs, i)), format, deadline)
           : { state: "unsealed" };
-      if (answer.state === "sealed") parts += answer.buffers.length + remoteRefCount(answer.references);
+      if (answer.state === "sealed") items += answer.buffers.length + remoteRefCount(answer.references);
       objects.push(answer);
     }
     return { small, payload, objects };

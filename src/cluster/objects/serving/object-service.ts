@@ -11,7 +11,7 @@ import type { ExportedObjects } from "../references/exported-objects.ts";
 import type { ObjectReader } from "./object-reader.ts";
 import type { ReadyNotices } from "./ready-notices.ts";
 
-interface ObjectParts {
+interface ObjectDeps {
   /** Opened with `openMessages`. */
   readonly store: Store;
   readonly exported: ExportedObjects;
@@ -22,15 +22,15 @@ interface ObjectParts {
 
 /** Answers the peers that ask for objects, or report freed ones. */
 export class ObjectService {
-  readonly #parts: ObjectParts;
+  readonly #deps: ObjectDeps;
 
-  constructor(parts: ObjectParts) {
-    this.#parts = parts;
+  constructor(deps: ObjectDeps) {
+    this.#deps = deps;
   }
 
   /** Describes objects to a peer and records its references to them. */
   async describe(peer: string, body: unknown): Promise<PackedAnswers> {
-    const { store, exported, ready, reader, traffic } = this.#parts;
+    const { store, exported, ready, reader, traffic } = this.#deps;
     const { refs, at, format = 1 } = checkObjectsRequest(body);
     // Record the peer's references to objects created on this node. Those are the refs with a nonzero slot.
     exported.add(peer, at, withKnownSlots(refs));
@@ -56,7 +56,7 @@ export class ObjectService {
 
   /** Frees local copies of objects that were freed on their home node, and evicts unused copies of old versions. */
   free(peer: string, body: unknown): void {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const { refs, ended = [] } = checkRefsMessage(body);
     for (const ref of unpackRefs(refs)) {
       ref.slot = 0;
@@ -66,7 +66,7 @@ export class ObjectService {
   }
 
   #evictIfUnused(remote: RefId): void {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const ref = refsOf(store).localRef(remote);
     const info = ref && inspectorOf(store).objectInfo(ref);
     if (info?.state !== "sealed" || info.pins + info.contained + info.leases + info.handles > 0) return;

@@ -6,8 +6,8 @@ import type { Peers } from "../objects/peers/peers.ts";
 import type { ExportedObjects } from "../objects/references/exported-objects.ts";
 import type { ObjectReader } from "../objects/serving/object-reader.ts";
 
-/** The parts of `NodeService` that take part in a drain, on either side. */
-export interface NodeParts {
+/** The components of `NodeService` that take part in a drain, on either side. */
+export interface NodeDeps {
   readonly number: string;
   readonly messages: Store;
   readonly directory: Pick<Directory, "update">;

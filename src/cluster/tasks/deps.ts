@@ -6,8 +6,8 @@ import type { Peers } from "../objects/peers/peers.ts";
 import type { ErrorLog } from "../settings.ts";
 import type { HeldResults } from "./results.ts";
 
-/** The parts of a node's server that the classes in this directory share. */
-export interface TaskParts {
+/** The components of a node's server that the classes in this directory share. */
+export interface TaskDeps {
   readonly node: NodeService;
   readonly peers: Peers;
   readonly store: GatedStore;
