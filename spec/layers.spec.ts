@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ONLY_ON_BUN, variantForNode } from "../scripts/node/bundle.ts";
 import { root } from "../scripts/paths.ts";
-import { type Layers, readLayers, systemIncludes, violations } from "./layers/rules.ts";
+import { entryViolations, type Layers, readEntries, readLayers, systemIncludes, violations } from "./layers/rules.ts";
 import { cSources, typeScriptSources, usesBun } from "./layers/source.ts";
 
 const planted: string[] = [];
@@ -82,13 +82,16 @@ describe("this repository", () => {
     expect(filesWith(/\b(nodeAccessOf|NodeAccess)\b/).filter(path => !path.startsWith("cluster/"))).toEqual([]);
   });
 
-  test("src/object has no cycle of type imports", () => {
-    const sources = typeScriptSources(join(root, "src")).filter(({ path }) => path.startsWith("object/"));
-    const inside = sources.map(({ path, uses }) => ({
-      path,
-      uses: uses.filter(use => use.path.startsWith("object/")),
-    }));
-    expect(violations(inside, [["object"]], { typeCycles: true })).toEqual([]);
+  test.each(["store", "codec", "tasks"])("other directories import only the entry files of src/%s", directory => {
+    const entries = readEntries(readFileSync(join(root, "src", directory, "README.md"), "utf8"));
+    expect(entryViolations(typeScriptSources(join(root, "src")), directory, entries)).toEqual([]);
+  });
+
+  test.each(["object", "cache"])("src/%s has no cycle of type imports", directory => {
+    const isInside = ({ path }: { path: string }) => path.startsWith(`${directory}/`);
+    const sources = typeScriptSources(join(root, "src")).filter(isInside);
+    const inside = sources.map(({ path, uses }) => ({ path, uses: uses.filter(isInside) }));
+    expect(violations(inside, [[directory]], { typeCycles: true })).toEqual([]);
   });
 
   test("only the system layer of the core includes system headers", () => {
@@ -170,6 +173,24 @@ describe("the TypeScript layer check", () => {
     );
     expect(violations(sources, layers, { typeCycles: true })).toEqual([
       "a cycle: codec/a.ts -> codec/b.ts -> codec/a.ts",
+    ]);
+  });
+
+  test("reports imports of values that bypass the entry files, and entries that nothing imports", () => {
+    const entries = readEntries(
+      "## Entry files\n\n| files | for |\n| --- | --- |\n| `a`, `old` | all |\n| `admin/*` | `cli` |\n\n## Terms\n| `b` | all |",
+    );
+    const files = {
+      "store/a.ts": 'import "./b.ts";',
+      "store/b.ts": "",
+      "store/admin/c.ts": "",
+      "cli/main.ts": 'import "../store/a.ts"; import "../store/admin/c.ts"; import type { B } from "../store/b.ts";',
+      "sync/lock.ts": 'import "../store/b.ts"; import "../store/admin/c.ts";',
+    };
+    expect(entryViolations(typeScriptSources(plant(files)), "store", entries)).toEqual([
+      "sync/lock.ts uses store/b.ts, which store/README.md does not list as an entry file for it",
+      "sync/lock.ts uses store/admin/c.ts, which store/README.md does not list as an entry file for it",
+      "store/README.md lists the entry file old, which nothing imports",
     ]);
   });
 

@@ -23,6 +23,41 @@ export function violations(sources: Source[], layers: Layers, { typeCycles = fal
   return [...strays(sources, layerOf), ...climbs(sources, layerOf), ...cycles(sources, typeCycles)];
 }
 
+/** An entry file of a directory, or a pattern of them, and the nouns that may import it. Without nouns, all may. */
+export interface Entry {
+  file: string;
+  importers: string[];
+}
+
+/** Reads the table under "Entry files" in a README. Its columns start with the files, without `.ts`, and their importers. */
+export function readEntries(readme: string): Entry[] {
+  const section = /^## Entry files$([\s\S]*?)(?=^## |$(?![\s\S]))/m.exec(readme)?.[1] ?? "";
+  const spans = (cell: string) => [...cell.matchAll(/`([^`]+)`/g)].map(span => span[1]!);
+  return [...section.matchAll(/^\|([^|]*)\|([^|]*)\|/gm)].flatMap(([, files, importers]) =>
+    spans(files!).map(file => ({ file, importers: spans(importers!) })),
+  );
+}
+
+/** Reports imports of values that bypass a directory's entry files, and entries that are no longer needed. */
+export function entryViolations(sources: Source[], directory: string, entries: Entry[]): string[] {
+  const imports = sources
+    .filter(({ path }) => nounOf(path) !== directory)
+    .flatMap(({ path, uses }) =>
+      uses.filter(use => !use.type && nounOf(use.path) === directory).map(use => ({ from: path, to: use.path })),
+    );
+  const allows = ({ file, importers }: Entry, { from, to }: (typeof imports)[number]) =>
+    new Bun.Glob(`${directory}/${file}`).match(to.replace(/\.ts$/, "")) &&
+    (importers.length === 0 || importers.includes(nounOf(from)));
+  return [
+    ...imports
+      .filter(use => !entries.some(entry => allows(entry, use)))
+      .map(({ from, to }) => `${from} uses ${to}, which ${directory}/README.md does not list as an entry file for it`),
+    ...entries
+      .filter(entry => !imports.some(use => allows(entry, use)))
+      .map(({ file }) => `${directory}/README.md lists the entry file ${file}, which nothing imports`),
+  ];
+}
+
 /** Headers of the C language, which every system has. */
 const cHeaders = new Set(
   "assert errno inttypes limits stdalign stdarg stdatomic stdbool stddef stdint stdio stdlib string"

@@ -3,9 +3,9 @@ import { closeSync, openSync, readdirSync, readFileSync, writeFileSync, writeSyn
 import { join } from "node:path";
 import { updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { root } from "../../scripts/paths.ts";
+import { runStepsAsync } from "../../src/base/async/steps.ts";
 import { Store } from "../../src/index.ts";
 import { isMemoryFile } from "../../src/native/memory-file.ts";
-import { finishInTurns } from "../../src/server/turns.ts";
 import { publishSite, siteSteps } from "../../src/store/admin/site-file.ts";
 import { isLong } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
@@ -92,12 +92,12 @@ test("a reused slot never reports the previous object's call site, and call site
   const ref = store.put(1);
   expect([...store.objects()].map(({ site }) => site)).toEqual([(await siteOf(server, ref))!]);
   const later = ref.toString().replace(/:\w+/, `:${"0".repeat(32)}`);
-  expect(await finishInTurns(siteSteps({ pid: process.pid }, "main", later))).toBeUndefined();
+  expect(await runStepsAsync(siteSteps({ pid: process.pid }, "main", later))).toBeUndefined();
 });
 
 test("the file is bounded, keeps the end of a long site, and a damaged record is not used", async () => {
   const ref = `plasmid:${"1".repeat(32)}@4000000000`;
-  const read = () => finishInTurns(siteSteps({ pid: process.pid }, "main", ref));
+  const read = () => runStepsAsync(siteSteps({ pid: process.pid }, "main", ref));
   publishSite("main", ref, "x".repeat(247));
   expect(await read()).toBe("x".repeat(247));
   publishSite("main", ref, `${"é".repeat(500)}/end.ts:1:2`);

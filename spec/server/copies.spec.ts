@@ -1,11 +1,11 @@
 import { expect, spyOn, test } from "bun:test";
 import { join } from "node:path";
 import { Budget, type Release } from "../../src/base/async/budget.ts";
+import { runStepsAsync } from "../../src/base/async/steps.ts";
 import { decode } from "../../src/codec/index.ts";
 import { AbortedError, Store } from "../../src/index.ts";
 import { Bodies } from "../../src/server/bodies.ts";
 import { Housekeeping } from "../../src/server/housekeeping.ts";
-import { finishInTurns } from "../../src/server/turns.ts";
 import { TestServer } from "./client.ts";
 import { readRest, requestAndStall } from "./slow-client.ts";
 
@@ -101,5 +101,5 @@ test("four listings run concurrently, and a listing stops when its client discon
   expect(post).toHaveBeenLastCalledWith({ cancel: expect.any(Number) });
   const gone = new AbortController();
   const endless = { next: () => ({ done: false as const, value: gone.abort() }) };
-  await expect(finishInTurns(endless, gone.signal)).rejects.toThrow(AbortedError);
+  await expect(runStepsAsync(endless, gone.signal)).rejects.toThrow(AbortedError);
 });

@@ -3,23 +3,32 @@ import { StoreError } from "../base/errors.ts";
 import { encodableError } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError } from "../codec/wire/errors.ts";
 import { now } from "../runtime/time/clock.ts";
-import type { Entries } from "./entries.ts";
 import { type Entry, packEntry, unpackEntry } from "./entry.ts";
+import type { Invalidations } from "./invalidations.ts";
 import { failedName, isHashed } from "./names.ts";
 import { ERROR_TTL_MS, REFRESH_WARNING_INTERVAL_MS } from "./timeouts.ts";
 
 /** Maximum number of error classes that a thread remembers. */
 const MAX_CLASSES = 1024;
 
+/** What `Failures` needs of `Entries`, which owns it. */
+interface EntryStore {
+  readonly invalidations: Invalidations;
+  clock(): number;
+  peek(name: string): unknown;
+  read(name: string, key: string, levels: readonly number[]): Entry | undefined;
+  put(name: string, packed: unknown[], life: number): boolean;
+}
+
 /** The errors of failed computations. Each is stored as a separate entry, beside the key's value. */
 export class Failures {
-  readonly #entries: Entries;
+  readonly #entries: EntryStore;
   readonly #cache: string;
   /** By entry name, the prototype of the last error that this thread stored, and when it was stored. */
   readonly #classes = new Map<string, { createdAt: number; prototype: object }>();
   #nextWarningAt = -Infinity;
 
-  constructor(entries: Entries, cache: string) {
+  constructor(entries: EntryStore, cache: string) {
     this.#entries = entries;
     this.#cache = cache;
   }

@@ -1,4 +1,5 @@
 import { messageFor } from "../base/advice.ts";
+import { runStepsAsync } from "../base/async/steps.ts";
 import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { isFailedName } from "../cache/names.ts";
@@ -7,7 +8,6 @@ import { inspectorOf } from "../store/access.ts";
 import { openMessages, Store } from "../store/store.ts";
 import type { Activity } from "./housekeeping-messages.ts";
 import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
-import { finishInTurns } from "./turns.ts";
 
 export const MAX_LISTED_CACHES = 100;
 const MAX_MONITORED_CACHES = 1000;
@@ -34,7 +34,7 @@ export async function listCaches(
 
 /** Returns the totals of the caches in a directory that can be read now. Unlike `listCaches`, scans no entries. */
 export function cacheTotals(directory: string | undefined, signal: AbortSignal): Promise<Activity["caches"]> {
-  return finishInTurns(totalSteps(directory), signal);
+  return runStepsAsync(totalSteps(directory), signal);
 }
 
 function* totalSteps(directory: string | undefined): Generator<void, Activity["caches"]> {
@@ -68,7 +68,7 @@ async function statsOf(name: string, directory: string | undefined, signal: Abor
     const stats = cacheStatsOf(store);
     if (stats === undefined) return undefined;
     const processes = [...stats.processes].map(([pid, counters]) => ({ pid, ...counters }));
-    return { ...stats, processes, entries: await finishInTurns(countEntries(store), signal) };
+    return { ...stats, processes, entries: await runStepsAsync(countEntries(store), signal) };
   } catch (error) {
     if (error instanceof StoreNotFoundError || error instanceof StoreDestroyedError) return undefined;
     if (error instanceof PlasmidError && !signal.aborted) return { error: messageFor(error, "http") };

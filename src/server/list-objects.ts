@@ -1,3 +1,4 @@
+import { runStepsAsync } from "../base/async/steps.ts";
 import { parseEntryName } from "../cache/names.ts";
 import { ScanFlag } from "../native/code.ts";
 import { ObjectRow } from "../native/layout.ts";
@@ -9,7 +10,6 @@ import { prefixOfKind, StructureKind } from "../store/structure-name.ts";
 import { counterValueOf } from "../sync/counter.ts";
 import { badRequest, type HttpError } from "./http/http-error.ts";
 import { wholeNumber } from "./http/query.ts";
-import { finishInTurns } from "./turns.ts";
 
 const MAX_LIMIT = 10_000;
 
@@ -63,7 +63,7 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
       return partBytes === 0 ? info : { ...info, partBytes };
     },
   };
-  return jsonOf("objects", await finishInTurns(pageSteps(store, query, selection), signal));
+  return jsonOf("objects", await runStepsAsync(pageSteps(store, query, selection), signal));
 }
 
 /** Like `listObjects`, for the entries of a cache. No value is read, so the listing doesn't affect eviction. */
@@ -77,7 +77,7 @@ export async function listEntries(store: Store, query: URLSearchParams, signal?:
     },
     describe: ({ name, ref, bytes, made }) => ({ ...parseEntryName(name!), ref, bytes, made }),
   };
-  return jsonOf("entries", await finishInTurns(pageSteps(store, query, selection), signal));
+  return jsonOf("entries", await runStepsAsync(pageSteps(store, query, selection), signal));
 }
 
 /** Like `listObjects`, for counters. Values are decimal strings, because JSON parsers round large integers. */
@@ -92,7 +92,7 @@ export async function listCounters(store: Store, query: URLSearchParams, signal?
       ref,
     }),
   };
-  return jsonOf("counters", await finishInTurns(pageSteps(store, query, selection), signal));
+  return jsonOf("counters", await runStepsAsync(pageSteps(store, query, selection), signal));
 }
 
 function jsonOf(field: string, { objects, cursor }: Page): string {

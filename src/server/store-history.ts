@@ -1,4 +1,5 @@
 import { Ring } from "../base/arrays/ring.ts";
+import { runStepsAsync } from "../base/async/steps.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { cacheNameOf } from "../cache/entries.ts";
 import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
@@ -8,7 +9,6 @@ import type { HeldBytes } from "../store/admin/held-bytes.ts";
 import type { StoreStats } from "../store/admin/stats.ts";
 import type { Store } from "../store/store.ts";
 import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "./timeouts.ts";
-import { finishInTurns } from "./turns.ts";
 
 type Sizes = "capacity" | "used" | "diskBytes" | "objects";
 type Totals = "sealedTotal" | "evictedTotal" | "spilledTotal" | "restoredTotal";
@@ -66,7 +66,7 @@ export class StoreHistory {
 
   async #scan(): Promise<HeldBytes> {
     const inspector = inspectorOf(this.#store);
-    const held = await finishInTurns(inspector.heldBytesSteps(), this.#stopped.signal);
+    const held = await runStepsAsync(inspector.heldBytesSteps(), this.#stopped.signal);
     this.#nextScanMs = now() + inspector.stats().objects * HISTORY_SCAN_PAUSE_MS_PER_OBJECT;
     this.#held = held;
     return held;

@@ -1,8 +1,5 @@
 // Requests and connections
 
-/** How long a request may run before it yields to other requests. */
-export const TIME_SLICE_MS = 1;
-
 /** How often connections are checked for the idle timeout. */
 export const IDLE_POLL_MS = 1000;
 

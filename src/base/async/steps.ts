@@ -1,5 +1,6 @@
 // Long work is written once, as a generator that yields between steps, and is then run at once or in time slices.
 
+import { AbortedError } from "../errors.ts";
 import { TimeSlice } from "./time-slice.ts";
 
 export const TIME_SLICE_MS = 2;
@@ -11,14 +12,13 @@ export function runSteps<T>(steps: Generator<void, T>): T {
   }
 }
 
-/** Lets the event loop run between time slices. `check` is called after each pause, and may throw to cancel. */
-export async function runStepsAsync<T>(steps: Generator<void, T>, check?: () => void): Promise<T> {
-  const slice = new TimeSlice(TIME_SLICE_MS);
+/** Lets the event loop run between time slices, which by default are short enough for a server. @throws AbortedError */
+export async function runStepsAsync<T>(steps: Iterator<void, T>, signal?: AbortSignal, sliceMs = 1): Promise<T> {
+  const slice = new TimeSlice(sliceMs);
   for (;;) {
-    const { done, value } = steps.next();
-    if (done) return value;
-    if (!slice.isOver()) continue;
-    await slice.yield();
-    check?.();
+    if (signal?.aborted) throw new AbortedError("the request has ended");
+    const step = steps.next();
+    if (step.done) return step.value;
+    if (slice.isOver()) await slice.yield();
   }
 }

@@ -1,5 +1,5 @@
 import { showValue } from "../../base/arguments.ts";
-import { runSteps, runStepsAsync } from "../../base/async/steps.ts";
+import { runSteps, runStepsAsync, TIME_SLICE_MS } from "../../base/async/steps.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { elementStep } from "../../codec/wire/path.ts";
@@ -192,7 +192,7 @@ export class Builder {
 
   /** Like `finishKeyed`, but lets the event loop run, because indexing and sorting millions of keys takes seconds. */
   finishKeyedAsync(sorted: boolean): Promise<f.Layout> {
-    return runStepsAsync(this.#keyedSteps(sorted));
+    return runStepsAsync(this.#keyedSteps(sorted), undefined, TIME_SLICE_MS);
   }
 
   /** Indexes the entries in their current order, trying `seed` first. Returns null if a key is repeated. */

@@ -1,3 +1,4 @@
+import { runStepsAsync } from "../../base/async/steps.ts";
 import { processId } from "../../base/system/process-id.ts";
 import { channelReport } from "../../channel/tools.ts";
 import { partRefsOf, withParts } from "../../copy/stored-parts.ts";
@@ -15,7 +16,6 @@ import { evaluatePreconditions } from "../http/preconditions.ts";
 import { entryKeys, flag } from "../http/query.ts";
 import { MAX_RESTORED_BYTES, previewOf } from "../preview/preview.ts";
 import type { Preview } from "../preview/types.ts";
-import { finishInTurns } from "../turns.ts";
 import { KEY_ALIAS, openOwn, sendReport, storeOf } from "./call.ts";
 import { objectValidators } from "./object-tags.ts";
 
@@ -65,8 +65,8 @@ async function describe(call: ServerCall): Promise<object> {
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
   const creator = processId(object.creator, object.creatorNamespace);
-  if (creator.pid !== 0) object.site = await finishInTurns(siteSteps(creator, store.name, object.ref));
-  const containers = object.contained === 0 ? [] : await finishInTurns(inspectorOf(store).containerSteps(ref));
+  if (creator.pid !== 0) object.site = await runStepsAsync(siteSteps(creator, store.name, object.ref));
+  const containers = object.contained === 0 ? [] : await runStepsAsync(inspectorOf(store).containerSteps(ref));
   const containedIn = relatedOf(store, containers);
   if (object.structure !== undefined) {
     using own = openOwn(call);

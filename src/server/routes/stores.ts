@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { runStepsAsync } from "../../base/async/steps.ts";
 import { isThisProcess, processKey } from "../../base/system/process-id.ts";
 import { processCommand } from "../../base/system/procfs.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
@@ -13,14 +14,13 @@ import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
 import { MAX_LISTED_CACHES } from "../list-caches.ts";
 import { EVENT_HEARTBEAT_MS, HISTORY_INTERVAL_MS } from "../timeouts.ts";
-import { finishInTurns } from "../turns.ts";
 import { PAGING, requestSignal, sendListing, sendReport, storeOf } from "./call.ts";
 
 const MAX_PARTS = 16_384;
 const DEFAULT_PARTS = 1024;
 const MAX_COMMAND_LENGTH = 1000;
 
-const holderRowsOf = (call: ServerCall) => finishInTurns(inspectorOf(storeOf(call)).holderSteps());
+const holderRowsOf = (call: ServerCall) => runStepsAsync(inspectorOf(storeOf(call)).holderSteps());
 
 function reportRoute(about: string, path: string, build: (call: ServerCall) => unknown): ServerRoute {
   return {
@@ -136,7 +136,7 @@ function listEntries(call: ServerCall): Promise<void> {
 
 function heapOf(call: ServerCall): Promise<unknown> {
   const parts = wholeNumber(call.query, "parts", DEFAULT_PARTS, MAX_PARTS);
-  return finishInTurns(inspectorOf(storeOf(call)).heapMapSteps(parts));
+  return runStepsAsync(inspectorOf(storeOf(call)).heapMapSteps(parts));
 }
 
 async function historyOf({ context, path, query }: ServerCall): Promise<object> {
