@@ -52,6 +52,7 @@ const FILES: ExceptedFiles = {
   "spec/channel/poison.spec.ts": OTHERS,
   "spec/channel/soak.spec.ts": OTHERS,
   "spec/channel/threads.spec.ts": OTHERS,
+  "spec/snapshot/objects.spec.ts": "snapshot.spec.ts runs the same code through save and load",
   "spec/snapshot/processes.spec.ts": OTHERS,
   "spec/unstorage/nitro.spec.ts": OTHERS,
 };
@@ -162,7 +163,6 @@ const TESTS: ExceptedTests = {
     [DISK, "a store that spills"],
   ],
   "spec/snapshot/channels.spec.ts": [[OTHERS, "a save during traffic", "a series of killed loaders"]],
-  "spec/snapshot/objects.spec.ts": [[DISK, "objects on disk"]],
   "spec/snapshot/space.spec.ts": [[DISK, "reads spilled objects", "found a pinned object lost"]],
   "spec/channel/handover.spec.ts": [[FAULTS, "with a large array are retried"]],
   "spec/channel/channel.spec.ts": [
