@@ -9,6 +9,7 @@ import { countCommand } from "./run-count.ts";
 import { dashboardCommand } from "./run-dashboard.ts";
 import { floorsCommand } from "./run-floors.ts";
 import { gateCommand } from "./run-gate.ts";
+import { publishCommand } from "./run-publish.ts";
 import { recordCommand } from "./run-record.ts";
 import { selfTestCommand } from "./run-self-test.ts";
 import { suiteCommand } from "./run-suite.ts";
@@ -23,6 +24,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   record: recordCommand,
   trend: trendCommand,
   dashboard: dashboardCommand,
+  publish: publishCommand,
   "self-test": selfTestCommand,
 };
 

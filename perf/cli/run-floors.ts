@@ -21,7 +21,7 @@ Lists the rows of finished runs that are below or near their floors, or that lac
 the last saved run. The exit code is 1 if a row is below its floor.
 
   --update       derive the floors from these runs, and retain the results of other rows and processors; also
-                 updates the floors and goals in the documentation, unless --floors is given
+                 updates the floors and goals in perf/published.json, unless --floors is given
   --floors PATH  use this file instead of perf/floors.json
   --json         print the rows as JSON`;
 

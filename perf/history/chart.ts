@@ -30,7 +30,7 @@ const STYLE = `text { font: 14px system-ui, -apple-system, "Segoe UI", Helvetica
 /** Returns a chart with one bar per headline: its speed-up, on a logarithmic scale. @throws if the run lacks one */
 export function speedChartOf(recording: Recording): string {
   const results = headlineRows(recording.rows).map(([selection, row]) => ({
-    label: selection.label,
+    label: selection.label.replaceAll("`", ""),
     peer: peerName(selection, row),
     times: speedUp(row)!,
   }));

@@ -17,7 +17,7 @@ const DIRECTIONS = ["encode", "decode"];
 
 const RESULT_HEADS = ["Operation", "Plasmid", "Compared with", "Plasmid is", "Benchmark"];
 /** Columns that a table only has if one of its rows fills them. */
-const OPTIONAL_HEADS = ["Per call", "Floor", "Goal"];
+const OPTIONAL_HEADS = ["Per call"];
 
 /** The competitors whose versions are listed with the results. */
 const WITH_VERSION = ["Node.js", "Redis", "ioredis", "lmdb", "piscina", "bullmq", "msgpackr"];
@@ -51,8 +51,9 @@ export function withFigures(page: string, figures: string): string {
 }
 
 /** Names the machine of the headline results. */
-export function captionOf({ machine, bun }: Recording): string {
-  return `Medians of one run on ${machine.split(",")[0]} with Bun ${bun}.`;
+export function captionOf({ machine, bun, versions }: Recording): string {
+  const node = `Node.js ${versions?.["Node.js"] ?? ""}`.trim();
+  return `Medians of one run on ${machine.split(",")[0]}, with Bun ${bun} or, where marked, ${node}.`;
 }
 
 /** Names the baseline of a selected row. */
@@ -74,9 +75,7 @@ function resultTable(rows: readonly RecordedRow[], selections: readonly Selectio
     const comparison =
       selection.peer === undefined ? ["", ""] : [baselineText(selection, row), factorText(speedUp(row)!)];
     const result = [selection.label, textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``];
-    // A floor or goal means nothing without the baseline that it is a ratio to.
-    const bounds = selection.peer === undefined ? ["", ""] : [`${row.floor ?? ""}`, row.goal?.split(" ").at(-1) ?? ""];
-    return [[...result, costsText(row.calls?.own), ...bounds]];
+    return [[...result, costsText(row.calls?.own)]];
   });
   const heads = [...RESULT_HEADS, ...OPTIONAL_HEADS];
   const isShown = (_: string, i: number) => i < RESULT_HEADS.length || cells.some(line => line[i] !== "");

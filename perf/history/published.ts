@@ -18,6 +18,9 @@ export const CHARTS: Readonly<Record<string, (recording: Recording) => string>> 
   "docs/images/memory.svg": memoryChartOf,
 };
 
+/** The screenshot of the dashboard, which `bun perf publish` takes. */
+export const DASHBOARD_PICTURE = "docs/images/perf-dashboard.png";
+
 /** The pages with generated results, and their formatters. */
 export const PAGES: Readonly<Record<string, (recording: Recording) => string>> = {
   "README.md": headlinesOf,

@@ -17,6 +17,24 @@ export interface Selection {
 }
 
 const IPC = "Bun's IPC";
+const ON_NODE = "On Node.js";
+
+/** Selects the rows of the benchmarks that run on both runtimes. Their names end with the runtime. */
+function everyday(runtime: "Bun" | "Node.js"): Selection[] {
+  const row = (label: string, bench: string, what: string, peer: string) => ({
+    label,
+    bench,
+    what: `${what}, ${runtime}`,
+    peer,
+  });
+  return [
+    row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb"),
+    row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
+    row("Encode a page of 50 records", "everyday:read", "encode a page of 50 records", "msgpackr, records"),
+    row("Load a cache of 500,000 records", "restart", "load a cache of 500,000 records", "Redis"),
+    row("Save a cache of 500,000 records", "restart", "save a cache of 500,000 records", "Redis"),
+  ];
+}
 
 /** The tables of the page of results, by heading. They include the cases in which a peer is faster. */
 export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
@@ -48,7 +66,9 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peer: "lmdb",
       isHeadline: true,
     },
+    ...everyday("Bun"),
     { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
+    { label: "The same without the code cache", bench: "start-up", what: "the same without the code", peer: "lmdb" },
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
   ],
   "Live data": [
@@ -84,21 +104,38 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   ],
   "Tasks and actors": [
     {
-      label: "Empty tasks, 5,000 at once",
+      label: "5,000 empty tasks at once",
       bench: "tasks-calls",
-      what: "null task, many at once",
+      what: "null task by pool.run, many",
       peer: "piscina",
       isHeadline: true,
     },
     {
-      label: "Empty tasks, one at a time",
+      label: "5,000 empty tasks at once",
+      bench: "tasks-calls",
+      what: "null task by pool.run, many",
+      peer: "Bun's Worker",
+    },
+    {
+      label: "One empty task at a time, with `pool.run`",
+      bench: "tasks-calls",
+      what: "null task by pool.run, one",
+      peer: "piscina",
+      isHeadline: true,
+    },
+    {
+      label: "One empty task at a time, with `pool.run`",
+      bench: "tasks-calls",
+      what: "null task by pool.run, one",
+      peer: "BullMQ",
+    },
+    {
+      label: "The same, with `submit` and `get`",
       bench: "tasks-calls",
       what: "null task, one at a time",
       peer: "piscina",
       isHeadline: true,
     },
-    { label: "Empty tasks, one at a time", bench: "tasks-calls", what: "null task, one at a time", peer: "BullMQ" },
-    { label: "`pool.run`, one at a time", bench: "tasks-calls", what: "null task by pool.run, one", peer: "piscina" },
     {
       label: "`pool.run` through a server",
       bench: "tasks-calls",
@@ -109,14 +146,23 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "Actor calls, one at a time", bench: "tasks-calls", what: "actor call, one", peer: "one Worker" },
     { label: "Send 100 MB to a task and back", bench: "tasks-array", what: "task that returns", peer: "postMessage" },
     { label: "Start a pool and run one task", bench: "start-up", what: "from a process's start", peer: "piscina" },
+    { label: "The same without the code cache", bench: "start-up", what: "a pool's first result", peer: "piscina" },
   ],
-  "On Node.js": [
-    { label: "SharedMap: read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb" },
+  [ON_NODE]: [
+    { label: "Read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb", isHeadline: true },
     { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
     { label: "Private memory of an empty process", bench: "node", what: "to an empty process" },
     { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
     { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
-    { label: "Send 64 MiB to another process", bench: "node", what: "64 MiB", peer: "child_process" },
+    {
+      label: "Send 64 MiB to another process",
+      bench: "node",
+      what: "64 MiB",
+      peer: "child_process",
+      peerLabel: "child_process IPC",
+      isHeadline: true,
+    },
+    ...everyday("Node.js"),
   ],
   Cluster: [
     { label: "Get 256 MiB from another node", bench: "cluster-pull", what: "pull of 256 MiB", peer: "raw TCP" },
@@ -187,7 +233,11 @@ export function memoryRows(rows: readonly RecordedRow[]): { reader: RecordedRow;
 
 /** The results of the README and the chart. @throws if the run lacks one */
 export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
-  const headlines = Object.values(SECTIONS).flatMap(section => section.filter(({ isHeadline }) => isHeadline));
+  const headlines = Object.entries(SECTIONS).flatMap(([heading, section]) =>
+    section
+      .filter(({ isHeadline }) => isHeadline)
+      .map(selection => (heading === ON_NODE ? { ...selection, label: `Node.js: ${selection.label}` } : selection)),
+  );
   return headlines.map(selection => [selection, requireRow(rows, selection)]);
 }
 

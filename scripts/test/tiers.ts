@@ -3,7 +3,12 @@ import { specsBelow } from "./specs.ts";
 
 /** The spec patterns of each stage. A spec belongs to the first stage that matches it. */
 const STAGE_SPECS = {
-  browser: ["spec/server/page.spec.ts", "spec/deploy/nginx.spec.ts", "spec/perf/dashboard/browser.spec.ts"],
+  browser: [
+    "spec/server/page.spec.ts",
+    "spec/deploy/nginx.spec.ts",
+    "spec/perf/dashboard/browser.spec.ts",
+    "spec/perf/pictures.spec.ts",
+  ],
   harness: ["spec/perf/**"],
   models: ["spec/model/**", "spec/memory-order.spec.ts"],
   operations: ["spec/cluster/{combined-failures,drain-failures,operated-sort,restarts,shuffles}.spec.ts"],

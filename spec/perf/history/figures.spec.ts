@@ -57,12 +57,12 @@ describe("the documented results", () => {
     expect(text).not.toContain("## Cluster");
   });
 
-  test("show the costs of a call, the floor and the goal, in tables that have any", () => {
+  test("show the costs of a call in tables that have any, but no floors or goals", () => {
     const more = { floor: 1.5, goal: "at least 3", calls: { own: { medianNs: 100, p99Ns: 900 }, peer: {} } };
     const text = figuresOf({ ...recording, rows: [{ ...selected[0]!, ...more }] });
-    expect(text).toContain("| Benchmark | Per call | Floor | Goal |");
-    expect(text).toContain("| `peers` | median 100 ns, p99 900 ns | 1.5 | 3 |");
-    expect(figuresOf({ ...recording, rows: selected })).not.toContain("Floor");
+    expect(text).toContain("| Benchmark | Per call |\n");
+    expect(text).toContain("| `peers` | median 100 ns, p99 900 ns |\n");
+    expect(figuresOf({ ...recording, rows: selected })).not.toContain("Per call");
   });
 
   test("of a new benchmark are added with their own commit", () => {
