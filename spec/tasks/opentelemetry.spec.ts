@@ -5,7 +5,7 @@ import { runText, well } from "../support/program.ts";
 import { snippetsOf } from "../support/snippets.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 
-const RECIPE = snippetsOf("docs/guides/tasks-and-actors.md").find(({ text }) => text.includes("opentelemetry"))!.text;
+const RECIPE = snippetsOf("docs/reference/tracing.md").find(({ text }) => text.includes("opentelemetry"))!.text;
 
 /** Like a network exporter, it needs the event loop, and `forceFlush` waits for the exports that have begun. */
 const EXPORTER = `{
