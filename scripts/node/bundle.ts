@@ -10,7 +10,6 @@ import { basename, dirname, join, resolve } from "node:path";
 import type { BunPlugin } from "bun";
 import { entriesOf, splitChunks } from "../release/chunks.ts";
 import { IMPORT, META, toCommonJs, type Wrapper } from "../release/commonjs.ts";
-import { LOWERING_HELPERS, lower } from "./lower.ts";
 
 /** The bundle's entry, beside its chunks. At the same depth as `src/base`, so that it finds the package's root. */
 export const NODE_BUNDLE = "prebuilds/node/plasmid.cjs";
@@ -55,7 +54,7 @@ export const variants: BunPlugin = {
 };
 
 const WRAPPER: Wrapper = {
-  head: `"use strict"; const ${META} = { require, dir: __dirname, path: __filename }, ${IMPORT} = name => name.startsWith("./") ? Promise.resolve(name).then(require) : import(name), $builtin = name => require(name); ${LOWERING_HELPERS}\n`,
+  head: `"use strict"; const ${META} = { require, dir: __dirname, path: __filename }, ${IMPORT} = name => name.startsWith("./") ? Promise.resolve(name).then(require) : import(name), $builtin = name => require(name);\n`,
   tail: exported => `module.exports = ${exported};`,
 };
 
@@ -84,7 +83,7 @@ export async function nodeFiles(directory: string): Promise<Map<string, string>>
     "};\n",
   ];
   return new Map([
-    ...files.entries().map(([name, text]) => [name, toAscii(hideBuiltins(toCommonJs(lower(text), WRAPPER)))] as const),
+    ...files.entries().map(([name, text]) => [name, toAscii(hideBuiltins(toCommonJs(text, WRAPPER)))] as const),
     [basename(NODE_BUNDLE), index.join("\n")],
   ]);
 }

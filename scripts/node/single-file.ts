@@ -1,7 +1,6 @@
 /** Replaces the chunks of bundle.ts in specs, which import hundreds of internal modules. */
 import { join } from "node:path";
 import { variantForNode, variants } from "./bundle.ts";
-import { LOWERING_HELPERS, lower } from "./lower.ts";
 
 /** Returns the text of a file that exports, for each of these source paths, a function that loads it. */
 export async function bundleForNode(directory: string, sources: readonly string[]): Promise<string> {
@@ -21,5 +20,5 @@ export async function bundleForNode(directory: string, sources: readonly string[
     .replace(/^\/\/ .*?(?=src\/)/gm, "// ")
     // This wrapper only adds a default export, but makes every other one a slow getter.
     .replace(/__toESM\((require\("node:[\w/]+"\))(, 1)?\)/g, "$1");
-  return `"use strict"; const $directory = __dirname, $file = __filename; ${LOWERING_HELPERS}\n${lower(code)}`;
+  return `"use strict"; const $directory = __dirname, $file = __filename;\n${code}`;
 }

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../base/errors.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { parseFormat, Type } from "./format.ts";
 import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
@@ -144,7 +145,7 @@ export class Apache implements Library {
     );
     const vector =
       dictionary &&
-      dictionaries.getOrInsertComputed(dictionary, () => {
+      getOrInsertComputed(dictionaries, dictionary, () => {
         const chunks = dictionary.length > 0 ? dictionary : [emptyArray(field.dictionary!)];
         return new this.#arrow.Vector(
           chunks.map(part => this.#data(type.dictionary!, field.dictionary!, part, dictionaries)),

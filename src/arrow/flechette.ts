@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../base/errors.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { isView, parseFormat, Type } from "./format.ts";
 import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
@@ -205,9 +206,9 @@ export class FlechetteLibrary implements Library {
   /** Attaches a dictionary to a batch lazily. flechette's own method decodes all values up front, which can throw. */
   #setDictionary(batch: Batch, field: StoredField, parts: readonly StoredArray[], dictionaries: Dictionaries): void {
     const type = batch.type.dictionary!;
-    const columns = dictionaries.getOrInsertComputed(parts, () => new Map());
+    const columns = getOrInsertComputed(dictionaries, parts, () => new Map());
     const [first] = columns.values();
-    const dictionary = columns.getOrInsertComputed(type, () => {
+    const dictionary = getOrInsertComputed(columns, type, () => {
       const data = first?.data ?? parts.map(part => this.#batch(type, field, part, dictionaries));
       return new this.#flechette.Column(data, type) as Column;
     });

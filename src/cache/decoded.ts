@@ -1,5 +1,6 @@
 import type { ObjectRef } from "../object/ref.ts";
 import type { SharedArrays } from "../object/shared-arrays.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { Entry } from "./entry.ts";
 import { deepFreeze } from "./freeze.ts";
 import { Template } from "./template.ts";
@@ -73,7 +74,7 @@ export class DecodedEntries {
     if (bytes > this.#maxBytes) return entry;
     const decoded = { entry, template, arrays, ref, bytes, hasArrays: size.hasArrays, checked, isUsed: false };
     this.delete(prefix, key);
-    this.#spaces.getOrInsertComputed(prefix, () => new Map()).set(key, decoded);
+    getOrInsertComputed(this.#spaces, prefix, () => new Map()).set(key, decoded);
     this.#bytes += decoded.bytes;
     while (this.#bytes > this.#maxBytes) this.#evictOne();
     return entryOf(decoded);

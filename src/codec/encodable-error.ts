@@ -1,4 +1,5 @@
 import { isMap, isSet } from "node:util/types";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { inspect } from "../runtime/values/values.ts";
 import { customOf } from "./classes/serializers.ts";
 import { nativeAncestor } from "./classes/unsupported-reasons.ts";
@@ -71,7 +72,7 @@ class Copier {
     if (copy === undefined || isCustom || prototype === Object.getPrototypeOf(copy)) return copy;
     const builtIn = Object.getPrototypeOf(copy) as object;
     Object.setPrototypeOf(copy, prototype);
-    if (this.#encodablePrototypes.getOrInsertComputed(prototype, () => this.#isEncodable(copy))) return copy;
+    if (getOrInsertComputed(this.#encodablePrototypes, prototype, () => this.#isEncodable(copy))) return copy;
     const { EventEmitter } = process.getBuiltinModule("node:events");
     // Don't copy sockets, streams and servers: they reference much of the process, and don't explain the error.
     return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);

@@ -6,6 +6,7 @@ import type { Table } from "@uwdata/flechette";
 import { hasBit } from "../arrow/bits.ts";
 import { Type, type TypeInfo } from "../arrow/format.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
 
 export type Cell = null | boolean | number | bigint | string | Uint8Array | Scalar | Group;
@@ -159,7 +160,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
       return i => children[1]!(firstAbove(ends.values, ends.length, i));
     }
     case Type.Dictionary: {
-      const read = dictionaries.getOrInsertComputed(batch.dictionary, column => columnReader(column, dictionaries));
+      const read = getOrInsertComputed(dictionaries, batch.dictionary, column => columnReader(column, dictionaries));
       return i => read(Number(values[i]));
     }
     default:

@@ -3,6 +3,7 @@
 import type { Table } from "@uwdata/flechette";
 import { decodeTextStream } from "../base/text/text-file.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
@@ -203,7 +204,7 @@ function* tableRecords(table: Table, onRow: (bytes: number) => void): Generator<
     if (!(cell instanceof Group)) return typeof cell === "string" ? cell : new Uint8Array(cell);
     if (cell.names === undefined) return Array.from({ length: cell.length }, (_, i) => convert(cell.at(i)));
     const record = {};
-    namesOf.getOrInsertComputed(cell.names, uniqueNames).forEach((name, i) => {
+    getOrInsertComputed(namesOf, cell.names, uniqueNames).forEach((name, i) => {
       setOwn(record, name, convert(cell.at(i)));
     });
     return record;

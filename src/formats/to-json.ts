@@ -1,6 +1,7 @@
 import { types } from "node:util";
 import { OpaqueValue } from "../codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
@@ -179,7 +180,7 @@ class Writer {
     if (cell instanceof Scalar) return cell.json;
     if (cell instanceof Uint8Array) return this.#elements(cell);
     if (!(cell instanceof Group)) return JSON.stringify(cell);
-    const keys = cell.names && this.#uniqueNames.getOrInsertComputed(cell.names, uniqueNames);
+    const keys = cell.names && getOrInsertComputed(this.#uniqueNames, cell.names, uniqueNames);
     return this.#container(cell.length, i => this.#cell(cell.at(i)), keys);
   }
 

@@ -8,6 +8,7 @@ import { BareRef } from "../object/bare-ref.ts";
 import { releaseLeases } from "../object/lease-rows.ts";
 import { isRef, ObjectRef, type Origin, parsedOriginOf, type RefHome, refAt, weakCopyOf } from "../object/ref.ts";
 import { isOfOtherCopy } from "../runtime/modules/hot-reload.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { checkObjectName } from "./name.ts";
 import { Origins } from "./remote/origins.ts";
 import { RecentFrees } from "./remote/recent-frees.ts";
@@ -270,5 +271,5 @@ export class Refs {
 const twins = new WeakMap<ObjectRef, ObjectRef>();
 
 function twinOf(ref: ObjectRef): ObjectRef {
-  return twins.getOrInsertComputed(ref, () => ObjectRef.parse(String(ref)));
+  return getOrInsertComputed(twins, ref, () => ObjectRef.parse(String(ref)));
 }

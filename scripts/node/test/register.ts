@@ -7,6 +7,7 @@ import { createRequire, registerHooks } from "node:module";
 import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { installBunGlobals } from "./bun-globals.ts";
+import { installNewMethods } from "./new-methods.ts";
 import { transform } from "./transform.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -52,3 +53,4 @@ registerHooks({
 });
 
 installBunGlobals();
+installNewMethods();

@@ -8,7 +8,7 @@ import { threadId } from "node:worker_threads";
 const require = createRequire(import.meta.url);
 
 const CACHE = join(import.meta.dirname, "..", "..", "..", "build", "node-transforms");
-const VERSION = ["./transform.ts", "../lower.ts"].map(file => readFileSync(new URL(file, import.meta.url))).join();
+const VERSION = readFileSync(import.meta.filename, "utf8");
 
 /** Like Bun, this gives every module a `require`, and accepts JSON imports without an attribute. */
 export function transform(text: string): string {
@@ -27,16 +27,13 @@ export function transformedFile(text: string): string {
 }
 
 function uncached(text: string): string {
-  const { LOWERING_HELPERS, lower } = require("../lower.ts") as typeof import("../lower.ts");
-  const code = lower(stripTypes(text.replace(/^#!.*/, "")))
+  const code = stripTypes(text.replace(/^#!.*/, ""))
     .replace(/\bimport\.meta\.dir\b/g, "import.meta.dirname")
     .replace(/\bimport\.meta\.path\b/g, "import.meta.filename")
     .replace(/(?<![\w$])Bun(?=\.[a-zA-Z]|, "gc"|;$)/gm, "$$Bun");
-  // Functions are sent to other processes as text, so any code may contain lowered calls.
-  const helpers = /\$(getOrInsert|toHex|fromHex)/.test(code) ? LOWERING_HELPERS : "";
   const needsRequire = /\brequire[(.]/.test(code) && !/\bconst require\b/.test(code);
   const ownRequire = 'const require = process.getBuiltinModule("module").createRequire(import.meta.url);';
-  return `${helpers}${needsRequire ? ownRequire : ""}${code}`;
+  return `${needsRequire ? ownRequire : ""}${code}`;
 }
 
 function stripTypes(text: string): string {

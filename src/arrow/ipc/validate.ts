@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
 import { countZeros } from "../bits.ts";
 import { elementBytes, hasOffsets, isBinary, isListView, isView, offsetBytes, parseFormat, Type } from "../format.ts";
@@ -29,7 +30,7 @@ export function validateRows({ fields }: StoredSchema, batches: readonly StoredB
     for (const [i, child] of children?.entries() ?? []) visit(field.children![i]!, child, column, isExactBelow);
     const total =
       dictionary &&
-      dictionaryLengths.getOrInsertComputed(dictionary, parts => {
+      getOrInsertComputed(dictionaryLengths, dictionary, parts => {
         for (const part of parts) visit(field.dictionary!, part, column);
         return parts.reduce((sum, { length }) => sum + length, 0);
       });

@@ -1,3 +1,5 @@
+import { toHex } from "../../runtime/values/hex.ts";
+
 type Encoding = "utf-8" | "utf-16le" | "utf-16be";
 
 /**
@@ -61,10 +63,7 @@ export function invalidText(bytes: Uint8Array, encoding: Encoding, firstLine = 1
     if (replacement.some((byte, i) => bytes[offset + i] !== byte)) break;
   }
   const line = firstLine + countLineBreaks(text.slice(0, index).replaceAll("\r\n", "\n"));
-  const byte = bytes
-    .subarray(offset, offset + 1)
-    .toHex()
-    .toUpperCase();
+  const byte = toHex(bytes.subarray(offset, offset + 1)).toUpperCase();
   return new TypeError(
     `it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has the byte 0x${byte})`,
   );

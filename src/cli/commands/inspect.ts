@@ -9,6 +9,7 @@ import { SharedMap } from "../../collections/index.ts";
 import { describeCollection, isCollection } from "../../formats/collections.ts";
 import { isPlainObject } from "../../formats/entry.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { ByteReader } from "../../snapshot/format/bytes.ts";
 import { command, count, Failure } from "../shared/command.ts";
 import { decodeObject, mentionsModule } from "../shared/decode.ts";
@@ -114,7 +115,7 @@ function summarizeCollections(root: unknown, depth: number, items: number): Coll
       summaries.push({ path, ...describeCollection(value), first: lines.take(items).toArray() });
     } else if (level < depth) {
       for (const [step, child] of childrenOf(value).take(items))
-        found.getOrInsert(child, { path: path + step, level: level + 1 });
+        getOrInsert(found, child, { path: path + step, level: level + 1 });
     }
   }
   return summaries;

@@ -1,4 +1,5 @@
 import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { requireModule } from "../classes/module-name.ts";
 
@@ -78,7 +79,7 @@ const defaults = new WeakMap<object, string>();
  * if the module has a `default` property.
  */
 export function nameOfDefault(value: object, module: string): string {
-  return defaults.getOrInsertComputed(value, () => (isModuleItself(value, module) ? "" : "default"));
+  return getOrInsertComputed(defaults, value, () => (isModuleItself(value, module) ? "" : "default"));
 }
 
 function isModuleItself(value: object, module: string): boolean {

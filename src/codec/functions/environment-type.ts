@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
@@ -84,5 +85,5 @@ const exportsByNamespace = new WeakMap<object, object>();
 
 /** Returns an object with the current exports of an application module. */
 function exportsOf(namespace: object): object {
-  return Object.assign(exportsByNamespace.getOrInsert(namespace, Object.create(null)), namespace);
+  return Object.assign(getOrInsert(exportsByNamespace, namespace, Object.create(null)), namespace);
 }

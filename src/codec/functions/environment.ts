@@ -1,3 +1,4 @@
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { compile, nestedScope, type ScopeHandle } from "./factory.ts";
 import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
@@ -82,7 +83,7 @@ const environments = new WeakMap<Captures, Environment>();
 
 /** Returns the cached Environment for a captures thunk. */
 export function environmentOf(captures: Captures): Environment {
-  return environments.getOrInsertComputed(captures, () => {
+  return getOrInsertComputed(environments, captures, () => {
     const outer = outers.get(captures);
     return new Environment(captures, outer === undefined ? null : environmentOf(outer));
   });

@@ -1,5 +1,6 @@
 import type { Expression, Function as FunctionNode, ObjectExpression, Property } from "acorn";
 import type { Scope } from "eslint-scope";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { analyseClass, type ClassFindings, withSlots } from "./class-analysis.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { freeNames, IMPORT_META, lengthOf, lexicalUses, type Range } from "./lexical.ts";
@@ -24,7 +25,7 @@ const MAX_CACHED_SOURCES = 2000;
 
 /** Analyzes a non-native function. Results are cached by function and by source text. */
 export function sourceOf(fn: Function): Source {
-  return sourceByFunction.getOrInsertComputed(fn, sourceOfText);
+  return getOrInsertComputed(sourceByFunction, fn, sourceOfText);
 }
 
 function sourceOfText(fn: Function): Source {

@@ -1,3 +1,4 @@
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { EncodeContext, HiddenProperties } from "../context.ts";
 import { contentsOf, isReference, unsupportedReason } from "./unsupported-value.ts";
 
@@ -42,7 +43,7 @@ class Search {
           this.visit(value);
           const key = hiddenAt?.(i);
           if (key !== undefined) this.hidden.push({ owner, key, value });
-          else this.dependents.getOrInsert(value, []).push(owner);
+          else getOrInsert(this.dependents, value, []).push(owner);
         }
       }
     }
@@ -59,7 +60,7 @@ class Search {
     }
     const found = new Map<object, Set<unknown>>();
     for (const { owner, key, value } of this.hidden) {
-      if (this.bad.has(value)) found.getOrInsert(owner, new Set()).add(key);
+      if (this.bad.has(value)) getOrInsert(found, owner, new Set()).add(key);
     }
     return found.size === 0 ? null : found;
   }

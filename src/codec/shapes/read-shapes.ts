@@ -1,3 +1,4 @@
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { ValueDecoder } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { MAX_KEYS, makeCode, quoteKeys } from "../jit/code.ts";
@@ -89,7 +90,7 @@ class ShapeCode {
       cached = 1;
     }
     const code = new ShapeCode(keys);
-    const similar = cache.getOrInsert(hash, []);
+    const similar = getOrInsert(cache, hash, []);
     if (similar.length < MAX_COLLISIONS) similar.push(code);
     return code;
   }

@@ -1,3 +1,4 @@
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { BackReferenceWriter } from "../tables/back-reference-writer.ts";
 import * as c from "../wire/constants.ts";
 import { definesShape, sizeOfKeys } from "./keys.ts";
@@ -12,7 +13,7 @@ let lastKind = WITHOUT_PROTOTYPE;
 /** Returns the kind of a composite whose keys start at the index `firstKey`, after its class if it has one. */
 export function kindAmong(fields: readonly unknown[], firstKey: number): number {
   if (firstKey === 0) return WITHOUT_PROTOTYPE;
-  return classKinds.getOrInsertComputed(fields[firstKey - 1] as object, nextKind);
+  return getOrInsertComputed(classKinds, fields[firstKey - 1] as object, nextKind);
 }
 
 function nextKind(): number {

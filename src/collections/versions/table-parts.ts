@@ -3,6 +3,7 @@
 
 import { LoneView } from "../../codec/types/views.ts";
 import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { type Area, type Layered, type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import { Stack } from "../read/stack.ts";
@@ -55,7 +56,7 @@ function inPlace(layout: Layout): object {
 
 function partOf(table: Table, store: string): Part {
   table.addStore(store);
-  return tableParts.getOrInsertComputed(table, () => new TablePart(table));
+  return getOrInsertComputed(tableParts, table, () => new TablePart(table));
 }
 
 class TablePart extends Part {

@@ -6,6 +6,7 @@ import type { Composite } from "../../codec/extension.ts";
 import { AWAIT_BLOB } from "../../codec/types/blob.ts";
 import { reduced } from "../../codec/types/custom.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import * as f from "../format.ts";
 import type { Message } from "../read/value-reader.ts";
 import { retain } from "../refs.ts";
@@ -44,7 +45,7 @@ export class Messages {
 
   constructor() {
     const index = (ref: object) => {
-      const number = this.#refNumbers.getOrInsertComputed(ref, () => this.#refs.push(retain(ref)) - 1);
+      const number = getOrInsertComputed(this.#refNumbers, ref, () => this.#refs.push(retain(ref)) - 1);
       this.#newRefs.add(number);
       return number;
     };

@@ -1,5 +1,6 @@
 import { type Pointer, ptr, type ToArrayBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../../runtime/core/ffi.ts";
 import { MAX_TIMER_MS, startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { Item } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
 import { Instance } from "./instance.ts";
@@ -51,7 +52,7 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
           : new Uint8Array(toArrayBuffer((base + at) as Pointer, 0, count)),
       u32: (at: Pointer, offset: number) => new Uint32Array(instance.upTo(at + offset + 4).buffer, at + offset, 1)[0]!,
       setPointer(words: Uint32Array, field: number, array: ArrayBufferView) {
-        args.pointers.getOrInsertComputed(words, () => new Map()).set(field, array);
+        getOrInsertComputed(args.pointers, words, () => new Map()).set(field, array);
       },
       detached: (buffer: ArrayBuffer) => released.detached?.(buffer),
       freeCollected() {

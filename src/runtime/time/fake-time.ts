@@ -1,5 +1,6 @@
 import { unixMs } from "../process/process.ts";
 import { isNative } from "../values/is-native.ts";
+import { getOrInsert } from "../values/maps.ts";
 import { now } from "./clock.ts";
 import { areClocksStopped, areTimersReplaced } from "./real-clock.ts";
 
@@ -95,7 +96,7 @@ export class SharedClock {
     this.#lead = lead;
     // Start from the current time, ignoring how far the test advanced its fake timers before this clock existed.
     const fake = fakePeriod();
-    if (fake !== undefined) fake.origins.getOrInsert(id, this.#origin() - fake.elapsed);
+    if (fake !== undefined) getOrInsert(fake.origins, id, this.#origin() - fake.elapsed);
   }
 
   /** Stops using the shared offset, whose memory is about to be released. */
@@ -116,7 +117,7 @@ export class SharedClock {
   fakeTime(): number | undefined {
     const fake = fakePeriod();
     if (fake === undefined) return undefined;
-    const time = fake.origins.getOrInsert(this.#id, this.#origin()) + fake.elapsed;
+    const time = getOrInsert(fake.origins, this.#id, this.#origin()) + fake.elapsed;
     const lead = Math.ceil(time - this.#realTime()) + RESOLUTION_MS;
     if (lead > this.#lead[0]!) this.#lead[0] = lead;
     return time;

@@ -9,6 +9,7 @@ import { ItemFlag } from "../../native/code.ts";
 import { isGone } from "../../native/failure.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { unixMs } from "../../runtime/process/process.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Converter } from "../objects/load-objects.ts";
@@ -122,7 +123,7 @@ export class SavedEntries implements Converter, Disposable {
     const find = () => levelsOf(saved, name, entry) ?? this.#allLevels;
     if (this.#levels.size >= MAX_CACHED_LEVELS) this.#levels.clear();
     const levels =
-      key === null ? find() : this.#levels.getOrInsertComputed(name.slice(0, name.length - key.length), find);
+      key === null ? find() : getOrInsertComputed(this.#levels, name.slice(0, name.length - key.length), find);
     return !saved.isAlive(entry.since, entry.slots) || !saved.isAlive(entry.since, levels);
   }
 

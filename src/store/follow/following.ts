@@ -5,6 +5,7 @@ import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { SharedArrays } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
 import type { Refs } from "../refs.ts";
@@ -62,7 +63,8 @@ export class Following {
   current(name: string, options: CurrentOptions | undefined, names: ClusterNames | undefined): Current {
     this.#check();
     const retireAfterMs = retireAfterOf(options);
-    const currents = this.#currents[names === undefined ? "local" : "published"].getOrInsertComputed(
+    const currents = getOrInsertComputed(
+      this.#currents[names === undefined ? "local" : "published"],
       retireAfterMs,
       newMap,
     );

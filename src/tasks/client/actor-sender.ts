@@ -4,6 +4,7 @@ import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { coalesced, nextTurn } from "../../runtime/time/clock.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
@@ -130,7 +131,7 @@ export class ActorSender {
   #laneOf({ number, node, concurrency = 1 }: ActorId, caller: number): Lane {
     const last = this.#lastLane;
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
-    this.#lastLane = this.#lanes.getOrInsertComputed(`${number} ${node} ${caller}`, () => {
+    this.#lastLane = getOrInsertComputed(this.#lanes, `${number} ${node} ${caller}`, () => {
       const address = { number, ...(node !== undefined && { node }) };
       return { address, caller, concurrency, count: 0, refs: [], held: [], wake: undefined };
     });

@@ -1,6 +1,7 @@
 import { idText, type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { type GatedStore, gateOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { PendingResults } from "../client/signals.ts";
@@ -140,7 +141,7 @@ export class ActorQueue {
     const call = this.state.calls.get(number ?? CONSTRUCTOR_CALL);
     if (call?.isCancelled) this.#events.cancelTask(store, result);
     else if (call !== undefined || (number === CONSTRUCTOR_CALL && this.state.target === undefined))
-      this.#subtasks.getOrInsertComputed(number!, () => new PendingResults()).add(store, result);
+      getOrInsertComputed(this.#subtasks, number!, () => new PendingResults()).add(store, result);
   }
 
   /** The subtasks of a call that has returned go on, because it may have returned their refs. */

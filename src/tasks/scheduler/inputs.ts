@@ -1,5 +1,6 @@
 import type { ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { attachmentOf, type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere, isPending, pendingRefs } from "../protocol/arguments.ts";
@@ -45,7 +46,7 @@ export class Inputs {
     } else if (producer === undefined) {
       void this.#wait(job, pending, () => job.state === "waiting" && this.#report(job));
     } else {
-      this.#dependents.getOrInsert(producer, []).push(job);
+      getOrInsert(this.#dependents, producer, []).push(job);
     }
   }
 

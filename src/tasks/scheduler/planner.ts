@@ -3,6 +3,7 @@
 import { backoffDelay } from "../../base/async/backoff.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { GatedStore } from "../../store/access.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { isFinal, type Job } from "../state-machine/job.ts";
@@ -325,7 +326,7 @@ export class Planner {
     if (this.#profiles.size > MAX_KNOWN_TASKS) this.#profiles.delete(this.#profiles.keys().next().value!);
     return (
       this.#profiles.get(task) ??
-      this.#profiles.getOrInsert(task, { bytes: -1, sampledAt: -Infinity, futilePauses: 0, pauseAt: 0 })
+      getOrInsert(this.#profiles, task, { bytes: -1, sampledAt: -Infinity, futilePauses: 0, pauseAt: 0 })
     );
   }
 

@@ -2,6 +2,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
@@ -185,7 +186,7 @@ export class Scheduler {
   async ended(result: ObjectRef): Promise<void> {
     await gateOf(this.#store).retry(store => {
       const job = this.#jobOf(store, result);
-      return job && new Promise<void>(resolve => this.#awaited.getOrInsert(job, []).push(resolve));
+      return job && new Promise<void>(resolve => getOrInsert(this.#awaited, job, []).push(resolve));
     });
   }
 

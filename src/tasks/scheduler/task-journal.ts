@@ -1,4 +1,5 @@
 import { Ring } from "../../base/arrays/ring.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../protocol/failure.ts";
 import type { Printed } from "../protocol/messages.ts";
@@ -101,7 +102,7 @@ export class TaskJournal {
   }
 
   #recordOf(job: Job): TaskRecord {
-    return this.#open.getOrInsertComputed(job, newRecord);
+    return getOrInsertComputed(this.#open, job, newRecord);
   }
 }
 

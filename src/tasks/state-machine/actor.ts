@@ -1,5 +1,6 @@
 /** Decides when an actor's calls are sent, and what a restart does to them. It does no I/O and reads no clock. */
 
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Caller } from "../protocol/task-call.ts";
 import { ACTOR_WINDOW_MS, MAX_RETRY_DELAY_MS } from "../timeouts.ts";
@@ -71,7 +72,7 @@ export class ActorState<Call extends QueuedCall> {
   }
 
   add(call: Call): void {
-    const lane = this.#lanes.get(call.caller) ?? this.#lanes.getOrInsert(call.caller, new Lane());
+    const lane = this.#lanes.get(call.caller) ?? getOrInsert(this.#lanes, call.caller, new Lane());
     call.state = "queued";
     this.calls.set(call.number, call);
     lane.queue.push(call);

@@ -1,5 +1,6 @@
 /** Admits jobs by bytes, and assigns ready jobs to workers. */
 
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { isKillable, isUnconfirmed, type Job } from "./job.ts";
 import type { ClientQueue, Level } from "./job-queue.ts";
 import { failsToStart, isAtProcessLimit, scale } from "./scale.ts";
@@ -131,7 +132,7 @@ class Round {
         this.#wanted += this.#isolates(job) && !this.#isCrowded ? queue.size : 1;
         break;
       }
-      batches.getOrInsert(worker, []).push(this.#assign(job, worker));
+      getOrInsert(batches, worker, []).push(this.#assign(job, worker));
     }
     for (const [worker, jobs] of batches) this.#state.effects.push({ type: "run", worker, jobs });
   }

@@ -1,3 +1,4 @@
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Units } from "../protocol/messages.ts";
 import type { Job } from "./job.ts";
 
@@ -113,7 +114,7 @@ export class ByteBudget {
   acquire(job: Job): void {
     this.holders.add(job);
     for (const { key, bytes } of job.inputs) {
-      const object = this.#objects.getOrInsert(key, { bytes, readers: 0 });
+      const object = getOrInsert(this.#objects, key, { bytes, readers: 0 });
       if (object.readers++ === 0) this.used += object.bytes;
     }
   }

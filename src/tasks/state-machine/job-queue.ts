@@ -1,3 +1,4 @@
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Job } from "./job.ts";
 
 /** A doubly linked list of jobs, with the preferred ones first. A job is in at most one list. */
@@ -160,7 +161,7 @@ export class JobQueue {
 }
 
 function queueIn<K>(queues: Map<K, ClientQueue>, key: K): ClientQueue {
-  return queues.get(key) ?? queues.getOrInsert(key, new ClientQueue());
+  return queues.get(key) ?? getOrInsert(queues, key, new ClientQueue());
 }
 
 function keyOf({ owner, cpus, call: { options, file } }: Job): string {
