@@ -21,7 +21,7 @@ const PROGRAMS = {
 type Name = keyof typeof PROGRAMS;
 type Service = Record<Name, { child: Bun.Subprocess; output: Transcript }>;
 
-test("the tutorial's service loses no order in its whole life", async () => {
+test("the tutorial's service loses no order at any stage of its lifecycle", async () => {
   await using stack = new AsyncDisposableStack();
   const project = stack.use(temporaryFolder("lifecycle")).path;
   const stores = stack.use(new TestFolder()).path;

@@ -96,7 +96,7 @@ test("Pool.connect stops waiting at its timeout or signal, and does not wait wit
     await expect(Pool.connect("main", { directory, signal })).rejects.toThrow(AbortedError);
 });
 
-test("a pool's own default for maxClients yields", async () => {
+test("an explicit maxClients overrides the default that a pool has set", async () => {
   using folder = new TestFolder();
   await using pool = await Pool.open("main", { directory: folder.path, workers: 0 });
   const [store, warnings] = await notAdopted(() => Store.open("main", { directory: folder.path, maxClients: 200 }));

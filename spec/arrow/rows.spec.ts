@@ -130,7 +130,7 @@ describe("merging dictionaries", () => {
     expect(() => write([from(0), from(57)], last)).toThrow("too many values for its index type, which allows 256");
   });
 
-  test("keeps apart values that differ only in their boundaries or nulls", () => {
+  test("does not merge values that differ only in their boundaries or nulls", () => {
     const pair = (split: number) => listOf(column("u", 2, [null, ints(0, split, 3), text]));
     const withNull = listOf(withNulls(column("u", 2, [hex("02"), ints(0, 0, 3), text]), 1));
     expect(jsonOf(write([pair(0), pair(1), withNull, pair(1)]))).toBe(
@@ -138,7 +138,7 @@ describe("merging dictionaries", () => {
     );
   });
 
-  test("reaches the deltas within a dictionary that has none itself", () => {
+  test("merges the deltas of a nested dictionary, even if the outer one has none", () => {
     const [field, array] = encoded(column("i", 1, [null, ints(4)]), three);
     const file = write([column("+s", 1, [null], [field, { ...array, dictionary: [three[1], three[1]] }])]);
     expect(jsonOf(file)).toBe('[{"x":8}]');

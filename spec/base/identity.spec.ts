@@ -14,7 +14,7 @@ import { ALWAYS, comparisons, lodash, NEVER } from "../support/comparisons.ts";
 
 cleanUpAfterEach();
 
-test("refs are equal if they are to the same object, whatever they hold or have read", () => {
+test("refs to the same object are equal, whether or not they hold it or have read it", () => {
   const store = freshStore();
   const [ref, other] = [store.put(new Float64Array(10_000)), store.put(1)];
   const same = [store.peek(store.put([ref, other]))![0], store.parse(String(ref)), ObjectRef.parse(String(ref))];

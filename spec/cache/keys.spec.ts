@@ -39,7 +39,7 @@ test("a long listing is read in batches, and has each key once while keys are se
   expect(new Set(seen).size).toBe(seen.length);
 });
 
-test("a key that moves behind a running scan is reported", () => {
+test("a key that moves to a slot that a running scan has passed is still reported", () => {
   const keys = numbered(1000);
   const cache = filled(keys);
   // The spy runs between the steps of the scan, as another process would.

@@ -174,7 +174,7 @@ test("requeue returns each dead letter to its source in order, with its attempts
   expect([a.purge(), b.purge(), sealedIn(store)]).toEqual([601, 601, []]);
 });
 
-test("requeue leaves what has no room, and drops nothing", async () => {
+test("requeue leaves the dead letters whose source is full, and drops none", async () => {
   const store = freshStore();
   using jobs = Channel.open(store, "jobs", { capacity: 3, overflow: "drop-oldest" });
   await jobs.sendMany([1, 2, 3]);

@@ -9,7 +9,7 @@ cleanUpAfterEach();
 
 const range = (count: number, from = 0) => Array.from({ length: count }, (_, i) => from + i);
 
-test("a channel adopts a smaller capacity and an overflow, also for those who opened it first", async () => {
+test("a channel adopts a smaller capacity and an overflow policy, also in handles that opened it earlier", async () => {
   const store = freshStore();
   using first = Channel.open<number>(store, "jobs");
   await first.sendMany(range(3));
@@ -31,7 +31,7 @@ test("drop-oldest brings a channel down to its adopted capacity", async () => {
   expect(await Array.fromAsync(first)).toEqual([4, 5]);
 });
 
-test("an open that conflicts in one option adopts none, and stating a default chooses it", () => {
+test("an open that conflicts in one option adopts none, and passing a default explicitly fixes that option", () => {
   const store = freshStore();
   using channel = Channel.open(store, "jobs");
   Channel.open(store, "jobs", { overflow: "wait" }).close();
@@ -82,7 +82,7 @@ test("receivers that wait in a new channel all get the messages once it adopts f
   expect(await received).toEqual([range(3), range(3)]);
 });
 
-test("the messages from before fanout go to the first receiver", async () => {
+test("messages that were sent before a channel adopted fanout go to the first receiver", async () => {
   const store = freshStore();
   using sender = Channel.open<number>(store, "events");
   await sender.sendMany([1, 2]);
@@ -104,7 +104,7 @@ test("options that a channel cannot adopt cause one warning", async () => {
   store.check();
 });
 
-test("dead letters choose the mode of both channels, but no other option", () => {
+test("the dead-letter option sets the mode of both channels, but none of their other options", () => {
   const store = freshStore();
   using jobs = Channel.open(store, "jobs");
   jobs.leased({ maxAttempts: 1, deadLetter: "failed" });

@@ -86,7 +86,7 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     await expect(counter.add(1)).rejects.toThrow("is gone");
   });
 
-  test("a drain names what will end with the node, and calls it safe only if that is nothing", async () => {
+  test("a drain lists what would be lost with the node, and reports it as safe only if that list is empty", async () => {
     await cluster.untilComplete();
     expect((await plasmid(gpu, "drain")).out).toEndWith("It is safe to switch this node off.\n");
     await drainRequest(gpu, "DELETE");

@@ -63,7 +63,7 @@ describe.skipIf(withoutDirectory)("another node's objects are freed", () => {
     await until(() => other.store.stats().objects === objects);
   }, 60_000);
 
-  test("by a process that is killed, even if they are more than the local table holds", async () => {
+  test("by a process that is killed, even if there are more of them than the local table holds", async () => {
     const texts = putPinned(3 * SLOTS);
     await freeAndDie(texts);
     await untilFreed(texts);
@@ -95,7 +95,7 @@ describe.skipIf(withoutDirectory)("another node's objects are freed", () => {
     await untilFreed(texts);
   }, 60_000);
 
-  test("without keeping a put from the table while no server runs", async () => {
+  test("without blocking puts on a full object table while no server runs", async () => {
     const texts = putPinned(SLOTS + 100);
     await other.stop();
     await freeAndDie(texts);

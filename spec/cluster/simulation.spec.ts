@@ -97,7 +97,7 @@ describe("placement", () => {
     expect(places).not.toContain("B");
   });
 
-  test.each([0, 1])("a task leaves its busy node %d once it has waited as long as its arguments travel", near => {
+  test.each([0, 1])("a task leaves its busy node %d once it has waited as long as its arguments take to transfer", near => {
     const busy = [0, 1].map(owner => ({ owner, near: owner, ms: 3000, at: owner === near ? 300 : 10 }));
     const sketches = [...times(2, { near, bytes: 95 }), ...busy, { needs: [0, 1], at: 400 }];
     const { places, starts } = run(THREE, sketches);
@@ -123,7 +123,7 @@ describe("placement", () => {
     expect(maxGuests[1]).toBe(options?.cpus || options?.resources ? 1 : 2);
   });
 
-  test.each<Sketch>([{ isStream: true }, { options: { cpus: 0 } }])("guests with %j use up no turn", waiting => {
+  test.each<Sketch>([{ isStream: true }, { options: { cpus: 0 } }])("guests with %j do not use up their owner's turn", waiting => {
     const first = { ...waiting, near: 1, ms: 1, children: [{ ms: 1500, near: 0 }] };
     const own = times(20, { owner: 1, near: 1, ms: 70, at: 100 });
     expect(run(TWO, [first, ...own, { near: 1, at: 200 }]).starts[21]).toBeLessThan(450);
@@ -149,7 +149,7 @@ describe("placement", () => {
     expect(run([node({ slots: 2 }), node()], sketches, [], { latencyMs: 0.1 }).places).toContain("B");
   });
 
-  test("a wide task gets a turn beside narrow guests and their successors", () => {
+  test("a task that needs many slots gets a turn among guests that need few", () => {
     const narrow = Array.from({ length: 16 }, (_, i) => ({ near: 1, ms: i === 0 ? 150 : 300 }));
     const { starts } = run([node(), node({ slots: 2 })], [...narrow, { options: { cpus: 2 }, at: 100 }]);
     expect(starts[16]).toBeLessThan(800);
@@ -262,7 +262,7 @@ describe("order", () => {
     expect(run(THREE, [...CONTACTS, ...sketches]).order.slice(2)).toEqual([6, 5, 4, 3]);
   });
 
-  test("a node takes the tasks that need it before those that any node could run", () => {
+  test("a node takes the tasks that only it can run before those that any node could run", () => {
     // The node is helping out already, so it would take the next task of the overflow without a pause.
     const sketches = [{ near: 0, ms: 1000 }, ...times(2, { ms: 300 }), { near: 1, at: 200 }];
     expect(run(TWO, sketches).order).toEqual([1, 2, 4, 3]);
@@ -326,7 +326,7 @@ describe("cost", () => {
     if (ms > 0) expect(maxGuests[1]).toBeLessThanOrEqual(4);
   });
 
-  test("a node that helps out takes the next task without a pause", () => {
+  test("a node that runs another's tasks takes the next one without a pause", () => {
     expect(countOf(run(TWO, times(24, { ms: 10, bytes: 0 }), [], { latencyMs: 0.1 }).places, "B")).toBeGreaterThan(9);
   });
 
@@ -345,7 +345,7 @@ describe("cost", () => {
     expect(run(TWO, [{ near: 1, prints: 2100 }]).results).toEqual([1]);
   });
 
-  test("a task that soon runs where it was submitted costs nothing", () => {
+  test("a task that soon runs where it was submitted causes no messages", () => {
     expect(run(TWO, [{ ms: 3 }, SLOW]).counts).toMatchObject({ send: 0, post: 0 });
   });
 
@@ -405,7 +405,7 @@ describe("a broken node", () => {
     expect(run(nodes, sketches).places[1]).toBe(places);
   });
 
-  test("gets a spare retry after 10 s if the resource of the other node stays in use", () => {
+  test("gets one of several retries after 10 s if the other node's resource stays in use", () => {
     const sketches = [
       { owner: 1, near: 1, ms: 11_500, options: GPU },
       { options: { idempotent: true, retries: 2, ...GPU } },
@@ -459,7 +459,7 @@ describe("a node that is silent", () => {
     expect(starts[0]).toBeWithin(6900, 8500);
   });
 
-  test("holds up a cancellation for 5 s, and a timeout no longer than that lasts", () => {
+  test("delays a cancellation for 5 s, and a timeout for no longer than the timeout itself", () => {
     const sketches = [ENDLESS, { ...ENDLESS, options: { timeoutMs: 8000 } }, { near: 1, ms: 1000 }];
     const incidents = [incident(200, "shortPause", 1, 9800), incident(300, "cancel", 0)];
     const { ends, results } = run([node(), node({ slots: 3 })], sketches, incidents);
@@ -474,7 +474,7 @@ describe("a node that is silent", () => {
     expect(ends[0]).toBeWithin(10_000, 12_500);
   });
 
-  test("loses its tasks as soon as its next server is there", () => {
+  test("loses its tasks as soon as its next server has joined", () => {
     const sketches = [ENDLESS, { options: GPU, at: 300 }];
     const { failures, ends, starts } = run([node(), node(GPU)], sketches, [incident(200, "crash", 1, 7000)]);
     expect(failures[0]).toBe('node B was restarted or cut off while it ran task "task1"');
@@ -640,7 +640,7 @@ describe("versions", () => {
     expect(places).toEqual(["A", "A", "B"]);
   });
 
-  test("a task that an idle node cannot run does not keep others from it", () => {
+  test("a task that an idle node cannot run does not keep other tasks from that node", () => {
     const sketches = [...times(3, { module: "b", ms: 300 }), { at: 100 }];
     expect(run([node(), node({ version: 0 })], sketches).places).toEqual(["A", "A", "A", "B"]);
   });
@@ -739,7 +739,7 @@ describe("faults that the simulator has found", () => {
     expect(seen).toContain("message unstarted");
   });
 
-  test("no dialog remains with a node that spoke up after its expulsion, and then left", () => {
+  test("no dialog remains with a node that sent messages after its expulsion, and then left", () => {
     const incidents = [incident(11, "longPause", 1, 15_000), incident(100, "drain", 1, 3000)];
     expect(run([node(), node()], [{ near: 1 }], incidents).results).toEqual([1]);
   });
@@ -892,7 +892,7 @@ describe("an actor", () => {
     expect(runs[6]!.at).toBeGreaterThan(2000);
   });
 
-  test("that holds up a task for long does not make the idle owner read its own offers", () => {
+  test("that delays a task for long does not make the idle owner read its own offers", () => {
     const actor = { until: 3000, place: { cpus: 1, near: 1 } };
     const sketch = { module: "b", version: 2, near: 1, at: 200 };
     expect(runActors([node(), node({ version: 2 })], [actor], [sketch]).runs[0]!.at).toBeGreaterThan(3000);

@@ -126,7 +126,7 @@ describe("every node runs as many as it has room for", () => {
   });
 });
 
-test("a node that is busy with its own tasks takes none of the overflow", () => {
+test("a node that is busy with its own tasks takes none of another node's excess", () => {
   const net = netOf(withGpu(1), withGpu(1, 1));
   submit(net.other, 1);
   submit(net.home, 3, gpu(1));
@@ -157,7 +157,7 @@ test("a guest whose resource was taken while it arrived goes to another node", (
   expect(job.node).toBe("late");
 });
 
-test("a task that goes back and forth still gets its turn while all nodes have long tasks of their own", () => {
+test("a task that is moved back and forth still runs while all nodes have long tasks of their own", () => {
   const net = netOf(PLAIN, PLAIN);
   for (const node of net.nodes) submit(node, 20);
   net.run();
@@ -251,7 +251,7 @@ describe("a retry", () => {
     expect([attemptsOf(net, [], 60_000, 2000), job.state]).toEqual([["home"], "done"]);
   });
 
-  test("does not follow if the task was cancelled while its failure was being reported", () => {
+  test("does not happen if the task was cancelled while its failure was being reported", () => {
     const net = netOf(PLAIN, PLAIN);
     const job = net.home.submit("other", retries(2));
     net.run();
@@ -260,7 +260,7 @@ describe("a retry", () => {
     expect([attemptsOf(net, []), job.state]).toEqual([[], "cancelled"]);
   });
 
-  test("saves an idempotent task on a node whose workers cannot start", () => {
+  test("rescues an idempotent task from a node whose workers cannot start", () => {
     const net = netOf(PLAIN, PLAIN);
     const jobs = [true, false].map(idempotent => net.home.submit(undefined, { ...retries(1), idempotent }));
     const [worker] = net.home.scheduler.workers.values();

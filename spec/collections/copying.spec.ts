@@ -85,7 +85,7 @@ describe("copying", () => {
     expect(merged.version).toBe(layoutFrom(entries).version);
   });
 
-  test("leaves behind the strings, shapes, buffers, refs and version that the copied entries don't use", () => {
+  test("omits the strings, shapes, buffers, refs and format version that the copied entries don't need", () => {
     const refs = numbered(300, id => ({ [REFERENCE_MARK]: true, id })).map(([, ref]) => ref);
     const rows = (i: number) => new Float64Array(5000).fill(i);
     const kept = { rows: rows(2), whole: rows(3).buffer, refs: new Set([refs[299], rows(4)]), ref: refs[7] };

@@ -38,7 +38,7 @@ test("the base is merged too once the layers together are large, or hide many of
   expect([450, 550].map(hidden => startOf([400, 100], { hidden }))).toEqual([2, 0]);
 });
 
-test("a tail causes no merge of layers, but is included in one", () => {
+test("a tail does not trigger a merge of layers, but is included when one happens", () => {
   const stacks = [
     [200, 100],
     [200, 100, 10],

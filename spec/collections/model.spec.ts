@@ -159,7 +159,7 @@ describe("SharedSet", () => {
   });
 });
 
-test("a bound of another kind than the keys finds nothing", () => {
+test("a range bound of a different type than the keys matches nothing", () => {
   const numbers = SharedSet.from<Key>([10, 20], { sorted: true });
   for (const bound of ["15", Number.NaN]) {
     expect([numbers.floor(bound), ...numbers.range(0, bound)]).toEqual([undefined]);

@@ -82,7 +82,7 @@ test("structured clone throws, and neither it nor the codec, a spread or console
   expect(decoded).toBe(0);
 });
 
-test("code that takes a list for an array gets an error", () => {
+test("code that mistakes a list for an array gets an error", () => {
   const list = SharedList.from([1, 2]);
   const reads = [
     () => Reflect.get(list, 0),

@@ -31,7 +31,7 @@ describe("compact rows", () => {
     for (const [i, read] of list.values().toArray().entries()) expectSame(read, copyOf(create(i)));
   });
 
-  test("any row and each of its parts read as from a message", () => {
+  test("any row and each of its properties read the same as from a message", () => {
     fc.assert(
       fc.property(row, create => {
         const list = SharedList.from<unknown>([create(), create()]);
@@ -120,7 +120,7 @@ describe("class instances", () => {
     expect(() => SharedMap.from({ a: Object.freeze({ b: new Gone() }) })).toThrow(EncodeError);
   });
 
-  test("a native class can't stand in for the original", () => {
+  test("a native class can't replace the original class", () => {
     const list = decode(encode(unregistered()), { resolve: () => Map }) as SharedList;
     expect(() => list.at(1)).toThrow(DecodeError);
   });

@@ -71,7 +71,7 @@ test("collections beside a derived one are shared as well, wherever they are in 
   expect([shop.before.has("sku-7"), shop.after.at(7)]).toEqual([true, product(7)]);
 });
 
-test("freeing any version leaves the others whole, and the parts go with the last", async () => {
+test("freeing any version leaves the others intact, and the parts are freed with the last one", async () => {
   const store = freshStore();
   const base = newCatalog();
   const plain = store.put(base);
@@ -95,7 +95,7 @@ test("a version that was read outlives its object", async () => {
   expectChanges(store.peek(store.put(change(catalog, 2))), 2);
 });
 
-test("a store of three times the collection's size takes any number of updates", async () => {
+test("a store of three times the collection's size has room for any number of updates", async () => {
   const catalog = SharedMap.from(products(20_000));
   const store = freshStore({ capacity: 3 * catalog.byteLength });
   store.put(catalog, NAMED)[Symbol.dispose]();

@@ -96,7 +96,7 @@ test("the other contents of a value are unchanged if its collections are stored 
 });
 
 describe.each(["update", "updateAsync"] as const)("%s without room for a merge", method => {
-  test("stores the changes, tries again seldom, and merges once there is room", async () => {
+  test("stores only the changes, rarely retries the merge, and merges once there is room", async () => {
     const { store, model, bytes } = tightStore(4);
     await writers[method](store, old => old.with(batch(0, 1)));
     await collected(() => storedBytes(store) < 1.1 * bytes);

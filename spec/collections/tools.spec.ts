@@ -42,7 +42,7 @@ function partsOf({ internals: { inspector } }: Store, ref: ObjectRef): ObjectRef
   return inspector.partsOf(inspector.objectInfo(ref)!).map(part => ObjectRef.parse(part.ref));
 }
 
-test("save keeps parts shared, and after a load they go with their last version", () => {
+test("save keeps parts shared, and after a load they are freed with their last version", () => {
   const [store, target] = [freshStore(), freshStore()];
   const first = newVersion();
   store.put(first, named("first"));
@@ -194,7 +194,7 @@ describe("in a store that spills", () => {
     }
   });
 
-  test("a damaged part loses the version, but not the name's next one", async () => {
+  test("a damaged part makes its version unreadable, but not the next version of that name", async () => {
     using spill = temporaryFolder("spill");
     const store = freshStore({ spill: spill.path });
     store.internals.maintenance.evict(partsOf(store, store.put(newVersion(), named("catalog")))[0]!);

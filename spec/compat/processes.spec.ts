@@ -170,7 +170,7 @@ for (const release of LATER_RELEASES) {
     );
 
     if (release.isAtLeast("0.4")) {
-      test("they take turns saving to one file, and a dead ref passes through the release", async () => {
+      test("both versions take turns saving to one file, and the release preserves a dead ref", async () => {
         using files = temporaryFolder("snapshots");
         const file = join(files.path, "shop.save");
         const [first, second] = [await openPeer(root, directory, "dead-1"), await openPeer(root, directory, "dead-2")];
@@ -260,7 +260,7 @@ for (const release of LATER_RELEASES) {
       }, 60_000);
 
     if (release.hasThisLayout && !release.isAtLeast("0.4"))
-      test("the release receives dead letters as plain values, and reuses their rows", async () => {
+      test("the release receives dead letters as plain values, and its own dead letters inherit no failure", async () => {
         const [old, peer] = [await startPeer(sharing.path, "dead"), await openPeer(root, directory, "dead")];
         await peer.fail(1);
         await peer.fail(2);

@@ -268,7 +268,7 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     store.check();
   });
 
-  test("dead letters are kept, and joined by the message whose last attempt the dead process had begun", async () => {
+  test("dead letters are kept, and a message whose last attempt was running in the dead process becomes one too", async () => {
     const store = restore("deliveries");
     using failing = Channel.open(store, "failing");
     using failed = Channel.open(store, "failed");

@@ -95,7 +95,7 @@ test("consecutive 64-bit ids all become BigInts", async () => {
   expect((await read(ids.map(id => `{"k":${id}}\n`).join(""))).members).toEqual(entriesOf(...ids));
 });
 
-test("only input without any value is blank", async () => {
+test("input counts as blank only if it has no value at all", async () => {
   for (const input of ["", " \r\n", "\ufeff", Buffer.of(0xff, 0xfe), gzip("")])
     expect((await read(input)).isBlank).toBe(true);
   expect((await read("[]")).isBlank).toBe(false);
@@ -165,7 +165,7 @@ test.skipIf(python === undefined)("the command for CSV keeps every value in its 
   expect(await convert('k,v\n1,"a\n2,b\n')).toContain("unexpected end of data");
 });
 
-test("a single record that seems to hold the real ones causes a warning", async () => {
+test("a single record that looks like a wrapper around the real records causes a warning", async () => {
   expect((await read('{"k":"page","data":[{"k":1}]}')).warning).toContain("add --path data");
 });
 

@@ -397,7 +397,7 @@ describe("the standalone output of Next.js, without its project", () => {
       expect(await visitWith([[node], bun], directories, stores.path)).toEqual({ visited: expected, errors: "" });
     });
 
-    test("a server that cannot open the cache does too, and warns once", async () => {
+    test("a server that cannot open the cache gives the same responses too, and warns once", async () => {
       const { visited, errors } = await visitWith(
         [[node]],
         [copyOfOutput("unshared")],

@@ -42,7 +42,7 @@ describe("on Node.js", () => {
       decode(encode([new (register("Point", class {}))(), new Error(), new URL("a:b")]));
       assert.deepEqual(process.moduleLoadList.filter(name => name.includes("undici")), []);`));
 
-  test("pooled Buffers don't take other bytes of their pool along", () =>
+  test("encoding a pooled Buffer does not include the other bytes of its pool", () =>
     onNode(`
       Buffer.allocUnsafe(3000).fill("#");
       const all = Buffer.allocUnsafe(2000).fill("#");

@@ -249,7 +249,7 @@ describe("channels", () => {
     });
   });
 
-  test("`each` outlasts the pause, and so does a sender that waits", async () => {
+  test("`each` continues after the pause, and so does a waiting sender", async () => {
     const store = open();
     let channel: Channel<Message>;
     let ids: number[] = [];

@@ -97,7 +97,7 @@ test("putAsync waits no longer than lockTimeoutMs", async () => {
   resume();
 });
 
-test("putAsync outlasts a recovery that makes progress, up to its own timeout", async () => {
+test("putAsync waits for a recovery that makes progress, up to its own timeout", async () => {
   const store = freshStore({ lockTimeoutMs: 50 });
   const lock = new StuckLock(store);
   const { core, at } = store.internals.segment;

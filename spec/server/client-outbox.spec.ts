@@ -3,7 +3,7 @@ import { useClock } from "../../src/runtime/time/clock.ts";
 import { ClientOutbox } from "../../src/server/tasks/client-outbox.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 
-test("counts wait for each other while the client is unhurried, but never behind another message", async () => {
+test("count messages are batched while the client has room in its queue, but are never delayed behind another message", async () => {
   const clock = new SimulatedClock();
   using _clock = useClock(clock);
   const written: string[] = [];

@@ -131,7 +131,7 @@ test("concurrent large bodies are stored and read back unchanged", async () => {
   expect(await (await server.fetch(`${OBJECTS}/many-a?entry=7`)).json()).toEqual(records[7]);
 });
 
-test("a converter obeys preconditions and pins, and words its errors for HTTP", async () => {
+test("a converter honours preconditions and pins, and reports its errors as HTTP errors", async () => {
   const etag = (await put("guarded?pin", JSON_TYPE, recordsJson)).headers.get("etag")!;
   expect(store.objects().find(({ name }) => name === "guarded")).toMatchObject({ pins: 1, handles: 0 });
   const taken = [409, "ERR_PLASMID_NAME_TAKEN", expect.stringContaining("Add ?replace")];

@@ -61,7 +61,7 @@ test("the output of workers is dropped and counted while nobody reads the log", 
   expect(writes[17]!.text).toEndWith("again\n");
 });
 
-test("a line is joined from its parts, and never cut within a character", () => {
+test("a line is joined from its chunks, and never cut within a character", () => {
   const lines: string[] = [];
   const splitter = new LineSplitter(found => lines.push(...found));
   for (const text of ["a", "b\nc", "\n", "\n", `x${"😀".repeat(10_000)}`]) splitter.write(text);

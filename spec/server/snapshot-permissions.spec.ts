@@ -20,7 +20,7 @@ test("--snapshot warns about a file that other users can write, and still loads 
   expect(await run()).toMatch(/ warning .*other users can write \S+main\.save: run chmod.*\n.*snapshot loaded/);
 });
 
-test("every directory and link on the way to the file counts", () => {
+test("the permissions of every directory and link in the file's path are checked", () => {
   using folder = new TestFolder();
   const at = (path: string) => join(realpathSync(folder.path), path);
   const modes = { safe: 0o755, group: 0o770, open: 0o777, "open/inner": 0o700, sticky: 0o1777 };

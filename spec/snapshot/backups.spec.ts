@@ -83,7 +83,7 @@ test.each([0, 1])("a backup that the store saved to another path, %d saves ago, 
   expect([keptIn(path.folder), warned.length]).toEqual([[backup], 2]);
 });
 
-test.each([0, 1, 2])("replace restores a backup from %d boots ago, and doubles nothing", async boots => {
+test.each([0, 1, 2])("replace restores a backup from %d boots ago, and duplicates nothing", async boots => {
   using path = snapshotPath();
   using warned = warnings();
   const { store, backup } = await afterMistake(path.file, boots);
@@ -131,7 +131,7 @@ test("overlapping saves keep no files", async () => {
   expect(keptIn(path.folder)).toEqual([]);
 });
 
-test("a saved counter is never behind the objects that it has numbered, whichever files are loaded", async () => {
+test("a saved counter is never lower than the numbers of the saved objects, whichever files are loaded", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore()), freshStore({ maxObjects: 20_000 })];
   let isDone = false;

@@ -114,7 +114,7 @@ test("a full channel of small messages needs few objects, and a full store can b
   expect([...next.objects()].filter(({ contained }) => contained > 0).length).toBeLessThan(50);
 });
 
-test("records have limited size, and a message that is an object has one to itself", async () => {
+test("records have a limited size, and a message that is stored as an object gets its own record", async () => {
   const store = freshStore();
   using raw = openMessages(store.name, { directory });
   const sizesFor = async (values: unknown[]) => {
@@ -268,7 +268,7 @@ test("saved messages and counts are added to newer ones, and a channel in use is
   expect(listChannels(next)).toMatchObject([{ capacity: 2000, ended: false }]);
 });
 
-test("the saved options of a channel yield to those that are stated after the load", async () => {
+test("options that are passed after the load override the saved options of a channel", async () => {
   const store = freshStore();
   await Channel.open(store, "jobs", { capacity: 8, overflow: "error" }).sendMany(numbers(3));
   const next = await restored(store);
@@ -353,7 +353,7 @@ test("a load waits a limited time for a receiver that makes no room, and can be 
   ]);
 });
 
-test("nothing is doubled by repeated or concurrent loads, a later file of the same store, or the store's own file", async () => {
+test("nothing is duplicated by repeated or concurrent loads, a later file of the same store, or the store's own file", async () => {
   using path = snapshotPath();
   const [store, next] = [freshStore(), freshStore()];
   await Channel.open(store, "jobs").sendMany(numbers(600));

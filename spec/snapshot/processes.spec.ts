@@ -114,7 +114,7 @@ test.each(["12MiB", "64MiB"])(
   },
 );
 
-test("a chosen capacity stays, but the object limit follows the file", async () => {
+test("an explicit capacity is kept, but the object limit comes from the file", async () => {
   using path = snapshotPath();
   await save(fill(freshStore({ capacity: "2MiB", maxObjects: 10_000 }), 5000), path.file);
   const to = freshStore({ capacity: "1MiB" });
@@ -122,7 +122,7 @@ test("a chosen capacity stays, but the object limit follows the file", async () 
   expect(to.stats()).toMatchObject({ capacity: 1 << 20, maxObjects: 10_000, objects: 5000 });
 });
 
-test("a loader that states no settings spills as the saved store did, and the writer can still state them", async () => {
+test("a loader without options spills as the saved store did, and the writer can still pass its options", async () => {
   using path = snapshotPath();
   const spill = { directories: join(path.folder, "spill"), limit: "1GiB" };
   const from = freshStore({ capacity: "4MiB", spill });

@@ -112,7 +112,7 @@ test("with once, one caller loads and the others wait, under any path to the fil
   expect([store.contains("n1"), new Counter(store, "served").value]).toEqual([false, 5n]);
 });
 
-test("once ignores a missing file for good, and a file that this very store has saved", async () => {
+test("once treats a missing file as loaded, and skips a file that the same store has saved", async () => {
   using path = snapshotPath();
   using _ = warnings();
   const [store, other] = [freshStore(), fill(freshStore(), 1)];

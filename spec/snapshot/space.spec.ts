@@ -117,7 +117,7 @@ test("a load that is resumed stores each shared object once, in a store that has
   ).toEqual([]);
 });
 
-test("the last file from before a read found a pinned object lost is kept, once", async () => {
+test("after a read has found a pinned object lost, the last file that had it is kept, once", async () => {
   using path = snapshotPath();
   using warned = warnings();
   const directories = join(path.folder, "spill");

@@ -209,7 +209,7 @@ for (const [name, code] of Object.entries(ERROR_CODES)) {
   });
 }
 
-test("a failed condition is a NameTakenError, which its message does not identify", async () => {
+test("a failed condition throws a NameTakenError, which isConflict recognizes regardless of its message", async () => {
   const store = freshStore();
   const options: ConditionalPutOptions = { name: "n", replace: true, [CONDITION]: () => NEVER };
   const conflict = await store.putAsync(1, options).catch(error => error);

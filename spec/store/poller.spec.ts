@@ -108,13 +108,13 @@ describe("the poller", () => {
     expect(thread.call(100, 0.1)).toBe(100);
   });
 
-  test("goes on after an occasional late reply", () => {
+  test("keeps polling after an occasional late reply", () => {
     const thread = new Thread();
     thread.call(100, 0.1);
     for (let i = 0; i < 20; i++) expect([thread.call(1, 0.3), thread.call(10, 0.1)]).toEqual([0, 10]);
   });
 
-  test("goes on at once after a long pause in a long series", () => {
+  test("resumes polling at once after a long pause in a long series", () => {
     const thread = new Thread();
     thread.call(100, 0.1, 0);
     thread.idle(5);

@@ -97,7 +97,7 @@ describe("after a transfer", () => {
     expect(current.value!.text).toBe("next");
   });
 
-  test("the version that is read again is not retired by that", async () => {
+  test("reading a version again does not start its retirement", async () => {
     const store = freshStore();
     publish(store, { map: SharedMap.from({ a: 1 }), rows: filled(1) });
     const current = store.current<{ map: SharedMap<string, number>; rows: Uint8Array }>("n", { retireAfter: 0 });

@@ -28,7 +28,7 @@ function unchosen(options: OpenOptions = {}): Store {
   return freshStore({ capacity: undefined, ...options });
 }
 
-test("a store adopts a smaller capacity, and the object limit that goes with it", async () => {
+test("a store adopts a smaller capacity, and the default object limit for that capacity", async () => {
   const reader = unchosen();
   const waiting = reader.get("prices");
   const [writer, warnings] = await notAdopted(() => sameStore(reader, { capacity: "2MiB" }));
@@ -54,14 +54,14 @@ test("a store adopts a larger capacity, and can still be resized", () => {
   reader.check();
 });
 
-test("stating the default capacity chooses it, and so does a resize", () => {
+test("passing the default capacity explicitly fixes it, and so does a resize", () => {
   const [stated, resized] = [0, 1].map(() => unchosen({ [DEFAULTS]: { capacity: 4 * MIB } } as OpenOptions));
   sameStore(stated!, { capacity: "4MiB" });
   resized!.resize("8MiB");
   for (const store of [stated!, resized!]) expect(() => sameStore(store, { capacity: "2MiB" })).toThrow(CapacityError);
 });
 
-test("a capacity that is too small for the objects causes one warning, and is still the chosen one", async () => {
+test("a capacity that is too small for the objects causes one warning, but still counts as chosen", async () => {
   const store = unchosen();
   const { capacity } = store.stats();
   const ref = store.put(new Uint8Array(3 * MIB).fill(1), { pin: true });
@@ -112,7 +112,7 @@ test("a store adopts exact LRU eviction", () => {
   expect([store.peek("0"), store.peek("15")]).toEqual([0, undefined]);
 });
 
-test("settings other than capacity and spill warn if they differ from the chosen ones, as they never threw", async () => {
+test("settings other than capacity and spill only warn if they conflict, because earlier releases did not throw", async () => {
   const store = unchosen();
   sameStore(store, { maxObjects: 100, maxClients: 4, eviction: "sieve", lifetime: "explicit" });
   const options = { maxObjects: 200, maxClients: 8, eviction: "lru", lifetime: "last-close" } as const;

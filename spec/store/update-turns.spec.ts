@@ -96,7 +96,7 @@ const FORMS: [string, (store: Store, change: () => number) => Promise<number>, n
 ];
 
 describe.each(FORMS)("%s", (form, update, limitMs) => {
-  test("asks once before its function and once after it, without a ticket", async () => {
+  test("checks for another's turn once before its function and once after it, without taking a ticket", async () => {
     using script = new Script();
     expect(await script.settle(update(script.store, () => script.polls.length))).toBe(1);
     // With -1, the core also lets it wait for the turns of its own thread.

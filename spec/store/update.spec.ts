@@ -194,7 +194,7 @@ describe.each(FORMS)("%s", (_, update) => {
     });
   });
 
-  test.each([true, false])("leaves a version the pins of its ref, with pin: %p", async pin => {
+  test.each([true, false])("leaves the pins of a version's ref in place, with pin: %p", async pin => {
     const store = freshStore();
     const ref = store.put(1, { name: "n", pin });
     const texts = [ref.export(), ref.export({ ttlMs: 60_000 })];

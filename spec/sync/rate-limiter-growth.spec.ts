@@ -55,7 +55,7 @@ test("a limiter without keys grows, at the documented cost, and every key keeps 
   store.check({ payloads: true });
 });
 
-test.each([1000, scaled(20_000, 65_536), 70_000])("%d keys fit if that many are stated, also as they change", keys => {
+test.each([1000, scaled(20_000, 65_536), 70_000])("%d keys fit if the option keys has that value, also while keys are replaced", keys => {
   const limiter = new RateLimiter(freshStore({ capacity: "64MiB" }), "api", { ...OPTIONS, keys });
   using timers = FAKE_TIMERS["bun:test"]!();
   for (const prefix of ["first", "second"]) {
@@ -67,7 +67,7 @@ test.each([1000, scaled(20_000, 65_536), 70_000])("%d keys fit if that many are 
   expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
 });
 
-test("a crowded limiter warns once, counts it for all its users, and recovers", () => {
+test("a crowded limiter warns once, reports the crowding to all its users, and recovers", () => {
   const store = freshStore();
   const options = { ...OPTIONS, keys: 1000 };
   const limiter = new RateLimiter(store, "api", options);
@@ -115,7 +115,7 @@ test("a limiter grows at the expense of evictable objects", () => {
   expect([takeAll(limiter, 40_000), warnings()]).toEqual([{ 4: 40_000 }, []]);
 });
 
-test("memory returns when keys expire", () => {
+test("memory is released when keys expire", () => {
   const store = freshStore();
   const limiter = new RateLimiter(store, "api", OPTIONS);
   const { used } = store.stats();
@@ -148,7 +148,7 @@ test.each([16, 1000, 8192, 100_000])("a limiter without keys shares the counts o
   }
 });
 
-test("a limiter without keys grows beyond those that another has stated", () => {
+test("a limiter without the option keys grows beyond the number that another has passed", () => {
   const store = freshStore();
   new RateLimiter(store, "api", { ...OPTIONS, keys: 16 });
   expect(takeAll(new RateLimiter(store, "api", OPTIONS), 20_000)).toEqual({ 4: 20_000 });

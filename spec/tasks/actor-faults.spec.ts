@@ -242,7 +242,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     await until(() => [running, background].every(file => linesOf(file).at(-1) === "aborted"));
   });
 
-  test("a client's exit gives up its actors that wait for a place, and delivers its held calls", async () => {
+  test("a client's exit cancels its actors that are not placed yet, and delivers its held calls", async () => {
     await using _holder = await Model.create({ args: [newFile()], resources: { gpu: 2 } });
     const client = await connect(5);
     const params = await Params.create({ name: "detached", detached: true, pool: client });
@@ -282,7 +282,7 @@ test("getSync refuses a call that cannot start, and a timeout leaves the actor u
   expect(() => pool.store.getSync(params.call.get())).toThrow("the actor cannot start the call");
 });
 
-test("a restart keeps more queued calls than a function can take arguments", async () => {
+test("a restart keeps all queued calls, even more than the maximum number of arguments of a function", async () => {
   const count = scaled(2000, 150_000);
   await using pool = await open({ workers: 0, capacity: "256MiB", maxObjects: 32 * count, queue: 2 * count });
   await using params = await Params.create({ restarts: 1 });

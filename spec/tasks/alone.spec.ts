@@ -66,7 +66,7 @@ test("tasks that wait for their arguments need no extra worker", async () => {
   expect(new Set(await pool.store.get(waiting))).toEqual(new Set([pid]));
 });
 
-test("an extra worker retires, and getSync does without one, because its thread could not start it", async () => {
+test("an extra worker retires, and getSync works without one, because its blocked thread could not start it", async () => {
   await using warm = await openWarm({ workers: { min: 1, max: 1, idleMs: 200 } });
   const { pool, log } = warm;
   const waiting = tasks.waitFor.submit("go", log);

@@ -220,7 +220,7 @@ test("the `queue` option limits the number of a program's tasks", async () => {
   expect(await small.store.get([...first, third])).toEqual([20, 1, 3]);
 });
 
-test("only a client with room in its queue lets the server delay its counts", async () => {
+test("the server delays count messages only for a client with room in its queue", async () => {
   for (const queue of [2, 10_000]) {
     await using client = await Pool.connect("main", { directory: folder.path, queue });
     await using counter = await tasks.Counter.create();

@@ -67,7 +67,7 @@ test("calls of a task with `cpus: 0` spread over as many workers as there are sl
   expect(new Set(light.map(({ worker }) => worker)).size).toBe(2);
 });
 
-test("the wait for an extra worker is no stall, however slowly it starts", () => {
+test("the wait for an extra worker is not reported as a stall, however slowly it starts", () => {
   const { state, submit } = blockingPool(2);
   const [, computing] = times(2, () => submit("parent"));
   const job = new Job(99, computing!.call, 0, computing!.number, computing);
@@ -84,7 +84,7 @@ test("the wait for an extra worker is no stall, however slowly it starts", () =>
   expect([job.state, state.hasReportedStall]).toEqual(["ready", false]);
 });
 
-test("tasks that have died together are retried apart", () => {
+test("tasks that died in the same worker are retried in separate workers", () => {
   const { submit, emit, exit, workerOf } = blockingPool(1);
   const jobs = times(3, () => submit("light", { cpus: 0, idempotent: true, retries: 1 }));
   exit(workerOf(jobs[0]!));
@@ -93,7 +93,7 @@ test("tasks that have died together are retried apart", () => {
   expect(jobs.map(({ state }) => state)).toEqual(["failed", "running", "running"]);
 });
 
-test("a task whose worker is killed on account of another keeps its retries", () => {
+test("a task whose worker is killed because of another task keeps its retries", () => {
   const { submit, emit, exit, workerOf } = blockingPool(1);
   const job = submit("light", { cpus: 0, idempotent: true, retries: 1 });
   Object.assign(workerOf(job), { phase: "condemned", killAt: 0 });

@@ -42,7 +42,7 @@ async function runScene(hooks: string, main: string, stopHookMs = 30_000) {
   };
 }
 
-test("closing a pool waits for a hook that takes longer than a worker without one may", async () => {
+test("closing a pool waits for a hook, even beyond the time limit for workers without hooks", async () => {
   // The blocking read leaves the worker's messages unread until the pool closes.
   const main = `const pool = await open();
     await pool.run(note, "a");
@@ -87,7 +87,7 @@ test("the hooks of actors and of workers run at the same time when a pool closes
   expect(await runScene(hooks, main)).toEqual({ lines: ["met", "met"], ended: well });
 });
 
-test("a hook that hangs or blocks its thread keeps neither later tasks nor the pool's end waiting for good", async () => {
+test("a hook that hangs or blocks its thread delays later tasks and the pool's close only for a limited time", async () => {
   const hooks = `onWorkerStop(() => { while (seen.includes("blocks")) Bun.sleepSync(10); return new Promise(() => {}); });`;
   const main = `const pool = await open({ maxTasksPerWorker: 1 });
     for (const text of ["blocks", "hangs"]) await pool.run(note, text);

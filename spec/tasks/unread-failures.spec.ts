@@ -53,7 +53,7 @@ test.each([0, 1])("each task whose failure is unread causes one warning, with %d
   expect(await warningsOf(workers, main)).toEqual(["Thing.fail", "a", "b", "c", "e", "hang", "pair", "stream"]);
 });
 
-test.each([0, 1])("failures that are read or requested cause none, with %d workers", async workers => {
+test.each([0, 1])("failures that are read or requested cause no warning, with %d workers", async workers => {
   const main = `
     const thing = await Thing.create();
     const [late, synchronous, drained] = [a.submit(), a.submit(), a.submit()];
@@ -100,7 +100,7 @@ test("the warning comes when the ref is dropped, or else at exit", async () => {
   expect(await warningsOf(1, main)).toEqual(["a", "b", "d"]);
 });
 
-test("dropped results that have not been checked don't keep a put from its space", async () => {
+test("dropped results that have not been checked for failures do not keep a put waiting for space", async () => {
   const main = `
     await (async () => void (await store.wait(Array.from({ length: 6 }, () => big.submit()))))();
     await pool.run(echo, 0);

@@ -130,7 +130,7 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
     test("the arguments of tasks and actors", () => expectWhole("arguments.mjs"));
   });
 
-  test("reads are whole after another caller has transferred its view", () => expectWhole("rereads.mjs"));
+  test("reads are intact after another caller has transferred its view", () => expectWhole("rereads.mjs"));
 }
 
 function expectNone(failures: string[]): void {

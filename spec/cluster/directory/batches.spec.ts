@@ -131,7 +131,7 @@ describe.skipIf(withoutDirectory)("a node with many names and copies", () => {
     await untilEmpty();
   });
 
-  test("hears in batches of the names that it lost while it restarted", async () => {
+  test("is notified in batches of the names that it lost while it restarted", async () => {
     const first = await start("b", { names: namesAt(2) });
     await first.close({ restartGraceMs: PATIENT_MS });
     await using _heir = await start("c", { names: namesAt(3) });
@@ -190,7 +190,7 @@ test("a node remembers only its latest withdrawals", () => {
   expect([entries.withdrawn.length, entries.withdrawn[0]]).toEqual([10_000, ["name:5", 5]]);
 });
 
-test.skipIf(withoutDirectory)("so does the directory", async () => {
+test.skipIf(withoutDirectory)("the directory remembers only the latest withdrawals", async () => {
   await using server = await startDirectory();
   await using node = await join(server.url, { timeoutMs: PATIENT_MS });
   const cluster = `${node.prefix}cluster`;

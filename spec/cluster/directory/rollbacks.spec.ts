@@ -119,7 +119,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     expect(s.events).toEqual(["b lost name"]);
   });
 
-  test.concurrent("does not end a server that the replica does not know", async () => {
+  test.concurrent("does not stop a server that is missing from the replica", async () => {
     await using s = await scene();
     await s.b.close({ restartGraceMs: PATIENT_MS });
     const next = await s.join("b");
@@ -127,7 +127,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await s.expectName("v1", s.a, next);
   });
 
-  test.concurrent("does not count nodes as dead that the replica does not know", async () => {
+  test.concurrent("does not treat nodes that are missing from the replica as dead", async () => {
     await using s = await scene();
     const [c, d] = [await s.join("c"), await s.join("d")];
     await s.failOver(s.b, c, d);

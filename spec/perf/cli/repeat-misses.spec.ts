@@ -67,7 +67,7 @@ test("inconclusive repeats neither pass nor fail", async () => {
   expect(standingText(missed!)).toBe("1, BELOW (again: unsure, 0.600)");
 });
 
-test("a row does not pass with the result of another that has its name", async () => {
+test("a row does not pass because of another row with the same name", async () => {
   const result = finished(row(2), row(0.5));
   expect((await judged([row(2), row(0.5)], result, result)).map(row => row.standing)).toEqual(["above", "below"]);
 });

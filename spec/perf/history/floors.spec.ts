@@ -39,7 +39,7 @@ describe("a row's standing", () => {
     expect(repeats.map(repeats => standing(row(0.8, { repeats })))).toEqual(["below", "near"]);
   });
 
-  test("is not near for a budget that is met exactly", () => {
+  test("is not reported as near the floor if a budget is met exactly", () => {
     expect(standing(row(1, { limit: withinBudget(2, exactly(2)).limit! }))).toBe("above");
   });
 

@@ -16,7 +16,7 @@ describe("a crash", () => {
     expect(outcomesOf(run(programs))).toEqual(["done", "died"]);
   });
 
-  test("before the start fails a task only the eleventh time", () => {
+  test("before the task starts fails it only the eleventh time", () => {
     expect([10, 11].flatMap(poisons => outcomesOf(run([task([], {}, { poisons })])))).toEqual(["done", "died"]);
   });
 
@@ -27,7 +27,7 @@ describe("a crash", () => {
     expect(effectsOf(world, "spawn")).toHaveLength(3);
   });
 
-  test("is not retried once a result that waits for space has taken that of the arguments", () => {
+  test("is not retried once a result that waits for space has reused the space of the arguments", () => {
     const outcomeAt = (at: number) => {
       const incidents = [incident(0, "fill", 0, 8000), incident(at, "crash")];
       return outcomesOf(run([task([], RETRIED, { bytes: 10 })], { incidents, storeBytes: 10 }));

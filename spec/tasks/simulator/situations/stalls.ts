@@ -87,7 +87,7 @@ describe("the pool sees no stall", () => {
     expect(stalls(programs, { startMs: 25_000 })).toEqual([]);
   });
 
-  test("if no task is in the way", () => {
+  test("if no task blocks the queue", () => {
     const programs = [task([], {}, { file: "v1" }), task([], {}, { file: "v2", at: 200 })];
     expect(stalls(programs, { incidents: [incident(100, "outage", 0, 40_000)] })).toEqual([]);
   });

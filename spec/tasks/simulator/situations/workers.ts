@@ -59,7 +59,7 @@ describe("workers", () => {
     expect([loadsOf(world), peakOf(world)]).toEqual([[2, 2, 1, 1], 1]);
   });
 
-  test("beyond the slots serve an occasional subtask without starting again", () => {
+  test("beyond the slots are reused for occasional subtasks instead of being restarted", () => {
     const parents = times(3, i => task([children(task([]))], {}, { at: 5000 * i }));
     expect(effectsOf(run(parents, { idleMs: 10_000, limitMs: 60_000 }), "spawn")).toHaveLength(2);
   });
@@ -71,7 +71,7 @@ describe("workers", () => {
     expect(loadsOf(world)).toHaveLength(slots + LIMITS.isolationWorkers);
   });
 
-  test("beyond that are left to the tasks that have no peers to join", () => {
+  test("beyond that limit are reserved for the tasks that cannot share a worker", () => {
     const waiting = times(20, () => task([waitFor(0)]));
     const late = [task([], {}, { name: "other", at: 1000 }), task([waitFor(0)], {}, { at: 1050 })];
     const world = run([task([sleep(2000)], { cpus: 0 }, { name: "maker" }), ...waiting, ...late]);
