@@ -97,13 +97,16 @@ describe("placement", () => {
     expect(places).not.toContain("B");
   });
 
-  test.each([0, 1])("a task leaves its busy node %d once it has waited as long as its arguments take to transfer", near => {
-    const busy = [0, 1].map(owner => ({ owner, near: owner, ms: 3000, at: owner === near ? 300 : 10 }));
-    const sketches = [...times(2, { near, bytes: 95 }), ...busy, { needs: [0, 1], at: 400 }];
-    const { places, starts } = run(THREE, sketches);
-    expect(places[4]).toBe("C");
-    expect(starts[4]! - 390).toBeWithin(190, near === 0 ? 350 : 900);
-  });
+  test.each([0, 1])(
+    "a task leaves its busy node %d once it has waited as long as its arguments take to transfer",
+    near => {
+      const busy = [0, 1].map(owner => ({ owner, near: owner, ms: 3000, at: owner === near ? 300 : 10 }));
+      const sketches = [...times(2, { near, bytes: 95 }), ...busy, { needs: [0, 1], at: 400 }];
+      const { places, starts } = run(THREE, sketches);
+      expect(places[4]).toBe("C");
+      expect(starts[4]! - 390).toBeWithin(190, near === 0 ? 350 : 900);
+    },
+  );
 
   test.each([
     ["its owner", [250, 1500, 1500]],
@@ -123,11 +126,14 @@ describe("placement", () => {
     expect(maxGuests[1]).toBe(options?.cpus || options?.resources ? 1 : 2);
   });
 
-  test.each<Sketch>([{ isStream: true }, { options: { cpus: 0 } }])("guests with %j do not use up their owner's turn", waiting => {
-    const first = { ...waiting, near: 1, ms: 1, children: [{ ms: 1500, near: 0 }] };
-    const own = times(20, { owner: 1, near: 1, ms: 70, at: 100 });
-    expect(run(TWO, [first, ...own, { near: 1, at: 200 }]).starts[21]).toBeLessThan(450);
-  });
+  test.each<Sketch>([{ isStream: true }, { options: { cpus: 0 } }])(
+    "guests with %j do not use up their owner's turn",
+    waiting => {
+      const first = { ...waiting, near: 1, ms: 1, children: [{ ms: 1500, near: 0 }] };
+      const own = times(20, { owner: 1, near: 1, ms: 70, at: 100 });
+      expect(run(TWO, [first, ...own, { near: 1, at: 200 }]).starts[21]).toBeLessThan(450);
+    },
+  );
 
   test.each([
     ["could move", false, 2100],

@@ -60,7 +60,7 @@ test("hints, views and decoded records never cause a full collection", () => {
     expect(delay("full", cause, { held: promoted(900, 1024) })).toBe(Infinity);
 });
 
-test("old versions get a young collection first, and small ones only when the process is idle", () => {
+test("old versions get a young collection first, and small ones only once the updates pause", () => {
   const fresh = (mib: number) => ({ since: NOW, held: { ...promoted(mib, 1024), young: 0 } });
   expect([delay("young", "collectable", fresh(200)), delay("full", "collectable", fresh(200))]).toEqual([0, Infinity]);
   expect(delay("young", "collectable", fresh(0.1))).toBe(2000);

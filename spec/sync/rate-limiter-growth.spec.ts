@@ -55,17 +55,20 @@ test("a limiter without keys grows, at the documented cost, and every key keeps 
   store.check({ payloads: true });
 });
 
-test.each([1000, scaled(20_000, 65_536), 70_000])("%d keys fit if the option keys has that value, also while keys are replaced", keys => {
-  const limiter = new RateLimiter(freshStore({ capacity: "64MiB" }), "api", { ...OPTIONS, keys });
-  using timers = FAKE_TIMERS["bun:test"]!();
-  for (const prefix of ["first", "second"]) {
-    expect(takeAll(limiter, keys, prefix)).toEqual({ 4: keys });
-    timers.advance(HOUR / 10);
-    expect(takeAll(limiter, keys / 4, prefix)).toEqual({ 3: Math.ceil(keys / 4) });
-    timers.advance(HOUR);
-  }
-  expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
-});
+test.each([1000, scaled(20_000, 65_536), 70_000])(
+  "%d keys fit if the option keys has that value, also while keys are replaced",
+  keys => {
+    const limiter = new RateLimiter(freshStore({ capacity: "64MiB" }), "api", { ...OPTIONS, keys });
+    using timers = FAKE_TIMERS["bun:test"]!();
+    for (const prefix of ["first", "second"]) {
+      expect(takeAll(limiter, keys, prefix)).toEqual({ 4: keys });
+      timers.advance(HOUR / 10);
+      expect(takeAll(limiter, keys / 4, prefix)).toEqual({ 3: Math.ceil(keys / 4) });
+      timers.advance(HOUR);
+    }
+    expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
+  },
+);
 
 test("a crowded limiter warns once, reports the crowding to all its users, and recovers", () => {
   const store = freshStore();

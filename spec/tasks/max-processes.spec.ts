@@ -5,12 +5,15 @@ import { pidsOfTree } from "./tree-tasks.ts";
 const open = (options: PoolOptions) =>
   Pool.open(`max-processes-${process.pid}`, { capacity: "8MiB", lifetime: "last-close", ...options });
 
-test.each([{}, { timeoutMs: 60_000 }])("nested tasks with %j share workers once the process limit is reached", async options => {
-  await using pool = await open({ workers: 2, maxProcesses: 3 });
-  const pids = await pool.store.get([1, 2, 3, 4].map(() => pidsOfTree.with(options).submit(4)));
-  expect(pids.flat()).toHaveLength(4 * 31);
-  expect(new Set(pids.flat()).size).toBeLessThanOrEqual(3);
-});
+test.each([{}, { timeoutMs: 60_000 }])(
+  "nested tasks with %j share workers once the process limit is reached",
+  async options => {
+    await using pool = await open({ workers: 2, maxProcesses: 3 });
+    const pids = await pool.store.get([1, 2, 3, 4].map(() => pidsOfTree.with(options).submit(4)));
+    expect(pids.flat()).toHaveLength(4 * 31);
+    expect(new Set(pids.flat()).size).toBeLessThanOrEqual(3);
+  },
+);
 
 test("tasks that block in getSync exceed the limit instead of deadlocking", async () => {
   await using pool = await open({ maxProcesses: 1 });

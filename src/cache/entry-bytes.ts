@@ -3,7 +3,7 @@ import { formatOf, versionOffset } from "../codec/wire/header.ts";
 import { skipValue } from "../codec/wire/skip.ts";
 import { type Entry, unpackEntry } from "./entry.ts";
 
-/** The number of elements that follow the value in every entry, and the most that they can grow by. */
+/** The number of elements that follow the value in every entry, and the maximum bytes by which they can grow. */
 const NUMBERS = 4;
 const MAX_GROWTH = 8 * NUMBERS;
 
@@ -49,7 +49,7 @@ export class EntryBytes {
     return this.#p === length && data[root] === c.FIXARRAY + packed.length ? unpackEntry(packed) : undefined;
   }
 
-  /** Gives the last message that was read the numbers of a packed entry, and returns its new length. */
+  /** Writes a packed entry's times and sequence number into the last message read. Returns its new length. */
   write(packed: readonly unknown[]): number {
     const data = this.#data;
     let p = this.#numbersAt;
@@ -66,7 +66,7 @@ export class EntryBytes {
     return p + rest;
   }
 
-  /** After a form that entries hardly use, the position is out of range. */
+  /** For a rare encoding that this code does not parse, the position is out of range. */
   #number(): number {
     const data = this.#data;
     const at = this.#p + 1;

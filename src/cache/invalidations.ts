@@ -103,7 +103,7 @@ export class Invalidations {
     return FIRST_SLOT + this.tagSlots + (xxHash32(name) % (this.tagSlots / 4));
   }
 
-  /** Like `slotOfKey`, but saves the hash if nothing has been invalidated after `since`: any change then counts. */
+  /** Like `slotOfKey`, but skips hashing if nothing was invalidated after `since`; any later change then counts. */
   guardOfKey(name: string, since: number): number {
     return since === this.sequence ? NUMBER : this.slotOfKey(name);
   }

@@ -39,7 +39,7 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
     if ((old !== undefined && !isFresh(old)) || !turn.mayPut()) continue;
     const { packed, lifeMs } = successorOf(entries, update, old, value, sequence);
     let stored = lifeMs > 0 ? put(store, name, packed, version, turn) : "not stored";
-    // As for `set`, the old value must not remain. Its space may be just what is missing.
+    // As in `set`, the old value must not remain. Freeing it may also make room for the new one.
     if (stored === "not stored" && version.ref !== undefined) {
       if (!store.free(version.ref)) continue;
       if (lifeMs > 0) stored = put(store, name, packed, { ref: undefined }, turn);

@@ -1,4 +1,4 @@
-/** Small messages that are sent together share one object: a MessagePack byte array (bin 16). A failure is one too. */
+/** Small messages that are sent together share one object: a MessagePack byte array (bin 16). Failures use it too. */
 import type { EncodedValue } from "../object/item.ts";
 
 /** The size of the array's header, which the offsets of messages include. */

@@ -128,7 +128,7 @@ export class ChannelCalls implements Disposable {
     return this.words[ChannelHeader.mode / 4] === 1;
   }
 
-  // The core follows a move by itself. But `words` must too, and the successor could be spilled without a lease.
+  // The core follows a moved channel by itself, but `words` must be updated, and the new structure needs a lease.
   #followMove(): void {
     if (this.words[SUCCESSOR]) this.#openSuccessor();
   }

@@ -14,14 +14,14 @@ import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 /** The error of a message that has used up its attempts without any being recorded. */
 const UNSETTLED = "the last attempt reported no error; its worker probably died or hung";
 
-/** Dead letters move between queues, so using them fixes the mode of both channels. */
+/** Dead letters can only move between queues, so this option sets the mode of both channels. */
 const QUEUE = { mode: "queue" } as const;
 
 /** Takes the messages that have used up their attempts out of a queue, and records why they failed. */
 export class DeadLetters {
   readonly #store: Store;
   readonly #source: ChannelCalls;
-  // A full store has no space for the next three, so they are prepared in advance.
+  // The next three fields are allocated in advance, because a full store would have no space for them.
   /** Undefined if the messages are dropped. */
   #target: ChannelCalls | undefined;
   #targetFailures: FailureTable | undefined;

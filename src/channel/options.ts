@@ -17,7 +17,7 @@ const DEFAULT_CAPACITY = 1024;
 const MODES = ["queue", "fanout"] as const;
 const OVERFLOWS = ["wait", "drop-oldest", "error"] as const;
 
-/** The options in the order of their words, and of their bits in the word of unchosen ones. */
+/** The options in the order of their words in memory, and of their bits in the mask of unset options. */
 export const OPTION_KEYS = ["capacity", "mode", "overflow"] as const;
 
 /** The settings of a channel. Each is set by the first process that states it, even if the channel already exists. */
@@ -149,7 +149,7 @@ export function initialBytes(words: readonly number[], stated: number): Uint8Arr
 
 /** Like `optionsOf`, but leaves out the options that nobody has chosen. */
 export function chosenOptions(words: Int32Array): ChannelOptions {
-  // In this order, because a value is written before it counts as chosen.
+  // Read in this order, because a writer stores the value before it marks the option as set.
   const unchosen = Atomics.load(words, CHANNEL_UNCHOSEN_AT / 4);
   const options = optionsOf(words);
   return Object.fromEntries(OPTION_KEYS.filter((_, i) => ((unchosen >> i) & 1) === 0).map(key => [key, options[key]]));

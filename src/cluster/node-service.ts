@@ -241,7 +241,7 @@ export class NodeService {
     for (const [name, text] of this.#directory.adoptedNames) this.names.add(name, text);
     for (const { ref, bytes } of nodeAccessOf(this.messages).copies()) this.#copies.add(ref, bytes);
     attachmentOf(this.messages).gc.onRequest = isHint => {
-      // The peers would run full collections, which is worth it only if a writer is waiting for space.
+      // A request makes the peers run full collections, so send it only if a writer is waiting for space.
       if (!isHint) this.#askForCollections();
     };
     this.fetcher.run().catch(error => this.#log("fetcher stopped", error));

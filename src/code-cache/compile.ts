@@ -7,7 +7,7 @@ import { compileChunk, isCompiled, isWorthCompiling, TEMPORARY_SUFFIX } from "./
 /** At the lowest priority, it would take minutes on a busy machine. */
 const NICENESS = 5;
 
-/** Lets the application come first, for CPU time and for memory. */
+/** Lowers this process's priority, so that the application gets CPU time and memory first. */
 function yieldToOthers(): void {
   try {
     setPriority(Math.min(getPriority() + NICENESS, constants.priority.PRIORITY_LOW));
@@ -22,7 +22,7 @@ async function compileAll(home: string, marker: string): Promise<void> {
   // An earlier attempt may have been killed, or have filled the disk.
   for (const name of readdirSync(cache)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(cache, name));
   const names = readdirSync(home).filter(name => /-\w{8}\.cjs$/.test(name));
-  // The largest matter most, and a container may end before this process does.
+  // Compile the largest chunks first, because the container may exit before this process finishes.
   const sizeOf = (name: string) => statSync(join(home, name)).size;
   for (const name of names.sort((a, b) => sizeOf(b) - sizeOf(a))) {
     const [chunk, copy] = [join(home, name), join(cache, name)];

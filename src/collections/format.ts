@@ -112,7 +112,7 @@ export interface Layout {
   readonly removed?: Uint32Array;
   /** In a layer: about how many bytes those entries take. */
   readonly hidden?: number;
-  /** In a layer: it only appends entries, and counts as a piece of the base. */
+  /** In a layer: set if it only appends entries, and so counts as a slice of the base. */
   readonly slice?: boolean;
 }
 

@@ -10,7 +10,7 @@ import { findKey, keyMatcher } from "./entry.ts";
 /** How many entries are applied before the event loop runs. */
 const BATCH_SIZE = 1 << 13;
 
-/** Where a value is, for error messages. */
+/** Describes the location of a value, for error messages. */
 export interface Named {
   readonly store: string;
   readonly name: string;
@@ -40,7 +40,7 @@ export async function merged(old: unknown, changes: SharedMap | SharedSet, named
   const keyOf = (key: Key): Key => {
     const other = matchKey(key);
     if (isSameKey(other, key) || !changes.has(other)) return other;
-    // The input distinguishes the two keys.
+    // Both keys occur in the input, so they must stay distinct.
     if (!collection.has(other)) return key;
     const both = `the input has both ${showValue(key)} and ${showValue(other)}`;
     throw invalid(named.name, `has the key ${showValue(other)}, and ${both}, which match it: remove one of them`);

@@ -56,7 +56,7 @@ function piecesForEarlierRelease(value: unknown, format: MessageFormat): Pieces 
   }
 }
 
-/** Plasmid's own encoding. It writes for a reader of this format, but never an envelope, and reads all. */
+/** Plasmid's own encoding. Writes for a reader of the given format, without an envelope, and reads every format. */
 export function encodedFormat(readerFormat: StoredFormat): DataFormat {
   const format = readerFormat === 1 ? 1 : 2;
   return {

@@ -17,7 +17,7 @@ const SAMPLED_KEYS = 100;
 
 type Keyed = { has(key: Key): boolean; keys(): Iterator<Key> };
 
-/** Follows a path of keys into nested values. `long`, if given, stands for one that is slow to decode. @throws as `entryOf` */
+/** Follows a path of keys into nested values. `long` is the placeholder of a slow value. @throws as `entryOf` */
 export function entryAt(value: unknown, keys: readonly string[], long?: object): unknown {
   for (const [i, key] of keys.entries()) {
     try {
@@ -113,7 +113,7 @@ function converted(key: Key, model: Key): Key {
   const keys = candidateKeys(String(key));
   const match = keys.find(other => typeof other === typeof model);
   if (match !== undefined) return converted(match, model);
-  // Among numbers, an integer that is too large for one is a BigInt, as in JSON.
+  // In a collection of numbers, an integer that is too large for a double becomes a BigInt, as in JSON.
   return typeof model === "number" && typeof keys[1] === "bigint" ? keys[1] : key;
 }
 
@@ -145,7 +145,7 @@ function candidateArrays(text: string): Key[] {
   try {
     key = keyFromJson(parseText(text, String));
   } catch {
-    // It is only a string.
+    // The text is not valid JSON, so it can only be a string key.
   }
   if (typeof key !== "object") return [];
   return [key, key.map(element => (Number.isSafeInteger(element) ? BigInt(element) : element))];

@@ -17,7 +17,7 @@ const MAX_SHOWN_FIELDS = 10;
 const SPACE_BETWEEN_VALUES = /[\s\x1e]/;
 const NOT_SPACE = /\S/g;
 
-/** Where a record is. */
+/** The position of a record in the input. */
 export interface Place {
   /** The line on which it starts. Undefined for the row of a table. */
   readonly line: number | undefined;

@@ -25,7 +25,7 @@ export class Members {
   readonly #options: MemberOptions;
   readonly #keys = new Set<Key>();
   #duplicate = "";
-  /** Advice for the case that the first record is the only one, and holds the real ones. */
+  /** A hint to show if the input has only one record, which seems to wrap the real ones. */
   #pathAdvice: string | undefined;
 
   constructor(options: MemberOptions) {

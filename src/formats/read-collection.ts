@@ -19,7 +19,7 @@ export const COLLECTION_KINDS = ["map", "set", "list"] as const;
 
 export interface CollectionRequest extends MemberOptions, RecordAdvice {
   readonly sorted: boolean;
-  /** What the input is said to be, by an option, a file's extension or a media type. Arrow is also recognized. */
+  /** The declared format of the input, from an option, an extension or a media type. Arrow is also detected. */
   readonly format: "json" | "jsonLines" | "arrow" | undefined;
   /** Names the input in messages. */
   readonly source: string;

@@ -14,7 +14,7 @@ const SCAN_PAUSE = 20;
 const BLOCKED_LOOP_MS = 5;
 
 /**
- * Reports the situation of one Store to the policy, and runs the collections that it allows. Replaced versions, task
+ * Reports the state of one Store to the policy, and runs the collections that it allows. Replaced versions, task
  * results and freed objects are *collectable*: their memory is released with their last ref or view.
  */
 export class Governor {
@@ -102,7 +102,7 @@ export class Governor {
     if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
   }
 
-  /** Collects now if the collectable objects make that due. */
+  /** Collects now if the amount of collectable memory requires it. */
   poll(): void {
     this.#readChanges();
     if (this.#dueAt !== Infinity && now() >= this.#dueAt) this.check("collectable");

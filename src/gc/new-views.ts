@@ -16,7 +16,7 @@ export class NewViews {
     this.reset();
     segment.onUncountedView = (address, bytes) => {
       if (bytes < MIN_COUNTED_BYTES || this.#addresses.has(address)) return;
-      // One object alone is no batch, or every get of it would cause a collection.
+      // A single object never counts as a batch, or every get of it would cause a collection.
       if (this.#addresses.size > 0) this.#bytesLeft -= bytes;
       this.#addresses.add(address);
     };

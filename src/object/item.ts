@@ -20,7 +20,7 @@ export interface EncodedValue {
 
 /** An object to create, from which a `plasmid_item` is built. */
 export interface EncodedObject extends EncodedValue {
-  /** Set once an optional part has been tried: the object as it was, for a put without any, for which this is null. */
+  /** Set after an optional part was tried: the original object, to retry without such parts. Null in that retry. */
   fallback?: EncodedObject | null;
   /** Name in UTF-8. */
   name?: Uint8Array;

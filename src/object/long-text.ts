@@ -24,7 +24,7 @@ export class LongText {
   }
 }
 
-/** Stands for a value that would take the server too long to decode. */
+/** Placeholder for a value that would take the server too long to decode. */
 export const LONG_MESSAGE: object = Object.freeze({});
 
 /** Decoding and converting this many bytes takes some tens of milliseconds. */

@@ -29,7 +29,7 @@ export interface RefHome {
   release(target: ObjectRef): void;
 }
 
-/** Learns what the application does with a ref. */
+/** Is notified when the application uses or releases a ref. */
 export interface RefWatcher {
   /** The ref is being read, or passed on to where it can be read. */
   onUse(): void;
@@ -188,7 +188,7 @@ export class ObjectRef<T = unknown> implements Disposable {
 
   /**
    * @internal Whether the ref comes from a stored value or a collection. A put refuses a ref whose object is gone, but
-   * not such a one: freeing an object must not keep its containers from being updated, merged or copied.
+   * accepts such a ref: freeing an object must not keep its containers from being updated, merged or copied.
    */
   get mayBeDead(): boolean {
     return this.#mayBeDead;

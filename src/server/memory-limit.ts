@@ -7,7 +7,7 @@ import type { MemoryWatch } from "./memory-worker-main.ts";
 
 /** Records take 5 to 10 times their size, and an object of a million short keys about 20 times. */
 export const DEFAULT_MAX_EXPANSION = 24;
-/** What an input of any size may take. */
+/** The memory that any input may use, however small it is. */
 const MIN_ALLOWED_BYTES = 128 * 2 ** 20;
 /** Smaller input is not worth a thread: whatever its shape, it stays below `MIN_ALLOWED_BYTES`. */
 const WATCHED_FROM_BYTES = 8192;

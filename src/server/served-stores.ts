@@ -154,7 +154,7 @@ function openServed(
   throw new OccupiedError(`the store "${name}" already has a server: process ${pidLabel(server)}`);
 }
 
-/** Makes an existing store adopt the options. One that it refuses does not stop the server, nor affect the other. */
+/** Makes an existing store adopt the options. A refused option neither stops the server nor affects the others. */
 function stateOptions({ name }: Store, { capacity, spill, directory }: OpenOptions): void {
   for (const option of [capacity !== undefined && { capacity }, spill.length > 0 && { spill }]) {
     try {

@@ -63,12 +63,12 @@ export class SnapshotFile implements Disposable {
     }
   }
 
-  /** Tells this file from others, without reading all of it. */
+  /** Distinguishes this file from others, without reading all of it. */
   fingerprint(): bigint {
     return xxHash64(this.#endAt(0), xxHash64(this.#endAt(Math.max(0, this.bytes - END_BYTES)), BigInt(this.bytes)));
   }
 
-  /** When the save began that wrote the file, in Unix milliseconds, or 0 if it is a copy with new times. */
+  /** The start of the save that wrote the file, in Unix milliseconds, or 0 for a copy with new timestamps. */
   savedAt(): number {
     const { mtimeMs, ctimeMs } = fstatSync(this.#fd);
     return mtimeMs === ctimeMs ? 0 : mtimeMs;
@@ -110,7 +110,7 @@ export function withFile(error: unknown, path: string, action: "read" | "written
   return new SaveFileError(`${path} cannot be ${action}: ${reason}`, error);
 }
 
-/** Tells a path from those of backups. Unlike the path itself, it is the same in all containers that mount the directory. */
+/** Identifies a path, to detect backups. Unlike the path, it is equal in all containers that mount the directory. */
 export function placeOf(path: string): number {
   return xxHash32(`${statSync(dirname(path), { bigint: true }).ino} ${basename(path)}`);
 }

@@ -83,7 +83,7 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
     using own = opened === undefined ? SnapshotFile.open(path) : undefined;
     const file = opened ?? own;
     if (file === undefined) throw new SaveFileError(`${name} cannot be read: ENOENT. The option once allows that.`);
-    // The service that uses this file will ask for it with `once`, and must find it loaded.
+    // The service that uses this file will load it with `once`, and must find it already loaded.
     if (state !== LoadState.DONE && (state !== LoadState.NONE || file.header()?.once))
       return await loadMarked(store, path, { ...settings, opened: file });
     const result = await loadVerified(store, file, settings);
@@ -95,7 +95,7 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
   }
 }
 
-/** For a store that has had its load with `once`. */
+/** Used if the store has already been loaded with `once`. */
 function ignore(store: Store, path: string): LoadResult {
   using mark = Mark.ofPath(store, path);
   try {
@@ -120,7 +120,7 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
   const file = settings.opened ?? own;
   let result = { ...NOTHING };
   const { origin, generation = 0 } = file?.header() ?? {};
-  // A file that this very store has saved holds nothing but old data.
+  // A file that this same store has saved contains only older data.
   if (settings.once && origin === inspectorOf(store).id) {
     // Earlier saves had no mark. If the file is a copy, one of them may have been later.
     mark.noteSaved(generation + Number(file!.savedAt() === 0), 0);
@@ -215,7 +215,7 @@ function makeRoom(store: Store, header: StoreHeader, fileBytes: number, records:
   // Objects are padded in the store, but not in the file.
   const neededBytes = 2 * fileBytes;
   if (!maintenance.growDefault(header.capacity) && neededBytes < header.capacity) maintenance.growDefault(neededBytes);
-  // Stating the other settings makes them final, so they are left alone if the file fits.
+  // Passing the other settings would make them final, so they are omitted if the file fits.
   const { capacity, maxObjects, spillFolders } = store.stats();
   const { spill } = header;
   if (spill && spillFolders === 0 && Math.min(spill.bytes, neededBytes) > capacity) {

@@ -29,7 +29,7 @@ const COMPLETED = 2;
 /** Indexes of 64-bit words. */
 const SAVE = 2;
 const JOURNAL = 3;
-/** The mark of a path has other uses for the last three. */
+/** The mark of a path uses the last three words differently. */
 const GENERATION = 2;
 const FINGERPRINT = 2;
 const SAVED_AT = 6;
@@ -127,7 +127,7 @@ export class Mark implements Disposable {
     return owner === 0n || owner === BigInt(save);
   }
 
-  /** Two words in which a loader of counters leaves notes for its successor. */
+  /** Two words in which a loader records its progress with counters, in case it dies. */
   get journal(): BigInt64Array {
     return arrayOver(BigInt64Array, this.#structure.buffer).subarray(JOURNAL);
   }

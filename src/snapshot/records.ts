@@ -8,7 +8,7 @@ import { SaveFileError } from "./format/save-format.ts";
 /** A message up to this size, without buffers or refs, is part of its record. */
 export const INLINE_BYTES = 16384;
 
-/** What a bundle can hold. */
+/** A failure is stored as a bundle, which can hold at most this many bytes. */
 const MAX_FAILURE_BYTES = 0xffff;
 
 interface Common {

@@ -26,7 +26,7 @@ import type { PendingObjects } from "./write/pending-objects.ts";
 import type { Writer } from "./write/writer.ts";
 
 /**
- * A store as background work holds it. Such work has no caller to report a LockTimeoutError to, so this type lacks the
+ * The store type for background work. Such work has no caller to report a LockTimeoutError to, so this type lacks the
  * operations that can throw one. To use those, it must borrow the whole `Store` from `gateOf`.
  */
 export type GatedStore = Pick<Store, "name" | "closed" | "wait">;

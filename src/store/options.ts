@@ -36,7 +36,7 @@ export interface SpillOptions {
   fileBytes?: Size;
 }
 
-/** The key of an internal option with values that nobody chose. They apply to a new store, and yield to stated ones. */
+/** The key of an internal option with default settings for a new store. Explicit options override them. */
 export const DEFAULTS = Symbol("defaults");
 
 export interface CreationDefaults {

@@ -3,12 +3,12 @@
 /** Default time for which `putAsync` and drafts wait for space. */
 export const PUT_ASYNC_TIMEOUT_MS = 10_000;
 
-/** How long a synchronous update keeps trying if even its own turns are spoilt, by plain puts or by its function. */
+/** How long a synchronous update retries if plain puts or its own function change the name even during its turn. */
 export const UPDATE_RETRY_MS = 3000;
 
 /** The timing of an update's turn; see `update/turn.ts`. */
 export const TURN_MS = {
-  /** An update queues for a turn once its lost attempts have taken this long. */
+  /** An update queues for a turn once its failed attempts have taken this long. */
   wasted: 1,
   /** It also queues after it has waited this long. If it queued at once, the queue of a busy name would never empty. */
   patience: 50,

@@ -14,7 +14,7 @@ export const MAX_TABLE_KEYS = 65_536;
 
 export interface LimiterTable {
   readonly table: SharedStructure;
-  /** What lets the table grow. Undefined if the store had room only for the table. */
+  /** The structure through which the table grows. Undefined if the store had room only for the table. */
   readonly overflow: SharedStructure | undefined;
 }
 
@@ -28,7 +28,7 @@ export function openLimiterTable(
   windowMs: number,
   keys: number | undefined,
 ): LimiterTable {
-  // The core pins these structures while they have uses that count.
+  // The core pins these structures while they contain unexpired uses.
   const open = (settings: string, bytes: number, more?: { references: number; initial: Uint8Array }) =>
     structures.open(StructureKind.limiter, name, { bytes, isPersistent: false, settings, ...more });
   const hasTable = (groups: number) => structures.has(StructureKind.limiter, name, `${windowMs}/${groups}`);

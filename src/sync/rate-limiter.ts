@@ -24,7 +24,7 @@ const MAX_KEYS = 25_000_000;
 /** The size of a key with one use, in a table that is as full as possible. */
 const MIN_BYTES_PER_KEY = 21;
 
-/** How often one call may spill or restore, and the least that it spills, so that spill files are not tiny. */
+/** The maximum spills or restores in one call, and the minimum size of a spill, so that spill files are not tiny. */
 const SPILL = { attempts: 4, minBytes: 2 ** 20 };
 
 /** The longest window that the core supports (`PM_LIMIT_LONGEST_MS`). */

@@ -25,7 +25,7 @@ export class Acquisition implements Resource {
   #permit: Held | undefined;
   /** The promise that `acquire` has returned. */
   #promise: object | undefined;
-  /** Which kind of newer code has asked for the permits in vain, if any. */
+  /** Which kind of newer code has requested the permits and not got them, if any. */
   #wantedBy: "top level" | "other" | undefined;
   #graceEnd: number | undefined;
 

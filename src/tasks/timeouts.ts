@@ -26,7 +26,7 @@ export const REMOTE_ACTOR_STOP_MS = 3000;
 /** How long a stopping worker may take to exit before it is killed, in addition to the time for its stop hooks. */
 export const WORKER_STOP_GRACE_MS = 1000;
 
-/** How much of that the calls that it has aborted get to clean up. */
+/** How long the calls that a stopping worker has aborted may take to clean up. */
 export const ABORTED_CALL_GRACE_MS = 500;
 
 /** How long an exiting process waits for its workers to die. */
@@ -115,13 +115,13 @@ export const PLAN_POLL_MS = 25;
 /** The longest time for which large tasks wait while their caller keeps submitting. */
 export const MAX_PAUSE_MS = 5000;
 
-/** After such a wait was in vain, calls of the same task do not wait again for this long. */
+/** If such a wait did not help, calls of the same task do not wait again for this long. */
 export const FUTILE_PAUSE_BACKOFF_MS = { initial: 10_000, max: 600_000 };
 
 /** If none of a plan's tasks has succeeded for this long and none computes, more are admitted. */
 export const PLAN_STALL_MS = 80 * PLAN_POLL_MS;
 
-/** The same while some seem to compute. */
+/** The same limit while some of its tasks seem to be computing. */
 export const BUSY_PLAN_STALL_MS = 15 * PLAN_STALL_MS;
 
 /** How often the size of a task's results is requested from other nodes. */

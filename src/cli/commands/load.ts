@@ -95,7 +95,7 @@ async function loadRegularFile(path: string, options: Options, signal: AbortSign
   const { header } = await file.read(explain);
   const name = options.store ?? header.store;
   using existing = options.replace ? undefined : openExisting(name, options);
-  // Fail early, because counters and messages cannot be taken back.
+  // Fail early, because loaded counters and messages cannot be rolled back.
   const checkName = (taken: string) => {
     if (existing !== undefined && refsOf(existing).lookUp(taken) !== undefined)
       throw new NameTakenError("the name is taken", { store: name, object: JSON.stringify(taken) });
@@ -155,7 +155,7 @@ function finishCache(store: Store, cacheState: unknown): void {
     );
 }
 
-/** The saved settings are only defaults, so that a service can still state its own. */
+/** The saved settings are only defaults, so that a service can still pass its own. */
 function create(name: string, header: StoreHeader, { directory, capacity, spill }: Options): Store {
   const defaults: CreationDefaults = { [DEFAULTS]: { capacity: header.capacity, maxObjects: header.maxObjects } };
   return openMessages(name, { directory, capacity, spill, ...defaults });

@@ -134,7 +134,7 @@ put
           const change = (old: unknown) => merged(old, changes, { store: store.name, name });
           return await updateName(store, name, change, { pin: putOptions.pin, signal });
         }
-        // Empty bytes and empty text are values, so a script may mean them.
+        // Empty bytes and an empty string are valid values, so a script may pass them on purpose.
         const isValue = request === undefined && kind !== "jsonLines";
         const isSuspect = read.isBlank && options.replace && !options.allowEmpty;
         if (isSuspect && isValue) warning = `${inputName(file)} is empty`;

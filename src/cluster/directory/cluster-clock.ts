@@ -2,7 +2,7 @@ import { now } from "../../runtime/time/clock.ts";
 
 /**
  * The clock's resolution. Redis runs fewer scripts per millisecond than this, so versions don't get ahead of the clock.
- * Lua prints 14 digits of a number, which last for 158 years.
+ * Lua prints 14 digits of a number, which is enough for 158 years of ticks.
  */
 export const TICKS_PER_MS = 20;
 

@@ -18,7 +18,7 @@ export interface PublishedName extends Published {
   readonly name: string;
 }
 
-/** What a server passes on about the names that it no longer has. */
+/** What a server passes to its successor about the names that it no longer has. */
 export interface NameHistory {
   /** Its latest withdrawals, oldest first. */
   readonly withdrawn: readonly (readonly [field: string, version: number])[];

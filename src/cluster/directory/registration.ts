@@ -84,7 +84,7 @@ export class Registration {
   #version = 0;
   /** The version that the last idle renewal saw. */
   #idleVersion = 0;
-  /** Numbers the calls of scripts. The directory records that of each write, which reveals a rollback. */
+  /** Sequence number of script calls. The directory records it with each write, so a rollback can be detected. */
   #sequence = 0;
   /** The last call that has changed or reported something. If the directory has forgotten it, it was rolled back. */
   #reliedOn = 0;
@@ -296,7 +296,7 @@ export class Registration {
     return report?.sweepInMs;
   }
 
-  /** Deletes the fields of former members. After a failure, the node that sweeps next deletes the rest. */
+  /** Deletes the fields of former members. If this fails, the next node that sweeps deletes the rest. */
   async #purge(): Promise<void> {
     if (this.#isPurging) return;
     this.#isPurging = true;
@@ -304,7 +304,7 @@ export class Registration {
     this.#isPurging = false;
   }
 
-  /** Renews the heartbeat with three plain commands, all that an idle node sends. Returns whether that suffices. */
+  /** Renews the heartbeat with three plain commands. Returns false if a full renewal is needed too. */
   async #renewIfIdle(): Promise<boolean> {
     if (this.#isUrgent || this.#lostNames > 0 || this.#recordToPublish() !== this.#published.record) return false;
     const connection = this.#connection!;

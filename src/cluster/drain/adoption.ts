@@ -48,7 +48,7 @@ export class Adoption {
     let step = steps.next();
     for (; !step.done; step = steps.next()) await nextTurn();
     const evictable = step.value[0]!.draft.bytes;
-    // Objects in transit count as room, because they may be the very ones that the peer is about to assign here.
+    // Objects in transit count as free space, because the peer may be about to assign those same objects here.
     const arriving = step.value.filter(isThisProcess).reduce((sum, { draft }) => sum + draft.bytes, 0);
     const { epoch } = peers.recordOf(number)!;
     const room = Math.max(0, capacity - used + evictable + arriving);
@@ -95,7 +95,7 @@ export class Adoption {
   /** Follows moved objects. Their new home gets this message after all other nodes, so it can then release them. */
   async moved(peer: string, body: unknown): Promise<void> {
     const moves = unpackRemoteRefs(checkMoves(body));
-    // A ref that stays with the peer shows up in its next survey.
+    // A ref that still points to the peer is found again by the peer's next survey.
     await this.#node.moved.follow(this.#node.messages, moves, { canStay: true });
     const held = this.#holds.get(peer)?.refs;
     for (const key of moves.map(refKey)) {

@@ -91,7 +91,7 @@ export class Lineage {
     if (this.#lost.has(id)) return;
     const home = refsOf(store).originOf(ref)!.node;
     // The entry may be fulfilled, redirected or removed at any time, for example by a recomputation on this node.
-    // While the lock is stuck, it cannot change.
+    // None of that can happen while the lock is stuck.
     const hasMoved = () => gateOf(store).unlessStuck(store => !isAt(store, ref, home));
     const isWanted = () => !this.#isStopped && isPending(store, ref) && !hasMoved();
     const find = async (loss: Loss) =>

@@ -82,7 +82,7 @@ export async function askForUses(peers: Peers, peer: string, ids: readonly strin
   return uses;
 }
 
-// Nodes of earlier releases don't know these messages. `fallback` stands in for their reply.
+// Nodes of earlier releases don't know these messages, so `fallback` is used as their reply.
 function orIfUnknown(reply: Promise<unknown>, fallback: () => unknown): Promise<unknown> {
   const isUnknown = (error: unknown) => error instanceof LinkError && error.code === "ERR_PLASMID_ROUTE";
   return reply.catch(error => (isUnknown(error) ? fallback() : Promise.reject(error)));

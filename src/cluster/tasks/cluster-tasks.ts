@@ -242,7 +242,7 @@ export class ClusterTasks implements Placement {
   async #bundleOf(module: string, version: string): Promise<BundleReply> {
     try {
       const own = this.#deps.code.admit(module).version;
-      // Release 0.3 asks for the relative part.
+      // Release 0.3 compares only the hash of relative imports.
       const wanted = relativePartOf(own) === version ? own : version;
       return { isBuilt: true, text: await this.#bundles.bundleOf(module, wanted) };
     } catch (error) {

@@ -33,7 +33,7 @@ const objectPrototype = Object.prototype;
  * faster, because it is always optimized and stays in the processor's cache.
  */
 const COMPILED_USES = 128;
-/** It also gets one once it has had this many objects in that many messages, as the records of pages do. */
+/** A shape also gets generated code after this many objects in that many messages, as with paginated records. */
 const PAGES = { uses: 32, messages: 64 };
 
 /** JavaScriptCore caches the keys of objects up to this many. Those with more are dictionaries. */

@@ -76,7 +76,7 @@ export abstract class Input {
     this.end = end;
     this.budget = end - start;
     this.windowStart = end;
-    // A short message has only one window, so the last messages have to tell whether that pays.
+    // A short message has only one window, so recent messages decide whether creating it pays off.
     if (end - start < WINDOW_BYTES) return;
     this.windowUses = MIN_WINDOW_USES;
     this.unwindowed = 0;

@@ -16,7 +16,7 @@ const RETRY_SHARE = 1 / 16;
 /** The merge of a version with more tables cannot be postponed. */
 export const MAX_UNMERGED_TABLES = MAX_TABLES - 4;
 
-/** Returns the index, at least `min`, from which tables should be merged. That of the last table means no merge. */
+/** Returns the index, at least `min`, from which to merge tables. The last table's index means no merge. */
 export function mergeStart(stack: Stack, min = 0): number {
   const { tables } = stack;
   if (min === 0 && isFullMergeDue(stack)) return 0;
@@ -56,7 +56,7 @@ function isFullMergeDue({ tables }: Stack): boolean {
 
 type Sizes = Record<"base" | "entries" | "layers" | "removed" | "hidden" | "changed", number>;
 
-/** Sums up the base with its slices, and the layers. `entries` and `removed` count entries, and the others bytes. */
+/** Totals of the base with its slices, and of the layers. All are bytes, except `entries` and `removed`. */
 function sizesOf(tables: readonly Table[]): Sizes {
   const sizes = { base: 0, entries: 0, layers: 0, removed: 0, hidden: 0, changed: 0 };
   for (const { isLayer, byteLength, items, removed, hidden } of tables) {

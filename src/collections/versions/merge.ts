@@ -48,7 +48,7 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
       if (stack.search(key) === layer && below.find(key) !== null) copiers[level]!(item);
     });
   }
-  // The entries that these layers hid among themselves are gone now.
+  // Entries that one of these layers overrode in another are dropped by the merge.
   const hidden = layers.reduce((sum, layer) => sum + layer.hidden - layer.entryBytes, builder.entryBytes);
   return yield* finishLayer(stack.base, builder, { positions, removed, hidden: Math.max(hidden, 0) });
 }
@@ -60,7 +60,7 @@ export function* sliceOf(base: Table, from: number, share: number): Generator<vo
   const { count } = base.items;
   const maxBytes = base.entryBytes * share;
   let end = from;
-  // Take a short remainder along, which would otherwise need a slice of its own.
+  // Include a short remainder, which would otherwise need a slice of its own.
   while (end < count && (builder.entryBytes <= maxBytes || count - end < (end - from) / 16)) {
     copy(end++);
     if (end % KEYS_PER_STEP === 0) yield;

@@ -101,7 +101,7 @@ class MergedPart extends Part {
 
   *store(target: PartTarget): Steps<object> {
     const { tables, base } = this.#stack;
-    // Without the merge, the base would have to be copied all the same, or the version would have too many tables.
+    // Without the merge, the base would still have to be copied, or the version would have too many tables.
     if ((this.#start === 0 && !base.isPart) || tables.length > MAX_UNMERGED_TABLES)
       return this.#finish(yield* storeRequired(target, yield* this.#merge(this.#start)), false);
     let start = this.#start;

@@ -11,7 +11,7 @@ import { copyBytes } from "../write/byte-writer.ts";
 import { IndexBuilder, seedsFrom } from "../write/index-builder.ts";
 import { type Changes, LAYER_SLOTS_PER_ENTRY, newLayerBuilder } from "./merge.ts";
 
-/** Stands for the builder's entry among the numbers of the tail's items. */
+/** The item number that represents the builder's entry in a list of the tail's items. */
 const NEW = -1;
 
 /** By base: an empty builder that has the shapes of earlier changes. */

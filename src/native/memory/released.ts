@@ -46,7 +46,7 @@ function compile() {
   }
 }
 
-/** A negative number stands for a store. */
+/** A negative number identifies a store instead of a lease. */
 function releaseIn(instance: Instance, owned: number): void {
   if (owned < 0) instance.exports.plasmid_drop(0, -owned);
   else instance.exports.host_release(owned);

@@ -50,7 +50,7 @@ export function collectYoung(): void {
   if (marker === undefined || addon.awaitRelease!(marker, SWEEP_TIMEOUT_MS) === 0) exposed(MINOR);
 }
 
-/** V8 does that after it has run any queue of microtasks. */
+/** V8 clears the targets of WeakRefs after it has run any queue of microtasks. */
 export function releaseKeptObjects(): void {
   privateQueue().run();
 }

@@ -19,7 +19,7 @@ function findBun() {
 
 function startBun(bun) {
   const line = [join(root, "src", "cli", "plasmid.js"), ...args];
-  // This keeps the PID, which service managers signal. Only old versions of Node.js get past it.
+  // `execve` keeps the PID, which service managers signal. Only old versions of Node.js continue after it.
   process.execve?.(bun, [bun, ...line], { ...process.env });
   const child = require("node:child_process").spawn(bun, line, { stdio: "inherit" });
   // A terminal sends Ctrl-C to both processes, and a second signal would kill the server.

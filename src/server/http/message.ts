@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { badRequest, HttpError } from "./http-error.ts";
 import { listOf } from "./media-types.ts";
 
-/** What remains of a request in a process that does not have its connection. */
+/** The subset of a request that is available in a process without its connection. */
 export type RequestHead = Pick<IncomingMessage, "method" | "headers">;
 
 /** Headers that close the connection. After a framing error, the server can't tell where the next request starts. */

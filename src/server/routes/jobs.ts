@@ -89,7 +89,7 @@ export function storedValueOf({ store, name }: JobCall): { bytes: number; isLong
     const { buffers, value } = lease;
     return { bytes: bufferBytes(buffers), isLong: value === LONG_MESSAGE, isCollection: isCollection(value) };
   } catch {
-    // The job reports a missing or damaged value, if it needs one.
+    // The job itself reports a missing or damaged value, if it needs that value.
     return { bytes: 0, isLong: false };
   }
 }

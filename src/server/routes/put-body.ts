@@ -27,7 +27,7 @@ import { checkRecordsQuery, hasRecords, openTable, putWhole, released, type Stor
 
 /** The server decodes a body up to this size itself. Whatever its shape, that takes at most some tens of milliseconds. */
 const SMALL_BYTES = 65_536;
-/** The exceptions: in a message, one byte can repeat a long string, and bytes and text have no shape. */
+/** Exceptions: a message can repeat a long string with one byte, while bytes and text are always cheap. */
 const SMALL_BYTES_BY_FORMAT: Record<string, number> = { encoded: 8192, raw: 2 ** 22, text: 2 ** 22 };
 
 /** Stores a request body. Binary bodies of known length stream directly into the object. @throws (rejects) HttpError */
@@ -40,7 +40,7 @@ export async function putBody(call: ServerCall, job: JobCall, options: Condition
     const old = readsOld ? storedValueOf(job) : { bytes: 0, isLong: false };
     if (!old.isLong) checkRecordsQuery(job);
     const isOldSlow = old.isLong || (query.has("merge") && old.bytes > SMALL_COLLECTION_BYTES);
-    // The size of gzip or of a table says little about that of its records.
+    // The size of gzip data or of a table does not predict the size of its records.
     return await putBuffered(call, job, body => isOldSlow || isGzip(body) || isArrow(body));
   }
   if (type === OCTETS && length > 0) return released(job, await putOctets(call, store, length, options));

@@ -16,9 +16,9 @@ import type { Converter } from "../objects/load-objects.ts";
 import { checkState } from "./saved-state.ts";
 
 const MAX_CACHED_LEVELS = 1024;
-/** More than an object's name and padding take. */
+/** An upper bound on the bytes of an object's name and padding. */
 const OBJECT_OVERHEAD_BYTES = 1024;
-/** Other processes use up room too, so it is measured again after this much. */
+/** Other processes also use space, so the free space is measured again after this many bytes. */
 const MAX_UNCHECKED_BYTES = 1 << 20;
 
 /**
@@ -145,7 +145,7 @@ export class SavedEntries implements Converter, Disposable {
     return life > 0 ? { packed: packEntry(value, createdAt, ttl, grace, this.#since, slots, key), life } : undefined;
   }
 
-  /** Without `once`, an entry that is deleted or expired, but not freed yet, is as good as none. */
+  /** Without `once`, an entry that is deleted or expired but not yet freed counts as missing. */
   #mayReplace(name: string, owner: ObjectRef): boolean {
     if (this.#once || this.#replace) return this.#replace;
     const entries = this.#entries;

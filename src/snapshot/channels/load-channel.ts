@@ -18,7 +18,7 @@ import { SaveFileError } from "../format/save-format.ts";
 import { SPACE_TIMEOUT_MS } from "../objects/load-objects.ts";
 import { type ChannelRecord, INLINE_BYTES, type SavedMessage } from "../records.ts";
 
-/** How long a channel's receivers get, in all, to make room. They may be waiting for this very load. */
+/** The total time that a channel's receivers get to make room. They may be waiting for this load to finish. */
 const ROOM_TIMEOUT_MS = 5000;
 const ROOM_POLL_MS = 2;
 
@@ -79,7 +79,7 @@ export class ChannelLoader implements Disposable {
       if (!isComplete())
         throw new SaveFileError(`the channel ${JSON.stringify(this.#overflowName)} takes no more messages`);
     }
-    // More messages than were saved show that a sender of this boot is at work.
+    // If there are more messages than were saved, a sender has been active since the reboot.
     if (record.ended && this.#overflow === undefined && target.channel.state().length <= added) target.channel.end();
     return !isRepeated;
   }

@@ -1,6 +1,6 @@
 import type { ObjectHeader, StructureHeader } from "./save-format.ts";
 
-/** Whether a record is kept for its own sake: a pinned object, a counter or a channel. */
+/** Whether a record is needed even if nothing contains it: a pinned object, a counter or a channel. */
 export function isPinned(header: ObjectHeader | StructureHeader): boolean {
   return "structure" in header || header.pinnedByName === true || (header.pins ?? 0) > 0;
 }
@@ -17,7 +17,7 @@ export class PinnedRecords {
   readonly shared = new Map<number, number>();
   /** One bit for each object, by number. */
   #bits = new Uint8Array(1024);
-  /** What the objects contain whose containers may be yet to come. */
+  /** The contents of objects whose containers may still follow in the file. */
   readonly #contents = new Map<number, readonly number[]>();
   readonly #soleContents = new Map<number, readonly number[]>();
 

@@ -101,7 +101,7 @@ async function tryReplace<T>(
       renameSync(partial, target);
     } catch (error) {
       if (codeOf(error) !== "ENOENT") throw error;
-      // If a writer that began later has replaced the file, it has done this one's work too.
+      // If a writer that began later has replaced the file, its contents are newer, so this write is not needed.
       const after = statSync(target, { throwIfNoEntry: false });
       if (after === undefined || after.mtimeMs <= startMs || after.mtimeMs === before?.mtimeMs) return undefined;
     }

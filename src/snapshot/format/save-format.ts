@@ -58,7 +58,7 @@ export interface StructureHeader {
   contains?: number[];
 }
 
-/** A record of a counter or channel, as the layer above writes and restores it. This layer only carries its fields. */
+/** A record of a counter or channel. The code that saves and loads objects passes its fields on unchanged. */
 export interface StructureRecord {
   /** A map in standard MessagePack. */
   fields: Record<string, unknown>;
@@ -94,7 +94,7 @@ export interface Restorer {
 /** The last record. A file without it is truncated. */
 export interface EndHeader {
   objects: number;
-  /** The tables and clock of a cache. This layer only carries them. */
+  /** The tables and clock of a cache, which the code for objects passes on unchanged. */
   cache?: unknown;
 }
 

@@ -1,4 +1,4 @@
-// The commonest record: an object without buffers, refs or containers, with at most one pin. Saving or loading one is
+// The most common record: an object without buffers, refs or containers, with at most one pin. Saving or loading one is
 // mostly allocation, so its header is written and matched as fixed pieces instead of going through the codec.
 
 import { crc32 } from "node:zlib";

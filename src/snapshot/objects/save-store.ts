@@ -62,7 +62,7 @@ export interface SaveSettings {
 
 type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
 
-/** An object that is saved for its own sake, because it is named or pinned. `ref` does not retain it. */
+/** An object that is saved because it is named or pinned, not only contained. `ref` does not retain it. */
 interface Root {
   ref: ObjectRef;
   binding: Binding;
@@ -325,7 +325,7 @@ class Saver {
     return this.count++;
   }
 
-  /** Returns undefined for an object that is not saved for its own sake. */
+  /** Returns undefined for an object that is neither named nor pinned. */
   #rootAt(rows: ObjectRows, row: number): Root | undefined {
     const word = (field: number) => rows.word(row, field);
     const { name, structure } = rows.names(row);

@@ -13,7 +13,7 @@ export const IN_PROCESS_CAPACITY = 2 ** 28;
 /** Larger capacities are clamped to this rather than rejected, so that applications run unchanged. */
 export const MAX_IN_PROCESS_CAPACITY = 2 ** 30;
 
-/** The table has a row of 280 bytes for every 256 bytes of capacity by default. If that doesn't fit, for this many. */
+/** By default, the table has a row of 280 bytes per 256 bytes of capacity. If that doesn't fit, one per this many. */
 const LEAN_BYTES_PER_OBJECT = 1024;
 
 /** Calls `open`. If out of space, retries after a GC, then with a smaller table. @throws NoSpaceError */

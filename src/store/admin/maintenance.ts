@@ -8,7 +8,7 @@ import type { Refs } from "../refs.ts";
 import type { Target } from "../target.ts";
 import { type CheckedPayloads, checkPayloads } from "./payloads.ts";
 
-/** Keeps a store in order on behalf of all its processes, for servers, pools and the CLI. */
+/** Maintenance of a store on behalf of all its processes, for servers, pools and the CLI. */
 export class Maintenance {
   readonly #segment: Segment;
   readonly #refs: Refs;

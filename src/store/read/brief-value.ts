@@ -5,7 +5,7 @@ import type { SharedValue } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { now } from "../../runtime/time/clock.ts";
 
-/** A full collection for each version that lasts this long takes only a small share of the time. */
+/** If versions last at least this long, one full collection for each takes only a small share of the time. */
 export const BRIEF_MS = 5000;
 
 /**

@@ -73,7 +73,7 @@ export class Turn implements Disposable {
     return this.#isNext(isAsync ? ASYNC : 0);
   }
 
-  /** Takes the turn, or renews it, so that no other update repeats or spoils long work. Returns false if one is ahead. */
+  /** Takes or renews the turn, so that no other update repeats or invalidates long work. False if another is ahead. */
   claim(isAsync: boolean): boolean {
     this.#enqueue();
     return isAsync ? this.#isNext(ASYNC, TURN_MS.merge.async) : this.#isNext(0, TURN_MS.merge.blocking);

@@ -29,7 +29,7 @@ import {
 
 const OPTIONS = '{ pin: "name" }';
 
-/** Thrown to stop a put whose merge another update would do as well, or has made useless. */
+/** Thrown to stop a put if another update would do the same merge, or has made it useless. */
 const OVERTAKEN = Symbol("overtaken");
 
 /** The components of a Store that an update uses. */
@@ -82,7 +82,7 @@ export class Updater {
     }
   }
 
-  // A method of its own, so that an update that waits for its turn does not hold the version that it lost with.
+  // A separate method, so that an update that waits for its turn does not retain the version of its failed attempt.
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
     const old = this.#lastVersion(options.name) ?? this.#deps.resolver.resolveVersion(options.name, ReadMode.BLOCKING);
     const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
@@ -110,7 +110,7 @@ export class Updater {
     const deadline = now() + timeoutOf(given);
     const timeLeft = () => (deadline === Infinity ? PUT_ASYNC_TIMEOUT_MS : Math.max(0, deadline - now()));
     using turn = this.turnFor(name);
-    // A function of its own, for the same reason as `#attempt`.
+    // A separate function, for the same reason as `#attempt`.
     const attempt = async (): Promise<Updated | undefined> => {
       const old = this.#lastVersion(name) ?? this.#deps.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
       const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
@@ -145,7 +145,7 @@ export class Updater {
     else Object.assign(holder, version);
   }
 
-  // Spares a run of updates from reading what each has just written.
+  // Saves consecutive updates from reading back what the previous one has just written.
   #lastVersion(name: string): Version | undefined {
     const last = this.#last?.deref();
     const { byRef, privatized } = this.#deps.segment;

@@ -28,10 +28,10 @@ const SLICE_MS = 0.025;
 /** An exchange is quick if its message arrives within this time, which allows for waking both sides. */
 const quickWaitMs = (): number => 2.4 * timeouts.pollMs;
 
-/** And if the thread expects the next message within this time. */
+/** It is quick only if the thread also expects the next message within this time. */
 const quickWorkMs = (): number => timeouts.pollMs;
 
-/** Polling begins after this many quick exchanges. A slow one takes as many off, so a long streak survives a pause. */
+/** Polling begins after this many quick exchanges. A slow one subtracts as many, so a long streak survives a pause. */
 const MIN_STREAK = 8;
 const MAX_STREAK = 3 * MIN_STREAK;
 
@@ -107,7 +107,7 @@ export class Poller {
   readonly #turn = (): void => {
     this.#isScheduled = false;
     if (this.#sources.length === 0) return;
-    // First, because a source may throw. The last turn finds no sources.
+    // Schedule the next turn first, because a source may throw. The last turn finds no sources.
     this.#schedule();
     const { now } = this.#clock;
     const end = Math.min(this.#deadline, now() + SLICE_MS);

@@ -26,7 +26,7 @@ interface Steps {
   readonly collects?: "shortage" | "waiter" | undefined;
   /** When the wait began. */
   readonly since?: number;
-  /** Weak pins go only after other processes have had time to collect garbage. */
+  /** Weak pins are dropped only after other processes have had time to collect garbage. */
   readonly endsWeakPins?: boolean;
 }
 

@@ -29,7 +29,7 @@ export class CachedObjects {
     this.expire(ref, ttlMs);
   }
 
-  /** Has the object evicted before others once `ttlMs` have passed. */
+  /** Makes the store evict the object before others once `ttlMs` have passed. */
   expire(ref: ObjectRef, ttlMs: number): void {
     // Ignore the result: the object may already have been evicted.
     if (ttlMs < 2 ** 32) this.#segment.byRef.expire(ref, Math.max(0, ttlMs));

@@ -271,7 +271,7 @@ export class Writer {
     }
   }
 
-  // An update must not evict the version that it is based on. The core sees to that only for the conditional put itself.
+  // An update must not evict the version that it is based on. The core ensures that only for the conditional put.
   #holdPrevious(condition: PutCondition | undefined): ObjectRef | undefined {
     return condition?.isUpdate && condition.owner ? this.#refs.tryHold(condition.owner) : undefined;
   }

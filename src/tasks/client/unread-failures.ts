@@ -24,7 +24,7 @@ const HEAD_BYTES = 64;
 
 const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
 
-/** Whether the program has brought this error about by cancelling a call or stopping an actor. */
+/** Whether the application caused this error by cancelling a call or stopping an actor. */
 function isRequested(error: unknown): boolean {
   if (error instanceof ActorDiedError) return error.message.includes("or its pool closed");
   return error instanceof TaskCancelledError && !/" was cancelled(: its? (took|module)| by )/.test(error.message);
@@ -58,7 +58,7 @@ class Watch implements RefWatcher {
   }
 
   #check(store: Store, ref: ObjectRef): void {
-    // A large result of another node stays pending here, and must not be retained for good.
+    // A large result of another node stays pending here, and must not be retained forever.
     if (isPending(store, ref) && (refsOf(store).originOf(ref)?.isHere ?? true)) return;
     const hasFailed = !store.closed && inspectorOf(store).headOf(ref, HEAD_BYTES).includes("failedTask");
     this.result = undefined;
@@ -100,7 +100,7 @@ export class UnreadFailures {
     if (this.#timer !== undefined) return;
     this.#checkedAt = now();
     beforeCollecting.add(this.#release);
-    // First, while the workers are alive.
+    // Run before the other exit listeners, while the workers are still alive.
     if (watching.add(this).size === 1) process.prependListener("exit", closeAll);
     this.#checkLater();
   }

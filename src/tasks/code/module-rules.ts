@@ -6,7 +6,7 @@ import { bundleAt, EMBEDDED_ROOT } from "../process/bundle.ts";
 /** How many earlier targets of a link remain allowed. */
 const MAX_EARLIER_RELEASES = 32;
 
-/** What a path of `--modules` leads to. */
+/** The resolved target of a path in `--modules`. */
 interface Release {
   readonly target: string;
   readonly isBundle: boolean;
@@ -61,7 +61,7 @@ export class ModuleRules {
     throw new InvalidArgumentError(what, {}, `start it with --modules and ${allowed}`);
   }
 
-  /** Yields the allowed files that another node's module may be here: the longer their common ending, the earlier. */
+  /** Yields the allowed local files that may be another node's module, longest common path suffix first. */
   *candidatesFor(module: string): Generator<string, void> {
     if (this.successorOf(module) === module && this.#allows(module)) yield module;
     if (module.startsWith(EMBEDDED_ROOT)) return;

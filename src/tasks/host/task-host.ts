@@ -124,7 +124,7 @@ export interface CallObserver {
   onActorCall(method: string, result: ObjectRef): void;
 }
 
-/** Where a request came from, and how far it has got. */
+/** The sender of a request, and the progress of its handling. */
 interface Sender {
   readonly client: Client;
   readonly owner: number;

@@ -26,7 +26,7 @@ import type { Request } from "./request.ts";
 /** Maximum calls per message, so that a large batch does not block the host for long. */
 const MAX_CALLS = 1000;
 
-/** More calls than a client can make one at a time while a server delays its counts. */
+/** An upper bound on the sequential calls that a client can make while a server delays its counts. */
 const AMPLE_QUEUE_ROOM = 1000;
 
 /**

@@ -72,7 +72,7 @@ export const RunFlag = {
   ALONE: 16,
   /** The caller waits for the task's report, so the worker sends it at once. See `TaskCall.onEnd`. */
   AWAITED: 32,
-  /** The task does not start while another's function is under way. The host takes it back if that one is blocked. */
+  /** The task does not start while another task's function is running. The host takes it back if that one blocks. */
   APART: 64,
 } as const;
 

@@ -26,7 +26,7 @@ export interface TaskCall extends NamedTask {
   readonly sharedUnits?: Units;
   /** On a server, the version of the module that the call runs. */
   version?: string | undefined;
-  /** No other version will do. Otherwise `version` follows the edits that happen before the call starts. */
+  /** The call needs exactly this version. Otherwise `version` follows the edits that happen before the call starts. */
   readonly isExact?: boolean;
   /** This node does not have that version, so only another one can run the call. */
   lacksCode?: boolean;

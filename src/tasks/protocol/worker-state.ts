@@ -16,7 +16,7 @@ const Stage = {
   QUEUED: 1,
   /** The worker is waiting for the job's module or arguments. */
   TAKEN: 2,
-  /** The job could start, but another task is in its way. The host can take it back. */
+  /** The job could start, but another task is blocking it. The host can take it back. */
   HELD: 0,
   /** The function has started or is about to, so it must not run again. */
   STARTED: 3,

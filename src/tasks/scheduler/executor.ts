@@ -54,7 +54,7 @@ export interface ClusterQueue {
   onDispatch(): void;
 }
 
-/** What the parts of the scheduler use of it. */
+/** The members of `Scheduler` that its components use. */
 export interface SchedulerView {
   readonly state: State;
   /** The number of unfinished calls, including packed ones. */

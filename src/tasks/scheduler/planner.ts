@@ -19,13 +19,13 @@ import type { SchedulerView } from "./executor.ts";
 import { Plan, Step } from "./plan.ts";
 import { StoredResults } from "./stored-results.ts";
 
-/** A caller's jobs are planned if all results together may take more than this part of the room in the store. */
+/** A caller's jobs are planned if all results together may take more than this share of the store's space. */
 const PLAN_SHARE = 1 / 2;
 
-/** The part of the room for results that await their consumers. The rest holds garbage, and copies from other nodes. */
+/** The share of space for results that await their consumers. The rest holds garbage, and copies from other nodes. */
 const BUDGET_SHARE = 1 / 4;
 
-/** A caller is paused if results without a known consumer take `BUDGET_SHARE`, and are going to take this part. */
+/** A caller is paused if results without a known consumer take `BUDGET_SHARE`, and are going to take this share. */
 const PAUSE_SHARE = 3 / 4;
 
 /** A plan is dropped after this many small results in a row. */
@@ -40,7 +40,7 @@ const FREE_PASS_MS = 0.5;
 
 /** What has been learned about the calls of one task. */
 interface Profile {
-  /** The size of their results. It follows larger ones at once, and smaller ones slowly. */
+  /** The estimated size of their results. It rises at once for larger results, and falls slowly for smaller ones. */
   bytes: number;
   /** When the size of a result on another node was last requested. */
   sampledAt: number;
@@ -73,7 +73,7 @@ class Group {
   ) {}
 }
 
-/** The part of a job that outlives it here. A job itself would keep its results in the store. */
+/** The fields of a job that the planner retains. The job itself would keep its results in the store. */
 type Caller = Pick<Job, "owner" | "parent" | "priority">;
 
 export class Planner {

@@ -363,7 +363,7 @@ export class Scheduler {
       this.#warn(effect.type, error);
       if (effect.type === "run") for (const job of effect.jobs) this.fail(job, error);
       else if (effect.type === "settle" || effect.type === "stalled" || effect.type === "setTick") return;
-      // What the worker has done is unknown, and its exit settles that.
+      // The worker's state is unknown, so its jobs are settled when it exits.
       else if ("worker" in effect) this.#executors.get(effect.worker)?.kill();
       else if (!isFinal(effect.job.state)) this.fail(effect.job, error);
     }

@@ -42,7 +42,7 @@ export class StoredResults {
     return attachmentOf(this.#store).segment.spills;
   }
 
-  /** The bytes that results may take in all. Other objects may be garbage or evictable, so they count only in part. */
+  /** The total bytes that results may take. Other objects may be garbage or evictable, so they count only partly. */
   get room(): number {
     if (now() - this.#measuredAt < PLAN_POLL_MS) return this.#room;
     this.#measuredAt = now();
@@ -102,7 +102,7 @@ export class StoredResults {
     this.#results.delete(slot);
   }
 
-  // The order of jobs is not worth a wait or a failure, if the store's lock is stuck or the store is gone.
+  // Planning is only an optimization, so don't wait or fail if the store's lock is stuck or the store is gone.
   #tryTo<T>(read: (store: Store) => Synchronous<T>): T | undefined {
     try {
       return gateOf(this.#store).unlessStuck(read);

@@ -12,9 +12,9 @@ export interface QueuedCall {
   /** Grows with each call of the actor. */
   readonly number: number;
   readonly caller: Caller;
-  /** "waiting": it is its turn, but an argument is pending. */
+  /** "waiting": the call is next, but one of its arguments is pending. */
   state: "queued" | "waiting" | "sent" | "ended";
-  /** Its place in the order of sending, and the time of that. */
+  /** Its position in the order of sending, and when it was sent. */
   sequence: number;
   sentAt: number;
   isCancelled: boolean;
@@ -53,7 +53,7 @@ export class ActorState<Call extends QueuedCall> {
   /** Calls on another node fail if that node dies, so only enough go in advance to cover a round trip. */
   #ahead = 0;
   #lastSequence = 0;
-  /** The number of consecutive instances that have neither finished a call nor lasted. */
+  /** The number of consecutive instances that died soon after their start, without finishing a call. */
   #failures = 0;
   #openedAt = Number.POSITIVE_INFINITY;
 

@@ -102,7 +102,7 @@ class TaskJob {
   /** Set while the job is charged for named resources. */
   units: Units | undefined;
   cancelReason: CancelReason = "request";
-  /** Its cancellation ends in force if it is ignored, and so does that of its subtasks. */
+  /** If the job ignores its cancellation, it is stopped by force, and so are its subtasks. */
   isEnforced = false;
   /** The ID of the worker that has the job, or 0. */
   worker = 0;
@@ -114,7 +114,7 @@ class TaskJob {
   isPreferred = false;
   /** The current attempt may start next to tasks that wait. Any other is taken back if its worker has some. */
   isShared = false;
-  /** The job has died together with others. It is isolated from now on, so that only the cause dies again. */
+  /** The job's worker died while it ran other jobs too. It now runs alone, so only the culprit dies again. */
   isSuspect = false;
   /** When the job's timer fires, if it has one. */
   timerAt: number | undefined;

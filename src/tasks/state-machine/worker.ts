@@ -25,7 +25,7 @@ export class Worker {
   wide: Job | undefined;
   /** The number of tasks that wait for an object or for store space, as last reported. */
   reportedBlocked = 0;
-  /** The blocked tasks only wait for their arguments, or for space for their results. No function is under way. */
+  /** The blocked tasks only wait for their arguments, or for space for their results. No function is running. */
   isVacant = false;
   /** A task is blocking the worker's thread in a synchronous wait. */
   isThreadBlocked = false;

@@ -223,7 +223,7 @@ export class Runner {
     return this.#running.size - this.#light - this.#blocked;
   }
 
-  /** Whether no function is under way, apart from those with `cpus: 0`. */
+  /** Whether no task's function is running, apart from those with `cpus: 0`. */
   get #isVacant(): boolean {
     return this.#begun.size <= unstoredResults();
   }
@@ -355,7 +355,7 @@ export class Runner {
     if (running === undefined || running.isReported) return;
     running.isReported = true;
     this.#begun.delete(job);
-    // The host must know that the others are no obstacle before it sees a free slot, or it would start a worker.
+    // The host must learn that the others don't block the worker before it sees a free slot, or it starts another.
     if (this.#blocked > 0 && !this.#wasVacant && this.#isVacant && this.#running.size > 1) this.#countBlocked();
     if (outcome === "retry") {
       this.flush();
@@ -374,7 +374,7 @@ export class Runner {
     const bytes = outcome === "done" ? largeResultBytes(this.#store, call.results, mark) : 0;
     if (bytes > 0 && this.#noteLargeResults(job, bytes)) return;
     // Batch reports, but flush once half of the assigned tasks are done, so that the host can send more in time.
-    // After a lone task the host would take this worker for busy, and give the next to one that has gone to sleep.
+    // Report a lone task at once, or the host would consider this worker busy and send the next to a sleeping one.
     const isDue = call.isAwaited || this.#wasLone || 2 * (this.#done.length / REPORT_WORDS) >= this.#ahead;
     if (isDue || time - this.#unreportedSince > TASK_REPORT_DELAY_MS) this.flush();
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);

@@ -178,7 +178,7 @@ export class Receiver {
       this.#sources.checkSilence(wanted);
       if (from === before) await sleep(SILENT_NODE_RETRY_MS);
       const again = await this.#sources.describeOne(wanted.home, wanted);
-      // The node is not silent, but cannot read its store for now.
+      // The node responds, but cannot read its store at the moment.
       if (again?.state === "unsealed") wanted.silentSince = undefined;
       if (again?.state === "freed") throw new FreedError("the object was freed on its node");
       if (again?.state === "lost" && tried.size === 1) return false;

@@ -41,7 +41,7 @@ export interface PendingFetch extends FetchRequest {
   /** When the first search among the other nodes began. */
   missingSince?: number;
   nextSearchAt?: number;
-  /** When a search first went without some node's reply. */
+  /** When a search first ended without a reply from some node. */
   unansweredSince?: number;
 }
 

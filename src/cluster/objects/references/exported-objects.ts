@@ -94,7 +94,7 @@ export class ExportedObjects {
     this.add(node, at, cache, false);
     if (whole && at > (this.#fullListAt.get(node) ?? -1)) {
       this.#fullListAt.set(node, at);
-      // Drop whatever the list lacks. The listed objects have just got this request's number, or have a later one.
+      // Drop the objects that are not in the list. Listed ones now have this request's number or a later one.
       for (const object of this.#byNode.get(node) ?? []) this.#drop(object, node, at - 1);
     }
     forEachRef(drop, ref => this.#drop(this.#objects.get(refKey(ref)), node, at));

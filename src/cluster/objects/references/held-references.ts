@@ -166,7 +166,7 @@ export class HeldReferences {
         continue;
       if (this.#peers.isAlive(home.node)) this.#updateHome(store, home, at);
       else if (home.frees.size > 0 && this.#peers.isGone(home.node, 0)) this.#endFrees(home, [...home.frees]);
-      // Nothing is lost by this: if the node joins again, it gets a full list.
+      // This is safe, because a node that joins again gets a full list.
       else if (home.refs.size + home.frees.size === 0) this.#homes.delete(home.node);
     }
   }

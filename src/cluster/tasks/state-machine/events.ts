@@ -154,7 +154,7 @@ export type Event =
   | { type: "received"; node: string; batch: Batch }
   /** Answers "send". `reply` is undefined if the request has failed. */
   | { type: "sent"; node: string; batch: Batch; reply: string | undefined }
-  // About this node's jobs, which are "away" in the scheduler. `node` has the arguments, or "located" follows.
+  // About this node's jobs that are "away" in the scheduler. Without `node`, the event "located" follows.
   | { type: "submit"; job: Job; node: string | undefined }
   | { type: "located"; job: Job; node: string }
   /** The scheduler's effect "withdraw". */

@@ -23,7 +23,7 @@ export function handle(state: State, event: Event, now: number): Effect[] {
   return state.effects;
 }
 
-/** Whether the node has no guests but actors, and nothing to tell other nodes or to expect from them. */
+/** Whether the node's only guests are actors, and it has no messages to send or to wait for. */
 export function isQuiet({ guests, bidding, sending }: State): boolean {
   // Actors that stay may be called until the node stops.
   const isNews = ({ type }: Message) => !["ping", "pong", "command", "report"].includes(type);

@@ -56,7 +56,7 @@ export function updateOverflow(state: State): void {
   state.wakeIn(state.overflowAt - now);
 }
 
-/** The jobs that one of `State.overflows` stands for: they have waited for a while, and could run elsewhere. */
+/** The jobs behind one entry of `State.overflows`: they have waited for a while, and could run elsewhere. */
 export function overflowJobs(state: State, group: Group): IteratorObject<Job> | undefined {
   const backlog = backlogsOf(state).get(group.name);
   return backlog && jobsOf(state, group, backlog);
@@ -86,7 +86,7 @@ function* jobsOf(state: State, { name, busySince }: Group, backlog: Backlog): Ge
   // Forwarding a short task takes longer than running it. Only plain tasks queue up in workers.
   const hasShortTasks = workers.size > 0 && workers.values().every(({ ahead, active }) => ahead > 2 && active > 1);
   if (hasShortTasks && name === PLAIN_OVERFLOW) return;
-  // No preference for this node is worth waiting for an actor to stop.
+  // Ignore a preference for this node if the job would have to wait for an actor to stop.
   const isStuck = state.scheduler.isCrowdedOut(backlog.sample.call.options);
   const mayLeave = (job: Job) => (isStuck ? !job.call.isGuest : isMovable(state, job) && !state.failedFetches.has(job));
   for (const queue of backlog.queues)

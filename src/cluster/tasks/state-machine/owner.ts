@@ -85,7 +85,7 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
     if (canTake(state, member, job)) jobs.push(job);
   }
   const grants = jobs.map(job => grant(state, dialog, job));
-  // A node whose bid is filled keeps its offer for later. One from a shared stream is replaced, for the other readers.
+  // A node whose bid is filled keeps its offer. An offer from a shared stream is reposted for the other readers.
   const isKept = jobs.length === room && group?.offers.get(offer)?.stream === nodeStream(dialog.node);
   // With more nodes than offers, a served node's offer is retracted so that another gets one. It can bid without it.
   if (group !== undefined && (!isKept || (room > 0 && group.nodes.length > MAX_OFFERS))) retract(state, group, offer);

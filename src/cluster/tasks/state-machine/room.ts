@@ -53,7 +53,7 @@ export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirement
   return Math.max(0, Math.floor(room));
 }
 
-/** Whether this node may take the overflow of others. It waits briefly, since a local task may need the free slot. */
+/** Whether this node may take other nodes' excess tasks. It waits briefly, as a local task may need the slot. */
 export function isIdle({ idleSince, isHelping, now }: State): boolean {
   return now - idleSince >= (isHelping ? 0 : OFFER_DELAY_MS);
 }
@@ -88,7 +88,7 @@ function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requir
   if (scheduler.ready.size > guests.size || slotsOf(offer) > 1) return 0;
   let depth = 0;
   for (const { ahead, jobs } of scheduler.workers.values()) {
-    // A resource limits how many workers run these tasks. The pace of the other workers says nothing about them.
+    // A resource limits how many workers run these tasks, so the throughput of the other workers is irrelevant.
     if (offer.resources !== undefined && jobs.values().every(({ call }) => isPlain(call))) continue;
     if (ahead > 1) depth += ahead > 2 ? PREFETCH_FACTOR * ahead : BRIEF_TASKS_PER_WORKER;
   }

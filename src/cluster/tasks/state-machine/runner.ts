@@ -192,7 +192,7 @@ export function onRejected(state: State, guest: Guest, reason: ReturnReason, det
 /** Returns a guest that awaits a retry, unless it must be retried here. */
 export function onFailed(state: State, job: Job): void {
   const guest = state.guests.values().find(other => other.job === job);
-  // An attempt that was killed on account of another job uses no retry, and says nothing about this node.
+  // An attempt that was killed because of another job uses no retry, and is not counted against this node.
   const hasFailed = job.state === "delayed" && job.retriesLeft < job.call.options.retries;
   if (hasFailed && guest?.state === "scheduled" && guest.grant.returnsOnFailure) giveBack(state, [guest], "failed");
 }
@@ -249,7 +249,7 @@ export function giveBackSurplus(state: State): void {
   }
 }
 
-/** Asks the actors on a draining node to leave. One that has nowhere to go is of more use here. */
+/** Asks the actors on a draining node to move. An actor that no other node can host stays. */
 export function moveActors(state: State): void {
   const hosts = [...state.members.values()].filter(member => member.hostsActors && isAvailable(state, member));
   for (const guest of state.guests)

@@ -68,7 +68,7 @@ export interface Task {
   preferred: string;
   /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
   readonly wasReady: boolean;
-  /** See `Grant`. It doubles each time it runs out, without limit, so the task eventually outwaits long local ones. */
+  /** See `Grant`. It doubles each time it expires, so the task eventually waits longer than any local one runs. */
   holdMs: number;
   group: Group | undefined;
   dialog: Dialog | undefined;
@@ -79,7 +79,7 @@ export class Group {
   readonly jobs = new JobQueue(() => true);
   /** The open offers by ID. */
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
-  /** When a bid first left tasks behind. For an overflow, since when the scheduler has had such jobs queued. */
+  /** When a bid first took only some of the tasks. For an overflow, since when such jobs have been queued. */
   busySince = Number.POSITIVE_INFINITY;
   /** When the first of its retries stops avoiding other nodes. */
   rerouteAt = Number.POSITIVE_INFINITY;
