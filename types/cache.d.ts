@@ -178,7 +178,7 @@ export declare class Cache<T = unknown> implements Disposable {
 }
 
 /** Hit and miss counters of a cache, for one process or for all. */
-export interface CacheFigures {
+export interface CacheCounters {
   /** Calls that found a fresh value. */
   hits: number;
   /** Calls that found no value. */
@@ -192,6 +192,9 @@ export interface CacheFigures {
   /** Computations that threw or exceeded `hardTimeout`, including background refreshes. */
   errors: number;
 }
+
+/** @deprecated Use `CacheCounters`. */
+export interface CacheFigures extends CacheCounters {}
 
 /** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
 export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {
@@ -224,12 +227,12 @@ export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "sig
 /** The statistics of a cache. */
 export interface CacheStats {
   /** Totals since the cache was created, including processes that have exited. */
-  total: CacheFigures;
+  total: CacheCounters;
   /**
    * By pid, for the running processes that have the cache open. A process in another pid namespace has a key above all
    * pids instead, and its value also has the fields of `ProcessId`.
    */
-  processes: Map<number, CacheFigures & Partial<ProcessId>>;
+  processes: Map<number, CacheCounters & Partial<ProcessId>>;
   /** Values evicted to make room since the cache was created. */
   evicted: number;
   /** Bytes in use. */

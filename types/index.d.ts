@@ -594,13 +594,17 @@ export interface ObjectInfo {
   /** Heap space used, in bytes. */
   extent: number;
   /** Creation time, to the second. */
+  createdAt: Date;
+  /** @deprecated Use `createdAt`. */
   made: Date;
   /** Number of pins. */
   pins: number;
-  /** `forGood`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
+  /** `permanent`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
   pinned: {
-    forGood: boolean;
+    permanent: boolean;
     byName: boolean;
+    /** @deprecated Use `permanent`. */
+    forGood: boolean;
   };
   /** Number of sealed objects that contain this one. */
   contained: number;
@@ -614,7 +618,13 @@ export interface ObjectInfo {
   creator: number;
   /** Set if the creator is in another pid namespace: the inode number of that namespace. */
   creatorNamespace?: number;
-  /** Whether this process has views on the object (`leased`), has refs to it (`handled`), or created it (`made`). */
+  /** Whether this process has views on the object, has refs to it, and created it. */
+  thisProcess: {
+    hasViews: boolean;
+    hasRefs: boolean;
+    isCreator: boolean;
+  };
+  /** @deprecated Use `thisProcess`. */
   mine: {
     leased: boolean;
     handled: boolean;
@@ -1512,6 +1522,8 @@ export interface StoreStats {
   /** Number of spill files. */
   spillFiles: number;
   /** Number of spill directories; 0 if spilling is off. */
+  spillDirectories: number;
+  /** @deprecated Use `spillDirectories`. */
   spillFolders: number;
   /** 1 if the store computes checksums of objects in memory (`checksum: true`); otherwise 0. */
   checksums: number;

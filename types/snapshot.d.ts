@@ -54,6 +54,8 @@ export interface SaveResult extends StructureCounts {
   /** The size of the file. */
   bytes: number;
   /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
+  skipped: number;
+  /** @deprecated Use `skipped`. */
   left: number;
   /**
    * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref

@@ -193,9 +193,9 @@ export declare class RateLimiter {
    */
   reset(key: string): void;
   /**
-   * Returns the limiter's size, and how often it was crowded.
+   * Returns the limiter's size, and how often it had no room for a key.
    *
-   * @example `if (limiter.stats().crowded > 0) console.log("The limiter needs more room.");`
+   * @example `if (limiter.stats().overflows > 0) console.log("The limiter needs more room.");`
    */
   stats(): RateLimiterStats;
 }
@@ -218,6 +218,8 @@ export interface RateLimiterStats {
   /** The memory that the limiter takes in the store. */
   bytes: number;
   /** The number of takes that found no room for their key, or were charged for other keys as a result. Normally 0. */
+  overflows: number;
+  /** @deprecated Use `overflows`. */
   crowded: number;
 }
 

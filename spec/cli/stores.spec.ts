@@ -34,7 +34,7 @@ test("top shows how much each process holds, in one store or all", async () => {
   const all = await plasmid("top");
   expect(all.code).toBe(0);
   expect(all.out).toContain(`${store.name}: `);
-  expect(all.out).toMatch(new RegExp(`\\n +${process.pid}  handle +[12] +1\\d\\d\\.\\d KiB  \\d+ s\\n`));
+  expect(all.out).toMatch(new RegExp(`\\n +${process.pid}  ref +[12] +1\\d\\d\\.\\d KiB  \\d+ s\\n`));
   expect(store.contains(held)).toBe(true);
 });
 

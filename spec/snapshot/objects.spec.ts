@@ -45,7 +45,7 @@ test("values, names, pins and refs survive a save and a load", async () => {
   from.put({ inner, own: new Uint8Array(40_000).fill(7) }, { name: "outer", pin: "name" });
   from.put(new Tensor(Int16Array.of(1, 2, 3, 4), [2, 2]), { name: "tensor" });
   from.put("nobody could find this");
-  expect(await save(from, file)).toMatchObject({ objects: 4, left: 1 });
+  expect(await save(from, file)).toMatchObject({ objects: 4, skipped: 1, left: 1 });
   expect(await load(file, to)).toBe(4);
   const outer = to.peek("outer") as { inner: typeof inner; own: Uint8Array };
   expect(outer.own).toEqual(new Uint8Array(40_000).fill(7));

@@ -60,7 +60,8 @@ test("missing parent directories are created, and only this user can access them
     0o700, 0o700,
   ]);
   using store = Store.open("y", { ...options, directory, spill });
-  expect([store.stats().spillFolders, statSync(spill).isDirectory()]).toEqual([1, true]);
+  expect(store.stats()).toMatchObject({ spillDirectories: 1, spillFolders: 1 });
+  expect(statSync(spill).isDirectory()).toBe(true);
   const missing = join(base, "nowhere", "stores");
   expect(() => Store.open("z", { directory: missing, mustExist: true })).toThrow(
     "does not exist, and neither does its directory",

@@ -119,6 +119,7 @@ test("with `callSites`, objects() and usage() report the line that created an ob
   kept.push(...store.putMany([1, 2]));
   const info = [...store.objects()].find(({ ref }) => ref === kept[0]!.toString())!;
   expect(info.site).toContain("holders.spec.ts");
+  expect(info.thisProcess).toEqual({ hasViews: false, hasRefs: true, isCreator: true });
   expect(info.mine).toEqual({ leased: false, handled: true, made: true });
   const draft = store.allocate(Uint8Array, 5);
   const made = [draft.text, (await store.putAsync("later")).toString()];

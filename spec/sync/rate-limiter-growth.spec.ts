@@ -50,7 +50,7 @@ test("a limiter without keys grows, at the documented cost, and every key keeps 
   expect([takeAll(other, users), takeAll(other, 1000, "heavy")]).toEqual([{ 3: users }, { refused: 1000 }]);
   other.reset(`user ${users - 1}`);
   expect([limiter.peek(`user ${users - 1}`).remaining, limiter.peek(`user ${users - 2}`).remaining]).toEqual([5, 3]);
-  expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
+  expect([limiter.stats().overflows, warnings()]).toEqual([0, []]);
   expect(limiter.stats().bytes - TABLE_BYTES).toBeWithin(users * 16, users * 33);
   store.check({ payloads: true });
 });
@@ -66,7 +66,7 @@ test.each([1000, scaled(20_000, 65_536), 70_000])(
       expect(takeAll(limiter, keys / 4, prefix)).toEqual({ 3: Math.ceil(keys / 4) });
       timers.advance(HOUR);
     }
-    expect([limiter.stats().crowded, warnings()]).toEqual([0, []]);
+    expect([limiter.stats().overflows, warnings()]).toEqual([0, []]);
   },
 );
 
@@ -79,10 +79,11 @@ test("a crowded limiter warns once, reports the crowding to all its users, and r
   const other = new RateLimiter(sameStore(store), "api", options);
   other.take("one more");
   expect(warnings()).toEqual([expect.stringMatching(/"api" of store .* is crowded.*keys \(now 1000\)/)]);
-  const { crowded, bytes } = other.stats();
+  const { overflows, crowded, bytes } = other.stats();
+  expect(overflows).toBe(crowded);
   expect([refused! > 0, crowded >= refused!, bytes < 400 * 1000]).toEqual([true, true, true]);
   timers.advance(HOUR);
-  expect([takeAll(limiter, 1000), limiter.stats().crowded]).toEqual([{ 4: 1000 }, crowded]);
+  expect([takeAll(limiter, 1000), limiter.stats().overflows]).toEqual([{ 4: 1000 }, crowded]);
 });
 
 test("keys that cannot fit in the store cause a warning at once", () => {
@@ -97,7 +98,7 @@ test("a limiter that runs out of room leaves half of it to others, and still lim
   for (let user = 0; user < 100; user++) limiter.take(`heavy ${user}`, 5);
   expect(takeAll(limiter, 80_000)[4]).toBeWithin(25_000, 80_000);
   expect(warnings()).toEqual([expect.stringContaining("Raise the store's capacity")]);
-  expect([limiter.stats().crowded > 0, takeAll(limiter, 100, "heavy")]).toEqual([true, { refused: 100 }]);
+  expect([limiter.stats().overflows > 0, takeAll(limiter, 100, "heavy")]).toEqual([true, { refused: 100 }]);
   for (let i = 0; i < 40; i++) store.put(new Uint8Array(8000), { pin: true });
   expect(store.find("pinned")).toBeDefined();
   store.check();
@@ -134,7 +135,7 @@ test("memory is released when keys expire", () => {
   expect(takeAll(limiter, 10_000, "regular")).toEqual({ 2: 10_000 });
   timers.advance(HOUR);
   limiter.take("last");
-  expect([store.stats().used, limiter.stats()]).toEqual([used, { bytes: TABLE_BYTES, crowded: 0 }]);
+  expect([store.stats().used, limiter.stats()]).toEqual([used, { bytes: TABLE_BYTES, overflows: 0, crowded: 0 }]);
 });
 
 test.each([16, 1000, 8192, 100_000])("a limiter without keys shares the counts of one with %d, in any order", keys => {

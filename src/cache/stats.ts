@@ -27,7 +27,7 @@ export const STATS_NAME = "figures";
 export const STATS_BYTES = ROWS * WORDS * 8;
 
 /** Hit and miss counters of a cache, for one process or for all. */
-export interface CacheFigures {
+export interface CacheCounters {
   /** Calls that found a fresh value. */
   hits: number;
   /** Calls that found no value. */
@@ -42,15 +42,18 @@ export interface CacheFigures {
   errors: number;
 }
 
+/** @deprecated Use `CacheCounters`. */
+export interface CacheFigures extends CacheCounters {}
+
 /** The statistics of a cache. */
 export interface CacheStats {
   /** Totals since the cache was created, including processes that have exited. */
-  total: CacheFigures;
+  total: CacheCounters;
   /**
    * By pid, for the running processes that have the cache open. A process in another pid namespace has a key above all
    * pids instead, and its value also has the fields of `ProcessId`.
    */
-  processes: Map<number, CacheFigures & Partial<ProcessId>>;
+  processes: Map<number, CacheCounters & Partial<ProcessId>>;
   /** Values evicted to make room since the cache was created. */
   evicted: number;
   /** Bytes in use. */
@@ -77,7 +80,7 @@ class StatsTable {
     return { total: this.total(), processes: this.processes(), evicted: evictedTotal, bytes: used, capacity };
   }
 
-  total(): CacheFigures {
+  total(): CacheCounters {
     const closed = () => Array.from(this.sums.subarray(0, CLOCK_LEAD), Number);
     for (let attempt = 1; ; attempt++) {
       const before = closed();
@@ -170,10 +173,10 @@ export function cacheStatsOf(store: Store): CacheStats | undefined {
   return stats;
 }
 
-function add(sum: CacheFigures, counters: CacheFigures): void {
+function add(sum: CacheCounters, counters: CacheCounters): void {
   for (const name of COUNTER_NAMES) sum[name] += counters[name];
 }
 
-function countersOf(words: ArrayLike<number>): CacheFigures {
-  return Object.fromEntries(COUNTER_NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as unknown as CacheFigures;
+function countersOf(words: ArrayLike<number>): CacheCounters {
+  return Object.fromEntries(COUNTER_NAMES.map((name, i) => [name, words[OWNER + 1 + i]!])) as unknown as CacheCounters;
 }

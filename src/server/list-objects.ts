@@ -4,7 +4,7 @@ import { ScanFlag } from "../native/code.ts";
 import { ObjectRow } from "../native/layout.ts";
 import { isRefText } from "../object/ref.ts";
 import { inspectorOf } from "../store/access.ts";
-import { type ObjectInfo, type ObjectRows, patternsOf, type Scan } from "../store/admin/object-info.ts";
+import { type ObjectInfo, type ObjectRows, objectJsonOf, patternsOf, type Scan } from "../store/admin/object-info.ts";
 import type { Store } from "../store/store.ts";
 import { prefixOfKind, StructureKind } from "../store/structure-name.ts";
 import { counterValueOf } from "../sync/counter.ts";
@@ -60,7 +60,7 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
     describe(info) {
       // Finding the parts counts as a use, which must not decide what is evicted.
       const partBytes = info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
-      return partBytes === 0 ? info : { ...info, partBytes };
+      return { ...objectJsonOf(info), ...(partBytes > 0 && { partBytes }) };
     },
   };
   return jsonOf("objects", await runStepsAsync(pageSteps(store, query, selection), signal));
@@ -75,7 +75,7 @@ export async function listEntries(store: Store, query: URLSearchParams, signal?:
       const entry = parseEntryName(rows.names(row).name ?? "");
       return entry !== undefined && [entry.key ?? "", ...entry.namespaces].some(text => text.includes(search));
     },
-    describe: ({ name, ref, bytes, made }) => ({ ...parseEntryName(name!), ref, bytes, made }),
+    describe: ({ name, ref, bytes, createdAt }) => ({ ...parseEntryName(name!), ref, bytes, made: createdAt }),
   };
   return jsonOf("entries", await runStepsAsync(pageSteps(store, query, selection), signal));
 }

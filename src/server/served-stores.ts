@@ -172,6 +172,6 @@ function logIgnoredOptions(store: Store, { capacity = 0, spill }: OpenOptions, l
     log.write("option not applied", { store: store.name, option, advice });
   if (stats.capacity < capacity)
     report("capacity", `the store exists with ${formatBytes(stats.capacity)}: raise that with plasmid resize`);
-  if (spill.length > 0 && stats.spillFolders === 0)
+  if (spill.length > 0 && stats.spillDirectories === 0)
     report("spill", "the store exists without spilling: save and destroy it, then load it with --spill");
 }

@@ -2,7 +2,7 @@ import { Ring } from "../base/arrays/ring.ts";
 import { runStepsAsync } from "../base/async/steps.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { cacheNameOf } from "../cache/entries.ts";
-import { type CacheFigures, cacheStatsOf } from "../cache/stats.ts";
+import { type CacheCounters, cacheStatsOf } from "../cache/stats.ts";
 import { now, startInterval, type Timeout } from "../runtime/time/clock.ts";
 import { gateOf, inspectorOf } from "../store/access.ts";
 import type { HeldBytes } from "../store/admin/held-bytes.ts";
@@ -19,7 +19,7 @@ export interface Sample extends Pick<StoreStats, Sizes | Totals> {
   time: number;
   held: HeldBytes;
   /** The counters of the cache that the store holds, if any. */
-  cache: CacheFigures | undefined;
+  cache: CacheCounters | undefined;
 }
 
 /** Samples a store's metrics periodically, and retains those of the last hour. */

@@ -216,9 +216,9 @@ function makeRoom(store: Store, header: StoreHeader, fileBytes: number, records:
   const neededBytes = 2 * fileBytes;
   if (!maintenance.growDefault(header.capacity) && neededBytes < header.capacity) maintenance.growDefault(neededBytes);
   // Passing the other settings would make them final, so they are omitted if the file fits.
-  const { capacity, maxObjects, spillFolders } = store.stats();
+  const { capacity, maxObjects, spillDirectories } = store.stats();
   const { spill } = header;
-  if (spill && spillFolders === 0 && Math.min(spill.bytes, neededBytes) > capacity) {
+  if (spill && spillDirectories === 0 && Math.min(spill.bytes, neededBytes) > capacity) {
     const { directories, limit, fileBytes } = spill;
     choose(store, { spill: { directories, limit: limit || undefined, fileBytes } });
   }

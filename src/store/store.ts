@@ -3,7 +3,6 @@ import type { HolderSummary } from "../base/errors.ts";
 import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/system/process-id.ts";
-import type { Duration } from "../base/units/duration.ts";
 import type { Size } from "../base/units/size.ts";
 import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { Segment } from "../native/segment.ts";

@@ -66,6 +66,8 @@ export interface RateLimiterStats {
   /** The memory that the limiter takes in the store. */
   bytes: number;
   /** The number of takes that found no room for their key, or were charged for other keys as a result. Normally 0. */
+  overflows: number;
+  /** @deprecated Use `overflows`. */
   crowded: number;
 }
 
@@ -142,19 +144,17 @@ export class RateLimiter {
   }
 
   /**
-   * Returns the limiter's size, and how often it was crowded.
+   * Returns the limiter's size, and how often it had no room for a key.
    *
-   * @example `if (limiter.stats().crowded > 0) console.log("The limiter needs more room.");`
+   * @example `if (limiter.stats().overflows > 0) console.log("The limiter needs more room.");`
    */
   stats(): RateLimiterStats {
     // Any call frees the memory of expired keys, and reopens a limiter that was freed.
     this.#call(LimitAction.PEEK, "", 1);
     const { table, overflow } = this.#tables;
     const header = arrayOver(Uint32Array, overflow?.buffer ?? new ArrayBuffer(LimitOverflow.size));
-    return {
-      bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes),
-      crowded: u64(header, LimitOverflow.crowded),
-    };
+    const overflows = u64(header, LimitOverflow.crowded);
+    return { bytes: table.buffer.byteLength + u64(header, LimitOverflow.bytes), overflows, crowded: overflows };
   }
 
   #resultOf(code: number): RateLimit {
@@ -249,7 +249,7 @@ export class RateLimiter {
     this.#warn(
       "crowded",
       "is crowded: it had no room for some keys, so new keys may be refused before they reach their limit. " +
-        `${advice}. stats().crowded counts these takes.`,
+        `${advice}. stats().overflows counts these takes.`,
     );
   }
 

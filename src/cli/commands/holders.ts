@@ -6,13 +6,13 @@ import type { Store } from "../../store/store.ts";
 import { type LockInfo, type LockUser, listLocks } from "../../sync/list-locks.ts";
 import { print, printJson } from "../shared/output.ts";
 import { openStore, type StoreOptions, storeCommand, targetOf } from "../shared/store-options.ts";
-import { formatAge, namespaceNote } from "../shared/text.ts";
+import { formatAge, HOLD_LABELS, namespaceNote } from "../shared/text.ts";
 
 export const holders = storeCommand("holders", {
   usage: "[NAME]",
   summary: "show the holders of an object, or the owners of locks",
   about:
-    "Shows which processes hold an object through a lease (views), a handle (refs) or a draft, and its pins and " +
+    "Shows which processes hold an object through a view, a ref or a draft, and its pins and " +
     "containers. Without NAME, shows who owns each lock and semaphore in the store and for how long, followed " +
     "by the waiting processes in queue order. `plasmid top` shows the total that each process holds.",
   examples: ["plasmid holders models/latest --store main", "plasmid holders --store main"],
@@ -34,7 +34,7 @@ function showHolders(store: Store, name: string, { json }: StoreOptions): void {
 }
 
 function line(row: Holder & { command: string | null }): string {
-  return columns(row, row.kind, String(row.count), row.command);
+  return columns(row, HOLD_LABELS[row.kind] ?? row.kind, String(row.count), row.command);
 }
 
 function columns(id: ProcessId, kind: string, figure: string, command: string | null): string {

@@ -5,7 +5,7 @@ import { parseEntryName } from "../../cache/names.ts";
 import { ScanFlag } from "../../native/code.ts";
 import { ObjectRow } from "../../native/layout.ts";
 import { inspectorOf } from "../../store/access.ts";
-import { type ObjectInfo, patternsOf, type Scan } from "../../store/admin/object-info.ts";
+import { type ObjectInfo, objectJsonOf, patternsOf, type Scan } from "../../store/admin/object-info.ts";
 import { Store } from "../../store/store.ts";
 import { type CacheOptions, isAboutKeys, NAMESPACE_OPTION, withCacheStore } from "../shared/cache-key.ts";
 import { count, UsageError } from "../shared/command.ts";
@@ -33,7 +33,7 @@ const sizeOf = ({ bytes, partBytes = 0 }: Listed) => bytes + partBytes;
 const ORDERS: Record<string, (a: Listed, b: Listed) => number> = {
   name: (a, b) => ((a.name ?? "") < (b.name ?? "") ? -1 : 1),
   size: (a, b) => sizeOf(b) - sizeOf(a),
-  age: (a, b) => a.made.getTime() - b.made.getTime(),
+  age: (a, b) => a.createdAt.getTime() - b.createdAt.getTime(),
 };
 
 const OBJECT_HEADINGS = `${"SIZE".padStart(10)} ${"AGE".padStart(8)} STATE    PINS HELD  NAME`;
@@ -131,7 +131,7 @@ function* objectLines(store: Store, { prefix = "", sort, json }: Options): Gener
   let isFirst = true;
   for (const info of objects) {
     if (json) {
-      const { mine: _, site: __, ...shown } = info;
+      const { mine: _, site: __, ...shown } = objectJsonOf(info);
       yield jsonText(shown);
       continue;
     }
@@ -177,8 +177,8 @@ function entryLabel(name: string): string | undefined {
 }
 
 function objectLine(info: Listed, label = objectLabel(info)): string {
-  const { partOf, made, state, pins, leases, handles } = info;
-  const age = formatAge(Math.max(0, Date.now() - made.getTime()));
+  const { partOf, createdAt, state, pins, leases, handles } = info;
+  const age = formatAge(Math.max(0, Date.now() - createdAt.getTime()));
   const held = String(Math.max(leases, handles)).padStart(4);
   const numbers = `${formatBytes(sizeOf(info)).padStart(10)} ${age.padStart(8)} ${state.padEnd(7)} ${String(pins).padStart(5)}`;
   return `${numbers} ${held}  ${label}${partOf === undefined ? "" : `  (part of ${printable(partOf)})`}`;

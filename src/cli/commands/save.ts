@@ -41,10 +41,11 @@ export const saveCommand = storeCommand("save", {
       return await writingFile(file, signal, writer => writeSnapshot(store, writer, settings));
     });
     // Print the summary to standard error, because standard output may be the saved file.
-    const { bytes, left, missing = [] } = saved;
-    const others = left === missing.length ? "" : `, without ${left - missing.length} that have no name`;
+    const { skipped, ...shown } = saved;
+    const { bytes, missing = [] } = saved;
+    const others = skipped === missing.length ? "" : `, without ${skipped - missing.length} that have no name`;
     const text = json
-      ? jsonText(saved)
+      ? jsonText(shown)
       : `${printable(name)}: ${contentsText(saved)} saved, ${formatBytes(bytes)}${others}`;
     process.stderr.write(`${text}\n`);
     if (missing.length > 0) throw new Failure(missingText(store, missing));

@@ -3,7 +3,7 @@ import { isThisProcess, pidLabel, processKey } from "../../base/system/process-i
 import { printable } from "../../base/text/printable.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { cacheNameOf, storeNameOf } from "../../cache/entries.ts";
-import { type CacheFigures, COUNTER_NAMES, cacheStatsOf } from "../../cache/stats.ts";
+import { type CacheCounters, COUNTER_NAMES, cacheStatsOf } from "../../cache/stats.ts";
 import { inspectorOf } from "../../store/access.ts";
 import type { ForcedCollections } from "../../store/admin/forced-collections.ts";
 import type { Usage } from "../../store/admin/usage.ts";
@@ -15,7 +15,7 @@ import { untilInterrupted } from "../shared/interrupt.ts";
 import { explainEmpty, heading, jsonText, print } from "../shared/output.ts";
 import { Screen } from "../shared/screen.ts";
 import { noStores, type StoreOptions, storeNamesOf, withEachStore } from "../shared/store-options.ts";
-import { counted, formatAge, namespaceNote, printableTable } from "../shared/text.ts";
+import { counted, formatAge, HOLD_LABELS, namespaceNote, printableTable } from "../shared/text.ts";
 
 interface Options extends StoreOptions {
   live?: true;
@@ -37,9 +37,9 @@ export const top = command("top", {
   summary: "show store usage by process",
   about:
     "Shows how much of each store is held, by process and by kind. Without NAME, shows all stores. A process " +
-    "holds an object through a lease (views), a handle (refs) or a draft (an object being built). Pins, " +
-    "containers and cache belong to no process (pid 0 in JSON, - otherwise); cache means objects that can be " +
-    "evicted. An object may be counted in several rows. OLDEST is the age of the oldest object in the row. " +
+    "holds an object through a view, a ref or a draft. Pinned, contained and evictable objects belong to no " +
+    "process (pid 0 in JSON, - otherwise). JSON has the kinds lease (view), handle (ref), containment and cache " +
+    "(evictable). An object may be counted in several rows. OLDEST is the age of the oldest object in the row. " +
     "A second table lists the processes in which Plasmid has forced garbage collections, and their total time.",
   examples: ["plasmid top", "plasmid top main --live --sort age", "plasmid top main --json"],
 })
@@ -130,7 +130,10 @@ function gcLines(processes: ForcedCollections[]): string[] {
 function line(usage: Usage): string {
   const { pid, kind, count, bytes, oldestMs } = usage;
   const who = pid === 0 ? "-" : String(pid);
-  return columns(who, kind, String(count), formatBytes(bytes), formatAge(oldestMs)) + namespaceNote(usage);
+  return (
+    columns(who, HOLD_LABELS[kind] ?? kind, String(count), formatBytes(bytes), formatAge(oldestMs)) +
+    namespaceNote(usage)
+  );
 }
 
 function columns(pid: string, kind: string, count: string, size: string, age: string): string {
@@ -158,7 +161,7 @@ function formatCache(store: Store, json: true | undefined): string | undefined {
   const name = cacheNameOf(store.name)!;
   const { total, processes, evicted, bytes, capacity } = stats;
   if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
-  const row = (what: string, counters: CacheFigures) => [
+  const row = (what: string, counters: CacheCounters) => [
     what,
     ...COUNTER_NAMES.map(counter => String(counters[counter])),
   ];

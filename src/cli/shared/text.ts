@@ -46,3 +46,11 @@ export function contentsText({ objects, counters, messages }: StructureCounts & 
   const others = [counters && counted(counters, "counter"), messages && counted(messages, "message")];
   return [counted(objects, "object"), ...others.filter(Boolean)].join(", ");
 }
+
+/** The manual's word for each kind of hold whose name in JSON differs. */
+export const HOLD_LABELS: Readonly<Record<string, string>> = {
+  lease: "view",
+  handle: "ref",
+  containment: "contained",
+  cache: "evictable",
+};

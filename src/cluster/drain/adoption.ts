@@ -43,7 +43,7 @@ export class Adoption {
     const { messages: store, peers, number } = this.#node;
     const needs = await this.#needs(peer, new Set(checkSurveyRequest(body)));
     // Read this first, so that an object that starts to arrive during the scan does not reduce the room.
-    const { capacity, used, spillFolders } = store.stats();
+    const { capacity, used, spillDirectories } = store.stats();
     const steps = inspectorOf(store).holderSteps();
     let step = steps.next();
     for (; !step.done; step = steps.next()) await nextTurn();
@@ -52,7 +52,7 @@ export class Adoption {
     const arriving = step.value.filter(isThisProcess).reduce((sum, { draft }) => sum + draft.bytes, 0);
     const { epoch } = peers.recordOf(number)!;
     const room = Math.max(0, capacity - used + evictable + arriving);
-    return { needs, room, spills: spillFolders > 0, isDraining: this.#isDraining, epoch };
+    return { needs, room, spills: spillDirectories > 0, isDraining: this.#isDraining, epoch };
   }
 
   /** Fetches objects and becomes their home. Replies before a slow transfer ends; the peer then repeats its request. */
@@ -146,7 +146,7 @@ export class Adoption {
     if (!nodeAccessOf(store).rehome(ref) && !(refsOf(store).originOf(ref)!.isHere && store.contains(ref))) return false;
     moved.addAdopted(ref, peer);
     if (pinMs === Number.POSITIVE_INFINITY) {
-      if (!inspectorOf(store).objectInfo(ref)?.pinned.forGood) store.pin(ref);
+      if (!inspectorOf(store).objectInfo(ref)?.pinned.permanent) store.pin(ref);
     } else if (pinMs > nodeAccessOf(store).exports.timeLeft(ref)) {
       nodeAccessOf(store).exports.pin(ref, { ttlMs: pinMs });
     }

@@ -99,7 +99,7 @@ export class Inventory {
     const ref = refsOf(store).borrow(weakCopyOf(given, null, slot));
     const info = inspectorOf(store).objectInfo(ref);
     if (info?.state !== "sealed" && info?.state !== "spilled") return undefined;
-    const pinMs = info.pinned.forGood ? Number.POSITIVE_INFINITY : nodeAccessOf(store).exports.timeLeft(ref);
+    const pinMs = info.pinned.permanent ? Number.POSITIVE_INFINITY : nodeAccessOf(store).exports.timeLeft(ref);
     const bytes = Math.max(info.bytes, info.extent);
     const item = { key, ref, bytes, isContainer: info.references > 0, pinMs, names: [], isNeeded: false };
     this.items.set(key, item);

@@ -5,7 +5,7 @@ import { partRefsOf, withParts } from "../../copy/stored-parts.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { isRefText, ObjectRef } from "../../object/ref.ts";
 import { inspectorOf, structuresOf } from "../../store/access.ts";
-import type { ObjectInfo } from "../../store/admin/object-info.ts";
+import { type ObjectInfo, objectJsonOf } from "../../store/admin/object-info.ts";
 import { siteSteps } from "../../store/admin/site-file.ts";
 import type { Store } from "../../store/store.ts";
 import { StructureKind, type StructureName } from "../../store/structure-name.ts";
@@ -60,8 +60,9 @@ async function describe(call: ServerCall): Promise<object> {
   if (name === null || name === "") throw badRequest("name the object: ?name=NAME");
   const ref = isRefText(name) ? ObjectRef.parse(name) : find(call, name);
   const holders = store.holders(ref);
-  const object = inspectorOf(store).objectInfo(ref);
-  if (object === undefined) throw notFound("the object is gone");
+  const found = inspectorOf(store).objectInfo(ref);
+  if (found === undefined) throw notFound("the object is gone");
+  const object = objectJsonOf(found);
   // The description can change even though the object cannot, so never respond with 304.
   evaluatePreconditions(request, objectValidators(ref));
   const creator = processId(object.creator, object.creatorNamespace);
@@ -74,7 +75,7 @@ async function describe(call: ServerCall): Promise<object> {
   }
   const staysOnDisk = (info: ObjectInfo | undefined) =>
     info?.state === "spilled" && info.bytes > MAX_RESTORED_BYTES && !flag(query, "restore");
-  if (staysOnDisk(object)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
+  if (staysOnDisk(found)) return { object, holders, contains: [], containedIn, value: { kind: "on-disk" } };
   using messages = openOwn(call);
   const lease = messages.lease(ref);
   try {

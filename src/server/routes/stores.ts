@@ -55,7 +55,10 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
       sendJson(response, 200, { stores });
     },
   },
-  reportRoute("Returns the store's statistics.", "stats", call => storeOf(call).stats()),
+  reportRoute("Returns the store's statistics.", "stats", call => ({
+    ...storeOf(call).stats(),
+    spillDirectories: undefined,
+  })),
   reportRoute("Returns the bytes held by each process, and the evictable bytes.", "usage", async call => ({
     usage: usageOf(await holderRowsOf(call)),
   })),

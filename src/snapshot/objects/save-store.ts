@@ -39,6 +39,8 @@ export interface SaveResult extends StructureCounts {
   /** The size of the file. */
   bytes: number;
   /** The number of objects left out: those that only a process holds, which is normal, and those in `missing`. */
+  skipped: number;
+  /** @deprecated Use `skipped`. */
   left: number;
   /**
    * What was left out because its data is lost, such as a collection without one of its parts: up to 1,000 names, ref
@@ -88,6 +90,7 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
   return {
     objects: saver.count - saver.deadRefs,
     bytes: to.position,
+    skipped: left + missing.size,
     left: left + missing.size,
     ...counts,
     ...(missing.size > 0 && { missing: [...missing] }),
@@ -330,9 +333,9 @@ class Saver {
     const word = (field: number) => rows.word(row, field);
     const { name, structure } = rows.names(row);
     const flags = word(ObjectRow.mine);
-    const pinned = { forGood: (flags & Mine.PINNED) !== 0, byName: (flags & Mine.PINNED_BY_NAME) !== 0 };
+    const pinned = { permanent: (flags & Mine.PINNED) !== 0, byName: (flags & Mine.PINNED_BY_NAME) !== 0 };
     if (!isReadable(ObjectState[word(ObjectRow.state)]) || structure !== undefined) return undefined;
-    if (name === undefined && !pinned.forGood) return undefined;
+    if (name === undefined && !pinned.permanent) return undefined;
     const ref = refsOf(this.#store).borrowAt(rows.words, (row * ObjectRow.size) / 4);
     return { ref, binding: this.#bindingOf(ref, name, word(ObjectRow.pins), pinned) };
   }
@@ -349,10 +352,15 @@ class Saver {
     return undefined;
   }
 
-  #bindingOf(ref: ObjectRef, name: string | undefined, all: number, pinned: ObjectInfo["pinned"]): Binding {
+  #bindingOf(
+    ref: ObjectRef,
+    name: string | undefined,
+    all: number,
+    pinned: Omit<ObjectInfo["pinned"], "forGood">,
+  ): Binding {
     // If there are several pins, some may be temporary. Only permanent ones are saved.
-    const permanent = pinned.forGood && all > 1 ? this.#pinsOf(ref) : all;
-    const pins = pinned.forGood ? permanent - (pinned.byName ? 1 : 0) : 0;
+    const permanent = pinned.permanent && all > 1 ? this.#pinsOf(ref) : all;
+    const pins = pinned.permanent ? permanent - (pinned.byName ? 1 : 0) : 0;
     const binding: Binding = name === undefined ? {} : { name };
     if (pins > 0) binding.pins = pins;
     if (pinned.byName) binding.pinnedByName = true;

@@ -28,11 +28,18 @@ export interface ObjectInfo {
   /** Heap space used, in bytes. */
   extent: number;
   /** Creation time, to the second. */
+  createdAt: Date;
+  /** @deprecated Use `createdAt`. */
   made: Date;
   /** Number of pins. */
   pins: number;
-  /** `forGood`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
-  pinned: { forGood: boolean; byName: boolean };
+  /** `permanent`: a pin lasts until `unpin` or `free`. `byName`: a pin lasts as long as the name. Other pins expire. */
+  pinned: {
+    permanent: boolean;
+    byName: boolean;
+    /** @deprecated Use `permanent`. */
+    forGood: boolean;
+  };
   /** Number of sealed objects that contain this one. */
   contained: number;
   /** Number of refs in the object. */
@@ -45,10 +52,17 @@ export interface ObjectInfo {
   creator: number;
   /** Set if the creator is in another pid namespace: the inode number of that namespace. */
   creatorNamespace?: number;
-  /** Whether this process has views on the object (`leased`), has refs to it (`handled`), or created it (`made`). */
+  /** Whether this process has views on the object, has refs to it, and created it. */
+  thisProcess: { hasViews: boolean; hasRefs: boolean; isCreator: boolean };
+  /** @deprecated Use `thisProcess`. */
   mine: { leased: boolean; handled: boolean; made: boolean };
   /** The source line that created the object, if this Store recorded it with `callSites`. */
   site: string | undefined;
+}
+
+/** An object in the JSON of the server and the command line, which keeps the keys of earlier releases. */
+export function objectJsonOf({ createdAt: _, thisProcess: __, ...info }: ObjectInfo) {
+  return { ...info, pinned: { forGood: info.pinned.permanent, byName: info.pinned.byName } };
 }
 
 /** A buffer of `plasmid_object_row`s for the core to fill. */
@@ -73,7 +87,8 @@ export class ObjectRows {
     const wide = (field: number) => this.wide(row, field);
     const ref = new ObjectRef(word(0), word(4), word(8), word(12), word(16), null, null).toString();
     const { name, structure } = this.names(row);
-    const mine = word(ObjectRow.mine);
+    const has = (flag: number) => (word(ObjectRow.mine) & flag) !== 0;
+    const createdAt = new Date(wide(ObjectRow.madeMs));
     const creatorNamespace = word(ObjectRow.creatorNamespace);
     return {
       ref,
@@ -82,7 +97,8 @@ export class ObjectRows {
       state: ObjectState[word(ObjectRow.state)] as ObjectInfo["state"],
       bytes: wide(ObjectRow.bytes),
       extent: wide(ObjectRow.extent),
-      made: new Date(wide(ObjectRow.madeMs)),
+      createdAt,
+      made: createdAt,
       pins: word(ObjectRow.pins),
       contained: word(ObjectRow.contained),
       references: word(ObjectRow.references),
@@ -90,12 +106,9 @@ export class ObjectRows {
       handles: word(ObjectRow.handles),
       creator: word(ObjectRow.creator),
       ...(creatorNamespace !== 0 && { creatorNamespace }),
-      pinned: { forGood: (mine & Mine.PINNED) !== 0, byName: (mine & Mine.PINNED_BY_NAME) !== 0 },
-      mine: {
-        leased: (mine & Mine.LEASED) !== 0,
-        handled: (mine & Mine.HANDLED) !== 0,
-        made: (mine & Mine.MADE) !== 0,
-      },
+      pinned: { permanent: has(Mine.PINNED), forGood: has(Mine.PINNED), byName: has(Mine.PINNED_BY_NAME) },
+      thisProcess: { hasViews: has(Mine.LEASED), hasRefs: has(Mine.HANDLED), isCreator: has(Mine.MADE) },
+      mine: { leased: has(Mine.LEASED), handled: has(Mine.HANDLED), made: has(Mine.MADE) },
       site: sites?.of(ref),
     };
   }

@@ -50,17 +50,17 @@ export function usageBySite(segment: Segment, sites: CallSites): Usage[] {
       const row = getOrInsert(rows, key, { pid: process.pid, kind, count: 0, bytes: 0, oldestMs: 0, site: info.site });
       row.count++;
       row.bytes += info.extent;
-      row.oldestMs = Math.max(row.oldestMs, now - info.made.getTime());
+      row.oldestMs = Math.max(row.oldestMs, now - info.createdAt.getTime());
     }
   }
   return [...rows.values()];
 }
 
-function kindsOf({ mine, state, extent }: ObjectInfo): Usage["kind"][] {
+function kindsOf({ thisProcess, state, extent }: ObjectInfo): Usage["kind"][] {
   if (extent === 0) return [];
   const kinds: Usage["kind"][] = [];
-  if (mine.leased) kinds.push("lease");
-  if (mine.handled) kinds.push("handle");
-  if (mine.made && state === "created") kinds.push("draft");
+  if (thisProcess.hasViews) kinds.push("lease");
+  if (thisProcess.hasRefs) kinds.push("handle");
+  if (thisProcess.isCreator && state === "created") kinds.push("draft");
   return kinds;
 }

@@ -191,7 +191,7 @@ export class SpaceReclaimer {
     options: WaitOptions & { timeoutMs: number },
   ): Promise<number> {
     const wait = (timeoutMs: number) => this.reclaimAsync(() => attempt(false), bytes, { ...options, timeoutMs });
-    if (options.timeoutMs <= OVERFLOW_DELAY_MS || statsOf(this.#segment).spillFolders === 0)
+    if (options.timeoutMs <= OVERFLOW_DELAY_MS || statsOf(this.#segment).spillDirectories === 0)
       return await wait(options.timeoutMs);
     try {
       return await wait(OVERFLOW_DELAY_MS);
@@ -226,8 +226,8 @@ export class SpaceReclaimer {
 
   // Returns the heap space needed, which is 0 for an object that goes straight to disk.
   #spaceNeeded(bytes: number, largest: number): number {
-    const { capacity, quota, spillFolders } = statsOf(this.#segment);
-    if (spillFolders > 0 && largest > capacity) return 0;
+    const { capacity, quota, spillDirectories } = statsOf(this.#segment);
+    if (spillDirectories > 0 && largest > capacity) return 0;
     // The object is larger than the whole store or this process's quota, so reclaiming cannot help.
     if (bytes > capacity || (quota > 0 && bytes > quota)) throw this.#full(Code.STORE_FULL, bytes);
     return bytes;

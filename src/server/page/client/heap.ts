@@ -11,7 +11,7 @@ const MIN_CELL_PX = 8;
 const GAP = 1;
 
 /** Theme colour for each kind of heap content. */
-const KINDS = { held: "first", cache: "faint", free: "panel" } as const;
+const KINDS = { held: "first", evictable: "faint", free: "panel" } as const;
 
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
@@ -23,7 +23,7 @@ export class HeapPicture {
   readonly element: HTMLElement;
   readonly #canvas = el("canvas", { class: "heap", role: "img", "aria-label": "Map of the heap" });
   readonly #caption = caption("…");
-  readonly #values = { held: el("dd", {}, "…"), cache: el("dd", {}, "…"), free: el("dd", {}, "…") };
+  readonly #values = { held: el("dd", {}, "…"), evictable: el("dd", {}, "…"), free: el("dd", {}, "…") };
   #map: HeapMap | undefined;
 
   constructor(store: string, signal: AbortSignal) {
@@ -53,7 +53,7 @@ export class HeapPicture {
     const empty = free.filter(bytes => bytes === partBytes).length;
     const full = free.filter(bytes => bytes === 0).length;
     this.#values.held.textContent = bytesText(sum(kept));
-    this.#values.cache.textContent = bytesText(sum(cache));
+    this.#values.evictable.textContent = bytesText(sum(cache));
     this.#values.free.textContent = bytesText(sum(free));
     this.#caption.textContent = `Each cell is ${bytesText(partBytes)} of memory, filled in proportion to its use.`;
     const parts = [`${countText(full)} full`, `${countText(kept.length - full - empty)} partly full`, `${empty} empty`];
@@ -71,7 +71,7 @@ export class HeapPicture {
     this.#canvas.height = Math.round((PARTS / columns) * size * scale);
     const context = this.#canvas.getContext("2d")!;
     context.scale(scale, scale);
-    const colors = [color(KINDS.held), color(KINDS.cache), color(KINDS.free)];
+    const colors = [color(KINDS.held), color(KINDS.evictable), color(KINDS.free)];
     for (let i = 0; i < PARTS; i++) {
       const left = (i % columns) * size;
       let bottom = (Math.floor(i / columns) + 1) * size;

@@ -9,6 +9,7 @@ import { valueElements } from "./value.ts";
 import { addressOf, type View, type ViewContext } from "./view.ts";
 
 const MAX_LINKS = 50;
+const HOLD_LABELS: Record<string, string> = { lease: "view", handle: "ref", containment: "contained" };
 
 export const object: View = {
   id: "object",
@@ -56,7 +57,7 @@ async function show(context: ViewContext, restore: boolean): Promise<void> {
           ["Process", "Kind", "Count", "Command"],
           holders.map(({ kind, count, ...holder }) => [
             holder.pid === 0 ? "–" : processText(holder),
-            kind,
+            HOLD_LABELS[kind] ?? kind,
             countText(count),
             holder.pid === 0 ? "" : (commands.get(processText(holder)) ?? "exited"),
           ]),

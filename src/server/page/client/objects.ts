@@ -16,9 +16,9 @@ const ORDERS = { "": "as stored", name: "name", bytes: "largest first", made: "n
 export function reasonsOf({ pins, contained, leases, handles }: ObjectRow): string {
   const reasons = [
     pins > 0 && plural(pins, "pin"),
-    contained > 0 && `containment in ${plural(contained, "object")}`,
-    leases > 0 && `leases in ${plural(leases, "process", "processes")}`,
-    handles > 0 && `handles in ${plural(handles, "process", "processes")}`,
+    contained > 0 && `contained in ${plural(contained, "object")}`,
+    leases > 0 && `views in ${plural(leases, "process", "processes")}`,
+    handles > 0 && `refs in ${plural(handles, "process", "processes")}`,
   ].filter(reason => reason !== false);
   return reasons.length === 0 ? "nothing" : reasons.join(", ");
 }

@@ -9,10 +9,6 @@ import type { View } from "./view.ts";
 
 const POLL_MS = 1000;
 
-/** Explains the kinds of holds, which have the same names as in `plasmid top` and `store.usage()`. */
-const HOLDS =
-  "A lease is a view, a handle is a ref, and cache is evictable. An object counts once under each kind that holds it.";
-
 function charts(): Chart[] {
   return [
     new Chart("Space", "Memory used by objects, and disk used by spill files.", bytesText, [
@@ -20,12 +16,12 @@ function charts(): Chart[] {
       { label: "memory", color: "first", of: ({ used }) => used },
       { label: "disk", color: "second", of: ({ diskBytes }) => diskBytes },
     ]),
-    new Chart("Held memory", HOLDS, bytesText, [
-      { label: "lease", color: "first", of: ({ held }) => held.lease },
-      { label: "handle", color: "second", of: ({ held }) => held.handle },
+    new Chart("Held memory", "An object counts once under each kind that holds it.", bytesText, [
+      { label: "view", color: "first", of: ({ held }) => held.lease },
+      { label: "ref", color: "second", of: ({ held }) => held.handle },
       { label: "pin", color: "third", of: ({ held }) => held.pin },
-      { label: "containment", color: "fourth", of: ({ held }) => held.containment },
-      { label: "cache", color: "faint", of: ({ held }) => held.cache },
+      { label: "contained", color: "fourth", of: ({ held }) => held.containment },
+      { label: "evictable", color: "faint", of: ({ held }) => held.cache },
     ]),
     new Chart("Activity", "Objects per second.", rateText, [
       { label: "puts", color: "first", of: rateOf(({ sealedTotal }) => sealedTotal) },

@@ -30,7 +30,7 @@ export const processes: View = {
   id: "processes",
   title: "Processes",
   draw({ store, container, signal }) {
-    const headings = ["Process", "Leases", "Handles", "Drafts", "Full GCs", "Young GCs", "Waiting for", "Command"];
+    const headings = ["Process", "Views", "Refs", "Drafts", "Full GCs", "Young GCs", "Waiting for", "Command"];
     const list = table("Processes", headings, [], "processes");
     const status = el("div");
     const about =
