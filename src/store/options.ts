@@ -11,7 +11,6 @@ import { defaultMode } from "../gc/thread.ts";
 import { isInProcess } from "../native/backend.ts";
 import { OpenFlag } from "../native/code.ts";
 import type { OpenSettings, SpillSettings } from "../native/segment.ts";
-import type { WaitOptions } from "./wait/wait-options.ts";
 
 /** Must match PM_SPILL_DIRECTORIES in the core. */
 const MAX_DIRECTORIES = 8;
@@ -195,6 +194,9 @@ const SPILL_OPTION_NAMES = new OptionNames<SpillOptions>(
 
 const PUT_NAMES = { replace: 1, pin: 1, anywhere: 1, identity: 1 } as const;
 
+/** The keys of `WaitOptions`, which belongs to a higher layer. */
+type WaitNames = Record<"timeout" | "timeoutMs" | "signal", unknown>;
+
 export const NO_TTL = {
   ttl: "A store's objects do not expire. For values that do, use Cache from plasmid-store/cache.",
 };
@@ -206,7 +208,7 @@ export function syncHints(other: string): Record<string, string> {
 }
 
 export const PUT_OPTION_NAMES = new OptionNames<PutOptions>("put", { name: 1, ...PUT_NAMES }, syncHints("putAsync"));
-export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & WaitOptions>(
+export const PUT_ASYNC_OPTION_NAMES = PUT_OPTION_NAMES.extend<PutOptions & WaitNames>(
   "putAsync",
   { timeout: "or Ms", signal: 1 },
   NO_TTL,
