@@ -47,7 +47,7 @@ describe.skipIf(!isAllowed(OWN_PIDS))("processes that are each pid 1 of their na
       plasmid(folder.path, "holders", "rows", "--store", "main"),
       plasmid(folder.path, "holders", "--store", "main"),
     ]);
-    expect(holders).toMatch(new RegExp(`1 +lease .*another pid namespace.*${idB.pidNamespace}`));
+    expect(holders).toMatch(new RegExp(`1 +view .*another pid namespace.*${idB.pidNamespace}`));
     expect(locks).toMatch(new RegExp(`1 +has .*another pid namespace.*${idA.pidNamespace}`));
 
     await b.kill();

@@ -1,4 +1,5 @@
 import { isMap, isSet } from "node:util/types";
+import { attempt } from "../base/attempt.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { inspect } from "../runtime/values/values.ts";
 import { customOf } from "./classes/serializers.ts";
@@ -125,13 +126,4 @@ function errorKeys(original: object, copy: object): Set<string | symbol> {
     prototype = Object.getPrototypeOf(prototype) as object | null;
   }
   return keys;
-}
-
-/** Runs `action`, and returns undefined if it throws, as a getter, proxy trap or serializer may. */
-function attempt<T>(action: () => T): T | undefined {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
 }

@@ -2,9 +2,11 @@
  * The exact value of an Arrow cell, read from the raw buffers. flechette's own accessors round decimals and timestamps,
  * throw on large integers, strip a leading byte-order mark, and merge fields that have the same name.
  */
+
 import type { Table } from "@uwdata/flechette";
 import { hasBit } from "../arrow/bits.ts";
 import { Type, type TypeInfo } from "../arrow/format.ts";
+import { partitionPoint } from "../base/arrays/binary-search.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { dateOf, decimalOf, durationOf, intervalOf, type Scalar, timeOf, timestampOf } from "./scalars.ts";
@@ -59,7 +61,7 @@ function columnReader(column: Column, dictionaries: Dictionaries): Reader {
   let total = 0;
   const ends = batches.map(({ length }) => (total += length));
   return index => {
-    const part = firstAbove(ends, ends.length, index);
+    const part = partitionPoint(ends.length, i => ends[i]! > index);
     if (part === ends.length) throw outOfRange();
     readers[part] ??= batchReader(batches[part]!, dictionaries);
     return readers[part](part === 0 ? index : index - ends[part - 1]!);
@@ -157,7 +159,7 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
       };
     case Type.RunEndEncoded: {
       const ends = batch.children[0]!;
-      return i => children[1]!(firstAbove(ends.values, ends.length, i));
+      return i => children[1]!(partitionPoint(ends.length, run => ends.values[run]! > i));
     }
     case Type.Dictionary: {
       const read = getOrInsertComputed(dictionaries, batch.dictionary, column => columnReader(column, dictionaries));
@@ -170,17 +172,6 @@ function valueReader(batch: Batch, dictionaries: Dictionaries): Reader {
 
 function structReader(names: readonly string[], fields: readonly Reader[]): Reader {
   return row => new Group(fields.length, field => fields[field]!(row), names);
-}
-
-/** Returns the index of the first element of `sorted` that is greater than `value`, or `count` if there is none. */
-function firstAbove(sorted: Integers, count: number, value: number): number {
-  let [low, high] = [0, count];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sorted[middle]! > value) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 /** A little-endian signed integer of 4, 8, 16 or 32 bytes. */

@@ -1,4 +1,5 @@
 /** Looks up one entry of a value by keys that were given as text, on a command line or in a URL. */
+import { attempt } from "../base/attempt.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { isArrayKey } from "../collections/keys.ts";
@@ -141,12 +142,8 @@ function candidateKeys(text: string): Key[] {
 
 /** An array key is written as JSON. That prints BigInts as numbers, so they are tried in place of the integers. */
 function candidateArrays(text: string): Key[] {
-  let key: Key | undefined;
-  try {
-    key = keyFromJson(parseText(text, String));
-  } catch {
-    // The text is not valid JSON, so it can only be a string key.
-  }
+  // Text that is not valid JSON can only be a string key.
+  const key = attempt(() => keyFromJson(parseText(text, String)));
   if (typeof key !== "object") return [];
   return [key, key.map(element => (Number.isSafeInteger(element) ? BigInt(element) : element))];
 }

@@ -1,3 +1,4 @@
+import { attempt } from "../base/attempt.ts";
 import { decodeText, encodingOf } from "../base/text/text-file.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
 import type { DataFormat } from "./data-formats.ts";
@@ -185,7 +186,7 @@ function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefi
   // If the file was already read as text, only its encoding can be at fault, so suggest no other format.
   if (given === "text") return undefined;
   const isJsonGiven = given === "json" || given === "jsonLines";
-  const text = isJsonGiven ? textOrEmpty(bytes) : head;
+  const text = isJsonGiven ? (attempt(() => decodeText(bytes)) ?? "") : head;
   if (given === "jsonLines" && isJsonText(text)) return { name: "one JSON value, not JSON Lines", readAs: "json" };
   if (startsAsJsonLines(text)) return JSON_LINES;
   // JSON after a comment or a title has enough commas to pass for CSV.
@@ -195,14 +196,6 @@ function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefi
   return (
     csvFormatOf(head, bytes.subarray(0, SNIFF_BYTES)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined)
   );
-}
-
-function textOrEmpty(bytes: Uint8Array): string {
-  try {
-    return decodeText(bytes);
-  } catch {
-    return "";
-  }
 }
 
 /** CSV delimiters; the earlier one wins a tie. The comma is last because it also appears in numbers such as 1,5. */

@@ -1,5 +1,6 @@
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { attempt } from "../base/attempt.ts";
 import { PlatformError } from "../base/errors.ts";
 import { bundledCore } from "../runtime/bundle.ts";
 import { sha256 } from "../runtime/values/hash.ts";
@@ -36,11 +37,7 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
 }
 
 function extract(library: string, bytes: Uint8Array): boolean {
-  try {
-    if (readFileSync(library).equals(bytes)) return true;
-  } catch {
-    // Not extracted yet.
-  }
+  if (attempt(() => readFileSync(library))?.equals(bytes)) return true;
   try {
     const temporary = `${library}.${process.pid}-${Math.random().toString(36).slice(2)}`;
     writeFileSync(temporary, bytes, { mode: 0o700, flag: "wx" });

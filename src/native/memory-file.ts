@@ -1,26 +1,19 @@
 /** Anonymous in-memory files (memfd). They need no file system, and other users cannot open them. */
 
 import { closeSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { attempt } from "../base/attempt.ts";
 import { createMemoryFile } from "../runtime/core/ffi.ts";
 
 const CORE = "libplasmid.so";
 
 /** Lists the open descriptors of a process, or none if it cannot be inspected. */
 export function descriptorsOf(procDirectory: string): string[] {
-  try {
-    return readdirSync(`${procDirectory}/fd`);
-  } catch {
-    return [];
-  }
+  return attempt(() => readdirSync(`${procDirectory}/fd`)) ?? [];
 }
 
 /** Whether a descriptor's path in /proc leads to a memfd with this name. */
 export function isMemoryFile(path: string, name: string): boolean {
-  try {
-    return readlinkSync(path) === `/memfd:${name} (deleted)`;
-  } catch {
-    return false;
-  }
+  return attempt(() => readlinkSync(path)) === `/memfd:${name} (deleted)`;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync } from "node:fs";
+import { attempt } from "../base/attempt.ts";
 import { PlatformError } from "../base/errors.ts";
 import type { Obstacle } from "../runtime/process/process.ts";
 
@@ -54,12 +55,8 @@ function isMusl(): boolean {
  * none or cannot be read.
  */
 export function interpreterOf(program: string): string | undefined {
-  let file: number;
-  try {
-    file = openSync(program, "r");
-  } catch {
-    return undefined;
-  }
+  const file = attempt(() => openSync(program, "r"));
+  if (file === undefined) return undefined;
   try {
     const read = (at: number, bytes: number) => {
       const view = Buffer.alloc(bytes);

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { dirname, isAbsolute, join } from "node:path";
+import { attempt } from "../base/attempt.ts";
 import { nearestExisting } from "../base/system/nearest-existing.ts";
 
 /**
@@ -43,15 +44,6 @@ function isOwnerOnly({ uid, mode }: Stats): boolean {
   return uid === process.getuid!() && (mode & 0o077) === 0;
 }
 
-/** Returns the user's home directory, or undefined if there is none, as in a container with an arbitrary uid. */
-function home(): string | undefined {
-  try {
-    return homedir();
-  } catch {
-    return undefined;
-  }
-}
-
 /** What a cache holds: compiled native libraries, or compiled JavaScript. */
 type CacheKind = "core" | "code";
 
@@ -62,7 +54,8 @@ export function* cacheDirectories(
   mayCreate = true,
 ): Generator<string, void> {
   const { XDG_CACHE_HOME: caches, XDG_RUNTIME_DIR: runtime } = environment;
-  const own = home();
+  // There may be no home directory, as in a container with an arbitrary uid.
+  const own = attempt(homedir);
   const bases = [caches, own && join(own, ".cache"), runtime].filter(path => path !== undefined && isAbsolute(path));
   for (const path of [...bases.map(base => join(base!, "plasmid", kind)), temporaryCache(kind)]) {
     const directory = privateDirectory(path, mayCreate);

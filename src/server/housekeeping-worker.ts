@@ -1,5 +1,6 @@
 /** The housekeeping thread. It also evicts, converts and lists objects, because these can be slow. */
 
+import { attempt } from "../base/attempt.ts";
 import { PlasmidError, StoreNotFoundError } from "../base/errors.ts";
 import { channelReports } from "../channel/tools.ts";
 import { type Converted, convertMessage, memoryOf } from "../copy/convert.ts";
@@ -42,11 +43,8 @@ function startHousekeeper(config: StoreConfig): void {
 }
 
 function sweep(options: Sweep): void {
-  try {
-    sweepStores(options);
-  } catch {
-    // The directory cannot be listed right now. The next sweep tries again.
-  }
+  // If the directory cannot be listed right now, the next sweep tries again.
+  attempt(() => sweepStores(options));
 }
 
 function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../base/arrays/binary-search.ts";
 import { runStepsAsync } from "../base/async/steps.ts";
 import { parseEntryName } from "../cache/names.ts";
 import { ScanFlag } from "../native/code.ts";
@@ -152,10 +153,8 @@ function* listSorted(
         if (compare(key, slot, entries[limit - 1]!.position) > 0) continue;
         entries.pop();
       }
-      entries.splice(lowerBound(entries, key, slot), 0, {
-        position: [key, slot],
-        json: JSON.stringify(describe(rows.info(row))),
-      });
+      const at = partitionPoint(entries.length, i => compare(key, slot, entries[i]!.position) <= 0);
+      entries.splice(at, 0, { position: [key, slot], json: JSON.stringify(describe(rows.info(row))) });
     }
     yield;
   }
@@ -166,17 +165,6 @@ function* listSorted(
 function compare(key: Position[0], slot: number, other: Position): number {
   if (key !== other[0]) return key < other[0] ? -1 : 1;
   return slot - other[1];
-}
-
-function lowerBound(entries: readonly Entry[], key: Position[0], slot: number): number {
-  let from = 0;
-  let to = entries.length;
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if (compare(key, slot, entries[middle]!.position) > 0) from = middle + 1;
-    else to = middle;
-  }
-  return from;
 }
 
 function parseCursor(cursor: string, sort: string): Position {

@@ -1,6 +1,8 @@
 /** Reads the limits of this process's control groups. `system` is the file system root. */
+
 import { readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
+import { attempt } from "../attempt.ts";
 
 interface Cgroup {
   readonly directory: string;
@@ -31,9 +33,5 @@ export function cgroupsOf(controller: "cpu" | "memory", system: string): Cgroup[
 }
 
 export function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
+  return attempt(() => readFileSync(path, "utf8")) ?? "";
 }

@@ -1,5 +1,7 @@
 /** Looks up other processes in /proc, without mistaking a local process for one in another pid namespace. */
+
 import { readFileSync, readlinkSync, statSync } from "node:fs";
+import { attempt } from "../attempt.ts";
 import type { ProcessId } from "./process-id.ts";
 
 /** Returns the directory of a process in /proc, or undefined if its pid would name another process there. */
@@ -16,18 +18,11 @@ export function procDirectory({ pid, elsewhere }: ProcessId): string | undefined
 export function processCommand(id: ProcessId): string | null {
   const directory = procDirectory(id);
   if (directory === undefined) return null;
-  try {
-    return readFileSync(`${directory}/cmdline`, "utf8").replaceAll("\0", " ").trim() || null;
-  } catch {
-    return null;
-  }
+  const text = attempt(() => readFileSync(`${directory}/cmdline`, "utf8")) ?? "";
+  return text.replaceAll("\0", " ").trim() || null;
 }
 
 /** Returns the inode number of this process's pid namespace, or 0 on a system without /proc. */
 export function ownPidNamespace(): number {
-  try {
-    return statSync("/proc/self/ns/pid").ino;
-  } catch {
-    return 0;
-  }
+  return attempt(() => statSync("/proc/self/ns/pid").ino) ?? 0;
 }

@@ -1,4 +1,5 @@
 import { isCount } from "../../base/arguments.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 
 const NODE_STATES = ["active", "draining", "restarting"] as const;
@@ -71,11 +72,6 @@ export function writeNode(node: ClusterNode): string {
 
 /** Parses another node's record. Returns undefined if it is invalid, as one from a later version may be. */
 export function readNode(text: unknown): ClusterNode | undefined {
-  let node: ClusterNode;
-  try {
-    node = { state: "active", ...JSON.parse(text as string) };
-  } catch {
-    return undefined;
-  }
-  return invalidField(node) === undefined ? fieldsOf(node) : undefined;
+  const node = attempt<ClusterNode>(() => ({ state: "active", ...JSON.parse(text as string) }));
+  return node !== undefined && invalidField(node) === undefined ? fieldsOf(node) : undefined;
 }

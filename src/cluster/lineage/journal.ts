@@ -1,5 +1,6 @@
 import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { TimeSlice } from "../../base/async/time-slice.ts";
+import { attempt } from "../../base/attempt.ts";
 import { decodeMessage, encodeToScratch } from "../../rpc/encoding.ts";
 import { inNextTurn } from "../../runtime/time/clock.ts";
 import type { ErrorLog } from "../settings.ts";
@@ -200,9 +201,6 @@ export class Journal {
 }
 
 function removeQuietly(path: string): void {
-  try {
-    rmSync(path, { force: true });
-  } catch {
-    // The next server ignores or replaces the file.
-  }
+  // If this fails, the next server ignores or replaces the file.
+  attempt(() => rmSync(path, { force: true }));
 }

@@ -1,6 +1,7 @@
 import { createConnection, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { race } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { AbortedError, NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { connect } from "../../rpc/connect.ts";
@@ -296,13 +297,9 @@ async function readAll(response: Response): Promise<Uint8Array> {
 
 /** Converts another node's error response to an error. */
 function refusalOf({ status }: Response, body: Uint8Array): PlasmidError {
-  let error: { code?: unknown; message?: unknown } = {};
-  try {
-    error = JSON.parse(new TextDecoder().decode(body)).error ?? {};
-  } catch {
-    // The body is not JSON, so the responder is not a Plasmid server.
-  }
-  const { code, message = `the response has status ${status}` } = error;
+  // If the body is not JSON, the responder is not a Plasmid server.
+  const error = attempt<{ code?: unknown; message?: unknown }>(() => JSON.parse(new TextDecoder().decode(body)).error);
+  const { code, message = `the response has status ${status}` } = error ?? {};
   if (status === 503 || typeof code !== "string") return new NodeUnavailableError(String(message));
   return new LinkError(code, String(message));
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { attempt } from "../../base/attempt.ts";
 import { decodeMessage, encodeMessage } from "../../rpc/encoding.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { type Login, Logins } from "./logins.ts";
@@ -112,12 +113,7 @@ export class LinkServer {
 }
 
 function readHello(body: Uint8Array): Hello | undefined {
-  let hello: Partial<Hello> | null;
-  try {
-    hello = decodeMessage(body) as Partial<Hello> | null;
-  } catch {
-    return undefined;
-  }
+  const hello = attempt(() => decodeMessage(body) as Partial<Hello> | null);
   const { version, node, nonce, proof } = hello ?? {};
   const isValid =
     Number.isSafeInteger(version) && /^[0-9a-f]{16}$/.test(String(node)) && /^[0-9a-f]{32}$/.test(String(nonce));

@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { RUNTIME_ERRORS } from "../../runtime/values/values.ts";
 import type { Callable, Name } from "./callable.ts";
 
@@ -37,13 +38,7 @@ const known = new Map<string, Entry>(
 
 function classOf(entry: Entry): unknown {
   // The runtime may lack the class, or even its module.
-  if (!("value" in entry)) {
-    try {
-      entry.value = entry.find();
-    } catch {
-      entry.value = undefined;
-    }
-  }
+  if (!("value" in entry)) entry.value = attempt(() => entry.find());
   return entry.value;
 }
 

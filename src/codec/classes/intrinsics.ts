@@ -1,4 +1,5 @@
 import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 
 // Built-in classes, getters and methods, captured at load time. They read internal slots, so own properties, subclasses
 // and globals that are replaced later can't affect their results.
@@ -81,11 +82,7 @@ const inherits = Object.prototype.isPrototypeOf;
 
 /** Whether `value` comes from a polyfill that does not extend the built-in class, and so lacks its internal slots. */
 export function isPolyfill(engine: NamedClass, value: object): boolean {
-  let isEngine = checked.get(engine);
-  if (isEngine === undefined) {
-    isEngine = isEngineClass(engine, engine.name);
-    checked.set(engine, isEngine);
-  }
+  const isEngine = getOrInsertComputed(checked, engine, type => isEngineClass(type, type.name));
   return !isEngine || !inherits.call(engine.prototype, value);
 }
 

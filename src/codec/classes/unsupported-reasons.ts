@@ -1,5 +1,6 @@
 import * as types from "node:util/types";
 import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
 import { hasNamesake, nameOf, registeredClass } from "./names.ts";
@@ -81,12 +82,7 @@ export function objectReason(value: object, isKnown: boolean): string {
 export function nativeAncestor(value: object): string | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return null;
-  let known = ancestors.get(prototype);
-  if (known === undefined) {
-    known = findNativeAncestor(prototype);
-    ancestors.set(prototype, known);
-  }
-  return known;
+  return getOrInsertComputed(ancestors, prototype, findNativeAncestor);
 }
 
 /** In Node.js, `process.env` has an empty prototype of its own. */

@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
@@ -83,11 +84,8 @@ export function nameOfDefault(value: object, module: string): string {
 }
 
 function isModuleItself(value: object, module: string): boolean {
-  try {
-    return importNow(module) === value;
-  } catch {
-    return false; // It may still resolve in the decoding process.
-  }
+  // A module that cannot be imported here may still resolve in the decoding process.
+  return attempt(() => importNow(module)) === value;
 }
 
 function importNow(module: string): unknown {
@@ -115,12 +113,8 @@ function listModules(found: Map<unknown, BuiltinName>): void {
   if (modulesListed) return;
   modulesListed = true;
   for (const module of MODULES) {
-    let exports: object | undefined;
-    try {
-      exports = importNow(module) as object | undefined;
-    } catch {
-      // Skip modules that `bun compile` left out. The application does not import them, so it has none of their values.
-    }
+    // Skip modules that `bun compile` left out. The application does not import them, so it has none of their values.
+    const exports = attempt(() => importNow(module) as object | undefined);
     if (exports === undefined) continue;
     if (!found.has(exports)) found.set(exports, { module, name: "" });
     indexMembers(found, module, exports, "");

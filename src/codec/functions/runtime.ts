@@ -1,3 +1,5 @@
+import { attempt } from "../../base/attempt.ts";
+
 /** Returns the current values of a function's outer variables, by name. */
 export type Captures = () => object;
 
@@ -113,9 +115,5 @@ export function imported(value: unknown, module: string, name: string): Imported
 /** Returns the export of a module, resolved from the working directory; undefined if the module does not exist. */
 export function exported(module: string, name: string): Imported | undefined {
   const { builtinNamed } = require("./builtin.ts") as typeof import("./builtin.ts");
-  try {
-    return imported(builtinNamed({ module, name }), module, name);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => imported(builtinNamed({ module, name }), module, name));
 }

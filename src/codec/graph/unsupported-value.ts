@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import type { Callable } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
 import {
@@ -148,12 +149,7 @@ function describe(value: unknown): string {
   if (typeof value === "symbol") return String(value);
   if (typeof value !== "object" || value === null) return `a ${typeof value}`;
   const tag = Object.prototype.toString.call(value).slice(8, -1);
-  let name: unknown;
-  try {
-    name = value.constructor?.name;
-  } catch {
-    name = undefined;
-  }
+  const name: unknown = attempt(() => value.constructor?.name);
   return typeof name === "string" && name !== "" && name !== "Object" ? `${name} object` : `${tag} object`;
 }
 
@@ -176,11 +172,7 @@ const CYCLE_IN_TREE = "it contains itself, which `identity: false` does not allo
 
 /** Searches `root` for the first unsupported value. Returns null if a getter throws or the value is gone. */
 function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
-  try {
-    return walk(encoder, root);
-  } catch {
-    return null;
-  }
+  return attempt(() => walk(encoder, root)) ?? null;
 }
 
 const LATE_BUFFER =

@@ -21,6 +21,7 @@ import {
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { attempt } from "../../base/attempt.ts";
 import { ownPidNamespace } from "../../base/system/procfs.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { xxHash64 } from "../../runtime/values/hash.ts";
@@ -146,14 +147,6 @@ async function syncDirectory(path: string): Promise<void> {
 
 function remove(path: string): void {
   attempt(() => rmSync(path, { force: true }));
-}
-
-function attempt<T>(call: () => T): T | undefined {
-  try {
-    return call();
-  } catch {
-    return undefined;
-  }
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { showValue, warnOnce } from "../../base/arguments.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
@@ -102,11 +103,7 @@ export function warnIfOnDisk(directory: string): void {
 
 // Returns the file system's statistics, or undefined if a sandbox denies statfs.
 function fileSystemOf(path: string): StatsFs | undefined {
-  try {
-    return statfsSync(path);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => statfsSync(path));
 }
 
 /** Returns the smallest of 1 GiB, half the directory's file system, and half this process's memory limit. */
@@ -143,7 +140,8 @@ export function warnCopiedInUse(name: string): void {
 /** Returns the sorted store names in a directory, or none if it does not exist. */
 export function listStores(directory: string): string[] {
   const files = (isInProcess() ? inProcessFiles(directory) : filesIn(directory)).filter(file => file.endsWith(SUFFIX));
-  return files.flatMap(file => nameOf(file.slice(0, -SUFFIX.length)) ?? []).sort();
+  // A file whose name has invalid %XX escapes is not a store.
+  return files.flatMap(file => attempt(() => decodeURIComponent(file.slice(0, -SUFFIX.length))) ?? []).sort();
 }
 
 function filesIn(directory: string): string[] {
@@ -156,14 +154,5 @@ function filesIn(directory: string): string[] {
       { cause: error },
       `check its owner and permissions: ${(error as Error).message}`,
     );
-  }
-}
-
-// Returns the store name that a file name encodes (with %XX escapes), or undefined if the escapes are invalid.
-function nameOf(encoded: string): string | undefined {
-  try {
-    return decodeURIComponent(encoded);
-  } catch {
-    return undefined;
   }
 }

@@ -1,5 +1,6 @@
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join, normalize, sep } from "node:path";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { bundleAt, EMBEDDED_ROOT } from "../process/bundle.ts";
 
@@ -69,7 +70,7 @@ export class ModuleRules {
     const releases = this.#releases.flatMap(all => (all[0]!.isBundle ? all[0]! : all));
     for (let at = module.indexOf(sep); at >= 0; at = module.indexOf(sep, at + 1))
       for (const { directory } of releases) {
-        const path = realPathOf(join(directory, module.slice(at)));
+        const path = attempt(() => realpathSync(join(directory, module.slice(at))));
         if (path !== undefined && path !== module && this.#allows(path)) yield path;
       }
   }
@@ -89,7 +90,7 @@ export class ModuleRules {
   }
 
   #allows(module: string): boolean {
-    const path = module.startsWith(EMBEDDED_ROOT) ? normalize(module) : realPathOf(module);
+    const path = module.startsWith(EMBEDDED_ROOT) ? normalize(module) : attempt(() => realpathSync(module));
     return path !== undefined && this.#releases.flat().some(({ directory }) => path.startsWith(directory));
   }
 }
@@ -99,12 +100,4 @@ function releaseAt(target: string): Release {
   // A bundle's chunks lie beside it.
   const directory = kind === "executable" ? EMBEDDED_ROOT : `${kind === "bundle" ? dirname(target) : target}${sep}`;
   return { target, isBundle: kind !== undefined, directory };
-}
-
-function realPathOf(module: string): string | undefined {
-  try {
-    return realpathSync(module);
-  } catch {
-    return undefined;
-  }
 }

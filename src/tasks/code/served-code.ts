@@ -1,4 +1,5 @@
 import { statSync } from "node:fs";
+import { attempt } from "../../base/attempt.ts";
 import { VersionError } from "../../base/errors.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { Graph } from "../../runtime/modules/module-graph.ts";
@@ -76,11 +77,7 @@ export class ServedCode {
 
   /** Like `admit`, but returns only the version, and undefined if the module is gone or not allowed. */
   currentVersionOf(module: string): string | undefined {
-    try {
-      return this.admit(module).version;
-    } catch {
-      return undefined;
-    }
+    return attempt(() => this.admit(module).version);
   }
 
   /** Searches for another node's module, under any path. `view` selects the part of a version that is compared. */

@@ -1,6 +1,7 @@
 import { closeSync, existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, PlatformError, VersionError } from "../../base/errors.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { STDERR } from "../../base/system/write-all.ts";
@@ -155,11 +156,8 @@ function awaitExits(children: Iterable<Child>, ms: number): void {
 }
 
 function killGroup(leader: number): void {
-  try {
-    process.kill(-leader, "SIGKILL");
-  } catch {
-    // The group is empty.
-  }
+  // This throws if the group is empty.
+  attempt(() => process.kill(-leader, "SIGKILL"));
 }
 
 /** Whether a child process is still running, and so may still have the store open. */

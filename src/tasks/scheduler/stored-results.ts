@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, type GatedStore, gateOf, inspectorOf, refsOf } from "../../store/access.ts";
@@ -104,10 +105,6 @@ export class StoredResults {
 
   // Planning is only an optimization, so don't wait or fail if the store's lock is stuck or the store is gone.
   #tryTo<T>(read: (store: Store) => Synchronous<T>): T | undefined {
-    try {
-      return gateOf(this.#store).unlessStuck(read);
-    } catch {
-      return undefined;
-    }
+    return attempt(() => gateOf(this.#store).unlessStuck(read));
   }
 }
