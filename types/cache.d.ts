@@ -194,7 +194,7 @@ export interface CacheCounters {
 }
 
 /** @deprecated Use `CacheCounters`. */
-export interface CacheFigures extends CacheCounters {}
+export type CacheFigures = CacheCounters;
 
 /** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
 export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {

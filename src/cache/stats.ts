@@ -43,7 +43,7 @@ export interface CacheCounters {
 }
 
 /** @deprecated Use `CacheCounters`. */
-export interface CacheFigures extends CacheCounters {}
+export type CacheFigures = CacheCounters;
 
 /** The statistics of a cache. */
 export interface CacheStats {

@@ -25,6 +25,13 @@ export function declarationsOf(checkout: string): string[] {
     return { subpath, symbols: exported.map(symbol => [symbol.name, resolve(symbol)] as const) };
   });
   const exported = new Set(modules.flatMap(({ symbols }) => symbols.map(([, symbol]) => symbol)));
+  // A renamed type keeps its old name as an alias, so facts about it hold under both names.
+  const namesOf = (type: ts.Type) =>
+    [...exported]
+      .filter(({ flags }) => flags & ts.SymbolFlags.TypeAlias)
+      .filter(alias => checker.getDeclaredTypeOfSymbol(alias) === type)
+      .concat(type.symbol)
+      .map(({ name }) => name);
   const isPublic = (declaration: ts.Declaration) =>
     declaration.getSourceFile().fileName.startsWith(dirname(files[0]!)) &&
     !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier);
@@ -34,7 +41,8 @@ export function declarationsOf(checkout: string): string[] {
     if (depth > MAX_DEPTH) return;
     if (type.isStringLiteral()) return void facts.push(`${path} = ${JSON.stringify(type.value)}`);
     // An exported type has facts of its own.
-    if (depth > 0 && exported.has(type.symbol)) return void facts.push(`${path}: ${type.symbol.name}`);
+    if (depth > 0 && exported.has(type.symbol))
+      return void facts.push(...namesOf(type).map(name => `${path}: ${name}`));
     if (type.isUnionOrIntersection()) for (const part of type.types) visit(path, part, depth);
     if (!(type.flags & ts.TypeFlags.Object)) return;
     if (checker.isArrayType(type) || type.symbol?.name === "Promise") {
