@@ -10,7 +10,7 @@ import {
   registerSerializer,
 } from "../../src/codec/index.ts";
 import { treeLines } from "../../src/codec/inspect/print-tree.ts";
-import { type Part, readTree } from "../../src/codec/inspect/tree.ts";
+import { readTree, type TreeNode } from "../../src/codec/inspect/tree.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
@@ -116,7 +116,7 @@ describe("the tree of a message", () => {
     );
   });
 
-  function sumFits(part: Part): boolean {
+  function sumFits(part: TreeNode): boolean {
     return part.bytes >= part.parts.reduce((sum, one) => sum + one.bytes, 0) && part.parts.every(sumFits);
   }
 
@@ -132,7 +132,7 @@ describe("the tree of a message", () => {
   });
 
   test("has the same paths and previews in both formats, however shapes and strings are referred to", () => {
-    const leaves = (part: Part, path: string): string[] =>
+    const leaves = (part: TreeNode, path: string): string[] =>
       part.parts.length === 0
         ? [`${path} ${part.preview}`]
         : part.parts.flatMap(child => leaves(child, path + child.step));

@@ -37,7 +37,7 @@ export class EntryBytes {
     const packed: unknown[] = [null, this.#number(), this.#number(), this.#number(), this.#number()];
     this.#numbersEnd = this.#p;
     if (this.#p < length) {
-      // Only up to 15 tags, and no key.
+      // This fast path handles only entries with at most 15 tags, and without a stored key.
       const count = data[this.#p++]! - c.FIXARRAY;
       if (count < 0 || count > 15) return undefined;
       const slots: number[] = [];

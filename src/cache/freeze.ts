@@ -41,8 +41,8 @@ function staysWritable(value: unknown): boolean {
 /** Freezes a value and everything in it, in place. Typed arrays stay writable, because JavaScript can't freeze them. */
 export function deepFreeze<T>(value: T): T {
   const pending: object[] = [];
-  const add = (part: unknown) => {
-    if (!staysWritable(part)) pending.push(part as object);
+  const add = (member: unknown) => {
+    if (!staysWritable(member)) pending.push(member as object);
   };
   /** Objects that were already non-extensible when reached. Their children may not be frozen. */
   let seen: Set<object> | undefined;
@@ -56,7 +56,7 @@ export function deepFreeze<T>(value: T): T {
       seen.add(next);
     }
     if (next instanceof Map) for (const key of next.keys()) add(key);
-    if (next instanceof Map || next instanceof Set) for (const part of next.values()) add(part);
+    if (next instanceof Map || next instanceof Set) for (const member of next.values()) add(member);
     if (next instanceof URL) add(next.searchParams);
     for (const key of Reflect.ownKeys(next)) add(Object.getOwnPropertyDescriptor(next, key)!.value);
     Object.freeze(next);

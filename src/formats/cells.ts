@@ -61,10 +61,10 @@ function columnReader(column: Column, dictionaries: Dictionaries): Reader {
   let total = 0;
   const ends = batches.map(({ length }) => (total += length));
   return index => {
-    const part = partitionPoint(ends.length, i => ends[i]! > index);
-    if (part === ends.length) throw outOfRange();
-    readers[part] ??= batchReader(batches[part]!, dictionaries);
-    return readers[part](part === 0 ? index : index - ends[part - 1]!);
+    const batch = partitionPoint(ends.length, i => ends[i]! > index);
+    if (batch === ends.length) throw outOfRange();
+    readers[batch] ??= batchReader(batches[batch]!, dictionaries);
+    return readers[batch](batch === 0 ? index : index - ends[batch - 1]!);
   };
 }
 

@@ -5,7 +5,7 @@ import { Encoder } from "../encoder.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
 import type { How } from "./item.ts";
 import { grouped, partText } from "./print-tree.ts";
-import type { Part } from "./tree.ts";
+import type { TreeNode } from "./tree.ts";
 
 /** The options of `explain`. */
 export interface ExplainOptions {
@@ -85,7 +85,14 @@ export function explain(value: unknown, options: ExplainOptions = {}): Explanati
   return new Explanation(message.length, shared, parts, lines);
 }
 
-function collect(part: Part, path: string, name: string, level: number, parts: ExplainedPart[], lines: string[]): void {
+function collect(
+  part: TreeNode,
+  path: string,
+  name: string,
+  level: number,
+  parts: ExplainedPart[],
+  lines: string[],
+): void {
   const inner = wrappedChild(part);
   // A view of a shared buffer is reported as shared.
   const how = inner?.how === "shared" ? "shared" : part.how;
@@ -98,6 +105,6 @@ function collect(part: Part, path: string, name: string, level: number, parts: E
 }
 
 /** Returns a part's only child if the part merely wraps it, as a view wraps its buffer. */
-function wrappedChild({ parts, hidden }: Part): Part | null {
+function wrappedChild({ parts, hidden }: TreeNode): TreeNode | null {
   return parts.length === 1 && hidden === 0 && parts[0]!.step === "" ? parts[0]! : null;
 }

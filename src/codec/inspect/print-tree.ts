@@ -1,4 +1,4 @@
-import type { MessageTree, Part } from "./tree.ts";
+import type { MessageTree, TreeNode } from "./tree.ts";
 
 /** Formats a message tree, one line per part. */
 export function* treeLines({ isGraph, root }: MessageTree): Generator<string> {
@@ -6,7 +6,7 @@ export function* treeLines({ isGraph, root }: MessageTree): Generator<string> {
   yield* partLines(root, "$", 0);
 }
 
-function* partLines(part: Part, name: string, level: number): Generator<string> {
+function* partLines(part: TreeNode, name: string, level: number): Generator<string> {
   const indent = "  ".repeat(level);
   yield `${indent}${name} ${partText(part)}`;
   for (const inner of part.parts) yield* partLines(inner, inner.step === "" ? "·" : inner.step, level + 1);
@@ -14,7 +14,7 @@ function* partLines(part: Part, name: string, level: number): Generator<string> 
 }
 
 /** Describes a part: its type, its encoding and its size. */
-export function partText({ type, preview, how, bytes, shared }: Part): string {
+export function partText({ type, preview, how, bytes, shared }: TreeNode): string {
   const label = preview === null ? type : `${type} ${preview}`;
   const encoding = how === "copied" || how === "again" ? "" : `, ${how}`;
   const outOfBand = Number.isNaN(shared) ? ", more out of band" : shared > 0 ? `, ${grouped(shared)} shared` : "";

@@ -9,7 +9,7 @@ import { type How, type Item, readItem } from "./item.ts";
 import { Tables } from "./tables.ts";
 
 /** A node in a message's tree. */
-export interface Part {
+export interface TreeNode {
   /** Path segment from its parent: `.name`, `[3]`. */
   readonly step: string;
   readonly type: string;
@@ -19,7 +19,7 @@ export interface Part {
   bytes: number;
   /** Bytes out of band, including children; NaN if the buffers were not provided. */
   shared: number;
-  readonly parts: Part[];
+  readonly parts: TreeNode[];
   /** Number of children omitted from `parts`. */
   hidden: number;
 }
@@ -27,7 +27,7 @@ export interface Part {
 export interface MessageTree {
   /** Whether the message contains back references. */
   readonly isGraph: boolean;
-  readonly root: Part;
+  readonly root: TreeNode;
 }
 
 export interface TreeOptions {
@@ -44,7 +44,7 @@ const MAX_DEPTH = 1000;
 
 interface Level {
   readonly item: Item;
-  readonly part: Part;
+  readonly part: TreeNode;
   readonly start: number;
   next: number;
   /** The values of the previous child (`key`) and the current one (`last`). In a map, `key` names the current value. */
@@ -124,7 +124,7 @@ function advance(bytes: Bytes, stack: Level[], reading: Reading): void {
 }
 
 /** Reads an item and adds it to the container at the top of the stack. */
-function enter(bytes: Bytes, stack: Level[], step: string, reading: Reading): Part {
+function enter(bytes: Bytes, stack: Level[], step: string, reading: Reading): TreeNode {
   const start = bytes.p;
   const parent = stack.at(-1);
   const { tables } = reading;
@@ -132,7 +132,7 @@ function enter(bytes: Bytes, stack: Level[], step: string, reading: Reading): Pa
   if (tables !== null) number(item, parent, tables);
   const { type, preview, how } = item;
   const shared = item.buffer < 0 ? 0 : (reading.buffers?.[item.buffer]?.byteLength ?? Number.NaN);
-  const part: Part = { step, type, preview, how, bytes: bytes.p - start, shared, parts: [], hidden: 0 };
+  const part: TreeNode = { step, type, preview, how, bytes: bytes.p - start, shared, parts: [], hidden: 0 };
   if (parent !== undefined) {
     parent.last = item.value;
     keep(part, item, parent, stack.length, reading);
@@ -155,7 +155,7 @@ function number({ value, how }: Item, parent: Level | undefined, tables: Tables)
 }
 
 /** Adds a part to its parent, within the limits. Keys are skipped, because they appear in their values' paths. */
-function keep(part: Part, item: Item, parent: Level, depth: number, options: TreeOptions): void {
+function keep(part: TreeNode, item: Item, parent: Level, depth: number, options: TreeOptions): void {
   const isKey = part.step === "" && item.count === 0 && item.buffer < 0;
   if (isKey) return;
   if (depth <= options.depth && parent.part.parts.length < options.items) parent.part.parts.push(part);

@@ -17,7 +17,7 @@ export function nativeCoreObstacle(): Obstacle | undefined {
   };
 }
 
-/** Node.js checks this before it checks the arguments. */
+/** A call without arguments reveals this, because `dlopen` checks whether addons are allowed before it checks those. */
 function areAddonsDisabled(): boolean {
   try {
     (process.dlopen as () => void)();

@@ -9,7 +9,7 @@ import { Scalar } from "../../formats/scalars.ts";
 import { elementAt, isTemporal, primitiveText } from "../../formats/value-text.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { Tensor } from "../../tensor/index.ts";
-import type { TreePart } from "./types.ts";
+import type { PreviewNode } from "./types.ts";
 
 /** Maximum children shown per value. */
 const MAX_CHILDREN = 100;
@@ -33,10 +33,10 @@ class Skipped {
 }
 
 /** Builds the preview tree breadth-first, so that a large first child does not crowd out its siblings. */
-export function treeOf(value: unknown, maxNodes = MAX_NODES): TreePart {
-  const root: TreePart =
+export function treeOf(value: unknown, maxNodes = MAX_NODES): PreviewNode {
+  const root: PreviewNode =
     typeof value === "string" ? { type: "text", text: truncate(value, MAX_ROOT_TEXT_LENGTH) } : partOf(value);
-  const queue: { part: TreePart; value: unknown }[] = [{ part: root, value }];
+  const queue: { part: PreviewNode; value: unknown }[] = [{ part: root, value }];
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
   let left = maxNodes;
@@ -62,7 +62,7 @@ export function treeOf(value: unknown, maxNodes = MAX_NODES): TreePart {
   return root;
 }
 
-function partOf(value: unknown): TreePart {
+function partOf(value: unknown): PreviewNode {
   if (value instanceof ObjectRef) return { type: "ref", ref: value.toString() };
   const container = containerOf(value);
   if (container !== undefined) return { type: container.type };

@@ -1,5 +1,5 @@
 /** A node in a value's preview tree. */
-export interface TreePart {
+export interface PreviewNode {
   /** Property name or index in the parent. The root has none. */
   key?: string;
   type: string;
@@ -7,7 +7,7 @@ export interface TreePart {
   text?: string;
   /** Set if the value is a ref. */
   ref?: string;
-  parts?: TreePart[];
+  parts?: PreviewNode[];
   /** Number of omitted children. */
   more?: number;
 }
@@ -40,7 +40,7 @@ export interface ChannelSummary {
 /** A truncated description of a value, for display in the web UI. */
 export type Preview =
   /** `hasKeys` is set if one entry of the value can be looked up. */
-  | { kind: "tree"; root: TreePart; hasKeys?: true }
+  | { kind: "tree"; root: PreviewNode; hasKeys?: true }
   | {
       kind: "table";
       rows: number;

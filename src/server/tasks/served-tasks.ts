@@ -110,8 +110,8 @@ export class ServedTasks {
     const host = this.hosts.get(store);
     if (host === undefined) return;
     node.fetcher.receiver.expectsSpace = () => host.scheduler.state.usedSlots > host.scheduler.state.heldSlots;
-    const parts = { node, store: this.nodeStore, host, code: this.#code!, log };
-    this.#cluster = new ClusterTasks({ ...parts, scaleUpMs: this.#scaleUpMs }, this.#taskNode);
+    const deps = { node, store: this.nodeStore, host, code: this.#code!, log };
+    this.#cluster = new ClusterTasks({ ...deps, scaleUpMs: this.#scaleUpMs }, this.#taskNode);
     host.join(this.#cluster);
   }
 
@@ -119,8 +119,8 @@ export class ServedTasks {
   keepLineage(store: string, node: NodeService, { directory, lineageMemory }: ServeSettings, log: Log): void {
     const write = (event: string, details?: Record<string, unknown>) => log.write(event, details);
     const file = lineageFileOf(store, directory);
-    const parts = { node, store: this.#stores.get(store), log: write, file, maxBytes: lineageMemory };
-    this.lineage = new Lineage(parts, this.hosts.get(store), this.#code);
+    const deps = { node, store: this.#stores.get(store), log: write, file, maxBytes: lineageMemory };
+    this.lineage = new Lineage(deps, this.hosts.get(store), this.#code);
   }
 
   /** Why the other nodes of the cluster cannot work with this one. */

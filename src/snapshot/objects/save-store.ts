@@ -52,7 +52,7 @@ export interface SaveResult extends StructureCounts {
 }
 
 export interface SaveSettings {
-  /** Messages of a later format are converted. */
+  /** The newest message format to write. Messages in a later one are converted. */
   format?: number | undefined;
   header?: Partial<StoreHeader>;
   structures?: Structures | undefined;

@@ -55,9 +55,9 @@ export class OutputRelay {
     this.#lines = onLines && new LineSplitter(onLines);
     this.#reader = readToEnd(
       this.#source,
-      part => {
-        this.#write(part);
-        return this.#yieldIfDue(part.length);
+      chunk => {
+        this.#write(chunk);
+        return this.#yieldIfDue(chunk.length);
       },
       () => {
         openRelays.delete(this);
@@ -96,13 +96,13 @@ export class OutputRelay {
     return nextTurn();
   }
 
-  #write(part: Uint8Array): void {
-    if (part.length === 0) return;
-    const text = this.#decoder.decode(part, { stream: true });
+  #write(chunk: Uint8Array): void {
+    if (chunk.length === 0) return;
+    const text = this.#decoder.decode(chunk, { stream: true });
     if (this.#lines !== undefined) this.#lines.write(text);
     else if (logsStreams) process[this.#stream].write(text);
     // An application waits for a slow reader, as its console does.
-    else writeOutput(this.#stream === "stdout" ? STDOUT : STDERR, part);
+    else writeOutput(this.#stream === "stdout" ? STDOUT : STDERR, chunk);
     this.#tail = (this.#tail + text).slice(-TAIL_LENGTH);
   }
 }

@@ -43,9 +43,9 @@ function writeAcross(views: readonly Uint8Array[], offset: number, bytes: Uint8A
   let left = bytes;
   for (const view of views) {
     if (left.length > 0 && at < view.length) {
-      const part = left.subarray(0, view.length - at);
-      view.set(part, at);
-      left = left.subarray(part.length);
+      const piece = left.subarray(0, view.length - at);
+      view.set(piece, at);
+      left = left.subarray(piece.length);
     }
     at = Math.max(0, at - view.length);
   }
@@ -71,12 +71,12 @@ async function streamedDownload(
   try {
     const response = await open(AbortSignal.any([signal, silence.signal]));
     if (!response.ok || response.body === null) return received;
-    for await (const part of response.body as unknown as AsyncIterable<Uint8Array>) {
+    for await (const incoming of response.body as unknown as AsyncIterable<Uint8Array>) {
       timer.cancel();
       timer = startTimeout(() => silence.abort(), DOWNLOAD_STALL_TIMEOUT_MS);
-      for (let at = 0; at < part.length; ) {
+      for (let at = 0; at < incoming.length; ) {
         const size = Math.min(CHUNK_BYTES, bytes - received) + SUM_BYTES;
-        const piece = part.subarray(at, at + size - filled);
+        const piece = incoming.subarray(at, at + size - filled);
         chunk.set(piece, filled);
         at += piece.length;
         filled += piece.length;

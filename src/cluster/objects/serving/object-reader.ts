@@ -156,9 +156,9 @@ export class ObjectReader {
   }
 
   #describeValue({ inband, buffers, references }: EncodedValue): ObjectAnswer {
-    const parts = [inband, ...buffers];
-    const lengths = parts.map(({ length }) => length);
-    return this.#answer(lengths, formatOf(inband), references, isInline(lengths) ? Buffer.concat(parts) : undefined);
+    const pieces = [inband, ...buffers];
+    const lengths = pieces.map(({ length }) => length);
+    return this.#answer(lengths, formatOf(inband), references, isInline(lengths) ? Buffer.concat(pieces) : undefined);
   }
 
   async #describeSpilled(ref: ObjectRef, format: number): Promise<ObjectAnswer> {

@@ -1,4 +1,4 @@
-import type { ChannelSummary, Histogram, Preview, TreePart } from "../../preview/types.ts";
+import type { ChannelSummary, Histogram, Preview, PreviewNode } from "../../preview/types.ts";
 import { caption, el, facts, table } from "./elements.ts";
 import { bytesText, countText, plural, spanText } from "./units.ts";
 import { addressOf } from "./view.ts";
@@ -65,13 +65,13 @@ export function channelFacts(channel: ChannelSummary): HTMLElement {
 }
 
 /** Summarizes the children of a value on one line. */
-function summaryOf({ parts = [], more = 0 }: TreePart): string {
+function summaryOf({ parts = [], more = 0 }: PreviewNode): string {
   const texts = parts.map(({ key, text, type }) => `${key}: ${text ?? `(${type})`}`);
   const line = texts.join(", ").replace(/\s+/g, " ");
   return line.length > MAX_SUMMARY_LENGTH || more > 0 ? `${line.slice(0, MAX_SUMMARY_LENGTH)}…` : line;
 }
 
-function partElement(store: string, part: TreePart, openLevels: number): HTMLElement {
+function partElement(store: string, part: PreviewNode, openLevels: number): HTMLElement {
   const { key, type, text, ref, parts = [], more = 0 } = part;
   const label: (Node | string)[] = key === undefined ? [] : [el("b", {}, key), " "];
   if (ref !== undefined)
