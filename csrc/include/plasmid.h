@@ -1232,7 +1232,7 @@ enum plasmid_peer_pin {
 	PLASMID_PEER_PIN_UNCHANGED = 0,
 	PLASMID_PEER_PIN_SET = 1,
 	PLASMID_PEER_PIN_CLEAR = 2,
-	PLASMID_PEER_FREE_DELIVERED = 3 /* the home of a freed object has been told; see plasmid_free */
+	PLASMID_PEER_PIN_FREE_DELIVERED = 3 /* the home of a freed object has been told; see plasmid_free */
 };
 
 /* For the server: makes plasmid_changes report the removal of an object, and sets or clears its peer pin, which retains

@@ -27,7 +27,7 @@ static void it_survives_a_rebuild_until_it_is_delivered(void) {
 	store->client->super->damaged = 1;
 	CHECK(plasmid_track(store, REF(ref), PLASMID_PEER_PIN_CLEAR) == PLASMID_E_FREED);
 	CHECK(store->client->super->recovered == 1 && is_pending(ref));
-	CHECK(plasmid_track(store, REF(ref), PLASMID_PEER_FREE_DELIVERED) == PLASMID_E_FREED && !is_pending(ref));
+	CHECK(plasmid_track(store, REF(ref), PLASMID_PEER_PIN_FREE_DELIVERED) == PLASMID_E_FREED && !is_pending(ref));
 }
 
 static void it_is_not_kept_for_an_older_server(void) {

@@ -35,7 +35,7 @@ static inline void deliver_frees(plasmid_store *store) {
 	plasmid_remote row;
 	for (uint32_t next = 1; next != 0;)
 		if (plasmid_remotes(store, next, &row, 1, &next) == 1 && row.state == PLASMID_FREED)
-			CHECK(plasmid_track(store, REF(row.ref), PLASMID_PEER_FREE_DELIVERED) == PLASMID_E_FREED);
+			CHECK(plasmid_track(store, REF(row.ref), PLASMID_PEER_PIN_FREE_DELIVERED) == PLASMID_E_FREED);
 }
 
 /* Checks a store whose other clients have exited. Only pinned objects and their contents may remain. Once these are

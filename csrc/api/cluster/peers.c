@@ -22,7 +22,7 @@ PLASMID_API int32_t plasmid_track(plasmid_store *store, uint32_t slot, uint32_t 
 		r = (int32_t)found;
 	} else if (found != 0) {
 		r = pm_state_of(pm_entry_at(client, found)) == PLASMID_FREED ? PLASMID_E_FREED : PLASMID_E_LOST;
-		if (pin == PLASMID_PEER_FREE_DELIVERED)
+		if (pin == PLASMID_PEER_PIN_FREE_DELIVERED)
 			pm_remote_free_end(client, found);
 	}
 	pm_exit_call(store);

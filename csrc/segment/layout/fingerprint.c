@@ -37,7 +37,8 @@ static const fact of_superblock[] = {
 	F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),
-	F(promise_lists), F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), ADDED(last_scan) F(chunks), F(collectable_changes), F(peer_renewal), F(changed)
+	F(promise_lists), ADDED(has_remote_frees) ADDED(free_confirmer)
+	F(lane_tombstones), F(tombstones), F(queue), F(lock_queue), ADDED(last_scan) F(chunks), F(collectable_changes), F(peer_renewal), F(changed)
 };
 #undef T
 
