@@ -6,11 +6,10 @@
 import { isStoredError } from "../../codec/wire/errors.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
 import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
-import { ignore } from "../../rpc/dispatch.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, inspectorOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { isPending, isStored } from "../protocol/arguments.ts";
+import { isPending } from "../protocol/arguments.ts";
 import { ActorDiedError, TaskCancelledError, type TaskError } from "../protocol/errors.ts";
 import { errorTextOf, failureOf } from "../protocol/failure.ts";
 import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
@@ -23,6 +22,18 @@ const CALLS_PER_CLOCK_READ = 1024;
 const HEAD_BYTES = 64;
 
 const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
+
+/** Runs `work` on a ref's store, unless that fails or would block the application. A later check tries again. */
+function attempt(ref: ObjectRef, work: (store: Store) => boolean | undefined): boolean | undefined {
+  const store = storeOfRef(ref);
+  if (store === undefined) return undefined;
+  const gate = gateOf(store);
+  try {
+    return gate.unlessStuck(store => gate.briefly(() => work(store)));
+  } catch {
+    return undefined;
+  }
+}
 
 /** Whether the application caused this error by cancelling a call or stopping an actor. */
 function isRequested(error: unknown): boolean {
@@ -52,12 +63,11 @@ class Watch implements RefWatcher {
 
   /** Finds out how the call has ended, if it has. */
   check(): void {
-    const store = this.failure === undefined && this.result && storeOfRef(this.result);
-    // The next check tries again if the lock is stuck.
-    if (store) gateOf(store).orElse(store => this.#check(store, this.result!), ignore);
+    const { failure, result } = this;
+    if (failure === undefined && result !== undefined) attempt(result, store => this.#check(store, result));
   }
 
-  #check(store: Store, ref: ObjectRef): void {
+  #check(store: Store, ref: ObjectRef): undefined {
     // A large result of another node stays pending here, and must not be retained forever.
     if (isPending(store, ref) && (refsOf(store).originOf(ref)?.isHere ?? true)) return;
     const hasFailed = !store.closed && inspectorOf(store).headOf(ref, HEAD_BYTES).includes("failedTask");
@@ -75,7 +85,8 @@ class Watch implements RefWatcher {
 
   /** A result is freed with its last ref. */
   get isDropped(): boolean {
-    return ![this.result!, ...(this.others ?? [])].some(ref => isStored(storeOfRef(ref)!, ref));
+    const refs = [this.result!, ...(this.others ?? [])];
+    return attempt(refs[0]!, store => store.closed || !refs.some(ref => store.contains(ref))) === true;
   }
 }
 
@@ -147,7 +158,7 @@ export class UnreadFailures {
   readonly #release = (): void => {
     for (const watch of this.#watches) {
       const { result } = watch;
-      if (result?.handle && !isPending(storeOfRef(result)!, result)) watch.result = weaken(result);
+      if (result?.handle && attempt(result, store => !isPending(store, result))) watch.result = weaken(result);
     }
   };
 
