@@ -11,7 +11,7 @@ test("TableFullError names maxObjects, from put and from the core", () => {
   const store = freshStore({ maxObjects: 100, fullTimeoutMs: 0 });
   const fill = () => Array.from({ length: 101 }, (_, i) => store.put(i, { pin: true }));
   expect(fill).toThrow("its limit is 100 objects (maxObjects)");
-  expect(() => store.internals.pending.promise()).toThrow(/limit of 100 objects.*maxObjects/);
+  expect(() => store.internals.pending.promise()).toThrow("its limit is 100 objects (maxObjects)");
 });
 
 test("StoreFullError names the capacity", () => {

@@ -8,7 +8,9 @@ cleanUpAfterEach();
 
 let pool: Pool;
 beforeAll(async () => {
-  pool = await Pool.open("leftovers", { workers: 1, capacity: "16MiB", lifetime: "last-close", directory });
+  // Only one worker is asked to collect, so those that stand in for it must exit soon.
+  const workers = { min: 1, max: 1, idle: 100 };
+  pool = await Pool.open("leftovers", { workers, capacity: "16MiB", lifetime: "last-close", directory });
 });
 afterAll(() => pool.close());
 
