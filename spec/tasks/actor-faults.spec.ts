@@ -105,6 +105,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
       await pool.get(refs.at(-1)!);
     }
     expect(pool.store.getSync(params.call.apply(params.call.apply(0)))).toBe(refs.length + 3);
+    for (const ref of refs) ref[Symbol.dispose]();
   });
 
   test("a backlog of calls leaves room for other work, and stays in order", async () => {
@@ -120,17 +121,19 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     touch(gate);
     await Promise.all(calls);
     expect([await params.get(), await other.get()]).toEqual([range(count), range(refs.length)]);
+    for (const ref of refs) ref[Symbol.dispose]();
   });
 
   test("calls that return refs are refused before they fill the object table", async () => {
     await using params = await Params.create();
     const gate = newFile();
-    const refs: unknown[] = [params.call.wait(gate)];
+    const refs: Disposable[] = [params.call.wait(gate)];
     expect(() => range(MAX_OBJECTS).map(i => refs.push(params.call.apply(i)))).toThrow(TaskQueueFullError);
     expect(refs.length).toBeGreaterThanOrEqual(MAX_OBJECTS / 2);
     expect(await pool.run(gated, files.path, 1)).toBe(1);
     touch(gate);
     expect(await params.get()).toHaveLength(refs.length - 1);
+    for (const ref of refs) ref[Symbol.dispose]();
   });
 
   test("the calls that a task has made are sent before its result appears", async () => {
@@ -142,6 +145,20 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     touch(gate);
     await waiting;
     expect(await params.get()).toEqual(range(MAX_OBJECTS / 4));
+  });
+
+  test("a task that makes more calls than the object table holds returns once they have been sent", async () => {
+    await using params = await Params.create();
+    const gate = newFile();
+    const waiting = params.wait(gate);
+    const flooded = pool.run(flood, params, MAX_OBJECTS, false);
+    await until(async () => (await Actor.list())[0]!.calls > MAX_OBJECTS / 4);
+    expect(await pool.map(units, range(20) as never[])).toHaveLength(20);
+    touch(gate);
+    expect(await flooded).toEqual({ count: MAX_OBJECTS });
+    await waiting;
+    await until(async () => (await params.get()).length === MAX_OBJECTS);
+    expect(await params.get()).toEqual(range(MAX_OBJECTS));
   });
 
   test.each(["times out", "is disposed", "dies"])("the subtasks of a call are cancelled if it %s", async how => {

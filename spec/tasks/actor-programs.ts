@@ -50,8 +50,9 @@ export const step = task(import.meta, "step", (params: ParamsProxy): Promise<num
 });
 
 /** Makes calls, and returns without waiting for them. */
-export const flood = task(import.meta, "flood", (params: ParamsProxy, count: number) => {
-  for (let i = 0; i < count; i++) params.call.apply(i);
+export const flood = task(import.meta, "flood", (params: ParamsProxy, count: number, withRefs: boolean = true) => {
+  for (let i = 0; i < count; i++) void (withRefs ? params.call : params).apply(i);
+  return { count };
 });
 
 export const gated = task(import.meta, "gated", async (gate: string, value: unknown) => {

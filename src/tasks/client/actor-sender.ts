@@ -5,7 +5,7 @@ import type { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { coalesced, nextTurn } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
-import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
+import { attachmentOf, gateOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
@@ -19,6 +19,9 @@ import { stillPending } from "./signals.ts";
 
 /** All the calls that one client has sent take at most this part of the object table, with two entries each. */
 const TABLE_SHARE = 1 / 4;
+
+/** The same when a task returns. Its further calls delay its result. */
+const RETURN_SHARE = 3 / 4;
 
 /** Finished calls and idle lanes are first forgotten, and the table's size is read, when there are this many. */
 const MIN_SWEEP = 64;
@@ -52,6 +55,10 @@ interface Lane {
   readonly held: HeldCall[];
   /** Interrupts the wait of the first held call. */
   wake: AbortController | undefined;
+  /** Resolves once no call is held. */
+  pumped: Promise<void> | undefined;
+  /** The task or method that has made the held calls is waiting to return. */
+  isReturning: boolean;
 }
 
 export interface SenderPool {
@@ -133,14 +140,25 @@ export class ActorSender {
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
     this.#lastLane = getOrInsertComputed(this.#lanes, `${number} ${node} ${caller}`, () => {
       const address = { number, ...(node !== undefined && { node }) };
-      return { address, caller, concurrency, count: 0, refs: [], held: [], wake: undefined };
+      return {
+        address,
+        caller,
+        concurrency,
+        count: 0,
+        refs: [],
+        held: [],
+        wake: undefined,
+        pumped: undefined,
+        isReturning: false,
+      };
     });
     return this.#lastLane;
   }
 
   // A lane may take as many entries as all lanes together leave over, so a flooded actor never starves another. The
   // calls that can run always go, because they may be waiting for each other.
-  #limitOf({ concurrency }: Lane): number {
+  #limitOf({ concurrency, count, isReturning }: Lane): number {
+    if (isReturning) return Math.max(concurrency, (this.#maxObjects * RETURN_SHARE) / 2 - this.#count + count);
     return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
   }
 
@@ -151,7 +169,9 @@ export class ActorSender {
 
   #prune(lane: Lane): void {
     const { length } = lane.refs;
-    lane.refs = stillPending(this.#pool.store(), lane.refs);
+    const gate = gateOf(this.#pool.store());
+    // A stopped neighbour must not block the application, or fail a held call.
+    lane.refs = gate.unlessStuck(store => gate.briefly(() => stillPending(store, lane.refs))) ?? lane.refs;
     this.#add(lane, lane.refs.length - length);
   }
 
@@ -213,9 +233,21 @@ export class ActorSender {
     // Ahead of the pool's own listener, which passes the calls on.
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);
-    // Its process may be stopped once a task has returned, and whoever reads the result may count on the calls.
-    beforeReturn(lane, () => this.#release(lane));
-    if (lane.held.push(call) === 1 && lane.wake === undefined) this.#pool.track(this.#pump(lane));
+    beforeReturn(lane, () => this.#beforeReturn(lane));
+    lane.held.push(call);
+    if (lane.pumped !== undefined) return;
+    lane.pumped = this.#pump(lane);
+    this.#pool.track(lane.pumped);
+  }
+
+  // Its process may be stopped once a task has returned, and whoever reads the result may count on the calls.
+  #beforeReturn(lane: Lane): Promise<void> | undefined {
+    if (lane.held.length === 0) return undefined;
+    this.#readTableSize(this.#pool.store());
+    lane.isReturning = true;
+    this.#advance(lane);
+    lane.wake?.abort();
+    return lane.held.length === 0 ? undefined : lane.pumped;
   }
 
   readonly #beforeBlocking = (refs: readonly ObjectRef[]): void => {
@@ -252,6 +284,8 @@ export class ActorSender {
       this.#advance(lane);
     }
     lane.wake = undefined;
+    lane.pumped = undefined;
+    lane.isReturning = false;
   }
 
   async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {

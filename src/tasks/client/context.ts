@@ -40,7 +40,7 @@ export interface JobContext extends TaskContext {
   readonly call: number | undefined;
   /** See `currentCaller` and `beforeReturn`. */
   caller: number | undefined;
-  hooks: Map<object, () => void> | undefined;
+  hooks: Map<object, () => Promise<void> | undefined> | undefined;
 }
 
 const FIRST_ATTEMPT: Assignment = { attempt: 1, resources: Object.freeze({}) };
@@ -75,8 +75,8 @@ export function currentCaller(): number {
   return context.caller;
 }
 
-/** Calls `hook` before the result of the running task or call is stored. It replaces an earlier one with this key. */
-export function beforeReturn(key: object, hook: () => void): void {
+/** Awaits `hook` before the result of the running task or call is stored. It replaces an earlier one with this key. */
+export function beforeReturn(key: object, hook: () => Promise<void> | undefined): void {
   const context = running.getStore();
   if (context === undefined) return;
   context.hooks ??= new Map();

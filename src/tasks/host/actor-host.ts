@@ -57,7 +57,7 @@ export interface ActorServices {
   /** Passes a command to the node that has been granted the job. */
   command(job: Job, command: ActorCommand): void;
   nameOf(node: string): string;
-  onResult(result: ObjectRef): void;
+  onFinished(call: MethodCall): void;
   onRequest(message: FromClient, from: Client, actor: ActorHost): void;
 }
 
@@ -123,8 +123,11 @@ export class ActorHost {
     this.#state = new ActorState(settings, settings.usedRestarts);
     this.queue = new ActorQueue(services.store, settings.type, this.#state, {
       send: calls => this.#send(calls),
-      onResult: result => services.onResult(result),
-      cancelTask: (store, result) => services.scheduler.cancel(store, result, true),
+      onFinished: call => services.onFinished(call),
+      cancelTask: (store, result) => {
+        // Cancelling it a second time would cut its grace period short.
+        if (!services.scheduler.producerOf(result)?.isEnforced) services.scheduler.cancel(store, result, true);
+      },
     });
     this.constructed = this.#constructed.promise;
     this.constructed.catch(ignore);

@@ -23,7 +23,7 @@ export interface Call extends QueuedCall {
 export interface QueueEvents {
   send(calls: readonly Call[]): void;
   /** Called when a call has ended, unless it has an `onEnd` of its own. */
-  onResult(result: ObjectRef): void;
+  onFinished(call: MethodCall): void;
   cancelTask(store: Store, result: ObjectRef): void;
 }
 
@@ -131,7 +131,7 @@ export class ActorQueue {
       onEnd(isReturned);
     } else {
       freeArguments(this.#store, args);
-      this.#events.onResult(result);
+      this.#events.onFinished(call.request);
     }
   }
 

@@ -145,8 +145,9 @@ export class TaskHost {
   placement: Placement | undefined;
   readonly actorRegistry: Actors;
   readonly clients = new Clients(() => this.scheduler.jobs);
-  /** Results to release at the end of this turn; undefined unless `ownsResults` is set. */
-  readonly #released: ObjectRef[] | undefined;
+  readonly #ownsResults: boolean;
+  /** Refs to release at the end of this turn. */
+  readonly #released: ObjectRef[] = [];
   observer: CallObserver | undefined;
   /** Called whenever a job finishes. */
   onEnd: () => void = () => undefined;
@@ -183,7 +184,7 @@ export class TaskHost {
       },
     };
 
-    this.#released = options.ownsResults ? [] : undefined;
+    this.#ownsResults = options.ownsResults === true;
     this.scheduler = new Scheduler(store, settings, options, {
       onRequest: (message, worker) =>
         "printed" in message ? this.#onPrinted(message) : this.receive(message, worker, 0),
@@ -207,7 +208,10 @@ export class TaskHost {
       submit: (call, owner, parent) => this.submit(call, owner, parent),
       command: (job, command) => this.placement!.command(job, command),
       nameOf: node => this.placement!.nameOf(node),
-      onResult: result => this.release(result),
+      // Even a freed object takes an entry of the object table while there are refs to it.
+      onFinished: ({ args, result, isReceived }) => {
+        if (isReceived || this.#ownsResults) for (const ref of [args, result]) this.release(ref);
+      },
       onRequest: (message, child, actor) => {
         // Attribute an actor's output and child actors to the client that created it, and its tasks to no client (0).
         if ("printed" in message) this.#onPrinted(message, actor.owner);
@@ -301,11 +305,11 @@ export class TaskHost {
     });
   }
 
-  /** Drops the host's ref to a finished call's result. Otherwise an idle server would hold it until the next GC. */
+  /** Drops the host's ref to an object of a finished call. Otherwise an idle server would hold it until the next GC. */
   release(result: ObjectRef): void {
     // Deferred, because a failure may still be written to the result later in this turn.
-    if (this.#released?.push(result) === 1)
-      queueMicrotask(() => this.#store.closed || refsOf(this.#store).release(this.#released!.splice(0)));
+    if (this.#released.push(result) === 1)
+      queueMicrotask(() => this.#store.closed || refsOf(this.#store).release(this.#released.splice(0)));
   }
 
   cancel(store: Store, result: ObjectRef): void {
@@ -395,7 +399,7 @@ export class TaskHost {
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        this.callActor(sent.actor, { method, args, result: result!, caller, needs });
+        this.callActor(sent.actor, { method, args, result: result!, caller, needs, isReceived: true });
       });
       client.send({ taken: 1 });
     },
@@ -582,7 +586,7 @@ export class TaskHost {
     const isOwnTask = !job.call.isGuest && job.call.actor === undefined;
     if (isOwnTask) this.observer?.onEnd(job);
     this.clients.ended(job);
-    if (this.#released !== undefined && isOwnTask) for (const result of job.call.results) this.release(result);
+    if (this.#ownsResults && isOwnTask) for (const result of job.call.results) this.release(result);
   }
 }
 

@@ -63,6 +63,8 @@ export interface MethodCall {
   readonly caller: Caller;
   /** The arguments that were pending when the call was made. The actor gets the call once they are ready. */
   readonly needs?: readonly ObjectRef[] | undefined;
+  /** It has come from another process, so only the host has these refs. */
+  readonly isReceived?: boolean;
   /** For a call from another node, replaces the freeing of its refs. With `isReturned`, it has not started. */
   readonly onEnd?: (isReturned: boolean) => void;
 }

@@ -130,7 +130,13 @@ async function callFunction(
   const resultsOf = { task, results, onFailure, errors, cancellation, used: { args, isNeeded: retriesOnCrash } };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
-    if (running.hooks !== undefined) for (const hook of running.hooks.values()) hook();
+    const waits = running.hooks && [...running.hooks.values()].flatMap(hook => hook() ?? []);
+    running.hooks = undefined;
+    if (waits?.length && !isIterator(value)) {
+      // Copy the value, because other code runs during the wait.
+      const copy = valuesOf(store).codec.preserve(value);
+      return { outcome: Promise.all(waits).then(() => deliver(copy.restore()).outcome) };
+    }
     if (cancellation.isAbandoned) return { outcome: "cancelled" };
     const outcome = storeResults(store, resultsOf, value, isList, options, mayRetry);
     if (typeof outcome === "string") onStored?.(outcome);
