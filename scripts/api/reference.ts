@@ -136,7 +136,7 @@ function inheritanceOf(node: ts.Node): string[] {
 
 function describe(doc: Docstring, signatures: readonly ts.Node[]): string[] {
   const parts = signatures.length > 0 ? [block(signatures.map(signatureOf).join("\n"))] : [];
-  parts.push(...paragraphs(doc.text));
+  parts.push(...paragraphs(doc.isDeprecated ? `Deprecated. ${doc.deprecation}` : doc.text));
   if (doc.parameters.length > 0)
     parts.push(doc.parameters.map(({ name, text }) => wrap(`- \`${name}\`: ${text}`)).join("\n"));
   if (doc.returns !== "") parts.push(wrap(`**Returns** ${doc.returns}`));

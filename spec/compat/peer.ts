@@ -58,7 +58,11 @@ export async function openPeer(checkout: string, directory: string, name: string
       const users = new RateLimiter(store, "users", { limit: 2, window: "1h" });
       return Array.from({ length: to - from }, (_, i) => users.take(`user ${from + i}`)).filter(({ ok }) => ok).length;
     },
-    limiterStats: async () => new RateLimiter(store, "users", { limit: 2, window: "1h" }).stats(),
+    limiterStats: async () => {
+      // Only the fields that every release has.
+      const { bytes, crowded } = new RateLimiter(store, "users", { limit: 2, window: "1h" }).stats();
+      return { bytes, crowded };
+    },
     /** Creates a map that is large enough for its versions to share parts. */
     async createStock(length: number) {
       const { SharedMap } = (await load("collections")) as typeof import("../../src/collections/index.ts");

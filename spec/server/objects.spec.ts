@@ -5,6 +5,7 @@ import { type Table, tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/f
 import { decode, encode } from "../../src/codec/index.ts";
 import { register, Store } from "../../src/index.ts";
 import { listObjects } from "../../src/server/list-objects.ts";
+import { objectJsonOf } from "../../src/store/admin/object-info.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -400,7 +401,7 @@ test.each(["", "&sort=bytes"])("other work runs while a long page is built: limi
   const page = JSON.parse(await listObjects(store, new URLSearchParams(`limit=10000${sort}`)));
   expect([page.cursor, hasRun]).toEqual([null, true]);
   const rows = (objects: object[]) => objects.map(info => JSON.stringify(info)).sort();
-  expect(rows(page.objects)).toEqual(rows([...store.objects()]));
+  expect(rows(page.objects)).toEqual(rows([...store.objects()].map(objectJsonOf)));
 });
 
 test("unpin with an exported ref string removes only that export's pin", async () => {
