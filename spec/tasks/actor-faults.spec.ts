@@ -161,6 +161,14 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     expect(await params.get()).toEqual(range(MAX_OBJECTS));
   });
 
+  test("disposing of an actor ends more held calls than the object table holds", async () => {
+    const params = await Params.create();
+    const calls = [params.wait(newFile()), ...range(2 * MAX_OBJECTS).map(i => params.apply(i))].map(errorOf);
+    await params[Symbol.asyncDispose]();
+    expect(await pool.run(units)).toEqual({});
+    expect(new Set((await Promise.all(calls)).map(error => error.constructor))).toEqual(new Set([ActorDiedError]));
+  });
+
   test.each(["times out", "is disposed", "dies"])("the subtasks of a call are cancelled if it %s", async how => {
     await using delegator = await Delegator.create();
     const [file, gate, pid] = [newFile(), newFile(), await delegator.pid()];

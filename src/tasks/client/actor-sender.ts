@@ -20,8 +20,8 @@ import { stillPending } from "./signals.ts";
 /** All the calls that one client has sent take at most this part of the object table, with two entries each. */
 const TABLE_SHARE = 1 / 4;
 
-/** The same when a task returns. Its further calls delay its result. */
-const RETURN_SHARE = 3 / 4;
+/** The same for calls that are due, because their task has returned or their actor is being disposed. */
+const DUE_SHARE = 3 / 4;
 
 /** Finished calls and idle lanes are first forgotten, and the table's size is read, when there are this many. */
 const MIN_SWEEP = 64;
@@ -57,8 +57,8 @@ interface Lane {
   wake: AbortController | undefined;
   /** Resolves once no call is held. */
   pumped: Promise<void> | undefined;
-  /** The task or method that has made the held calls is waiting to return. */
-  isReturning: boolean;
+  /** See `DUE_SHARE`. */
+  isDue: boolean;
 }
 
 export interface SenderPool {
@@ -124,10 +124,16 @@ export class ActorSender {
   }
 
   /** Sends the held calls regardless of the limits, as far as the store has space. Returns whether there were any. */
-  release(matches: (address: ActorAddress) => boolean = () => true): boolean {
-    const lanes = [...this.#lanes.values()].filter(({ held, address }) => held.length > 0 && matches(address));
+  release(): boolean {
+    const lanes = [...this.#lanes.values()].filter(({ held }) => held.length > 0);
     for (const lane of lanes) this.#release(lane);
     return lanes.length > 0;
+  }
+
+  /** Sends the calls that are held for an actor, as far as `DUE_SHARE` allows. */
+  hurry({ number, node }: ActorAddress): void {
+    for (const lane of this.#lanes.values())
+      if (lane.address.number === number && lane.address.node === node) void this.#hurry(lane);
   }
 
   #find(result: ObjectRef): { lane: Lane; call: HeldCall } | undefined {
@@ -149,7 +155,7 @@ export class ActorSender {
         held: [],
         wake: undefined,
         pumped: undefined,
-        isReturning: false,
+        isDue: false,
       };
     });
     return this.#lastLane;
@@ -157,8 +163,8 @@ export class ActorSender {
 
   // A lane may take as many entries as all lanes together leave over, so a flooded actor never starves another. The
   // calls that can run always go, because they may be waiting for each other.
-  #limitOf({ concurrency, count, isReturning }: Lane): number {
-    if (isReturning) return Math.max(concurrency, (this.#maxObjects * RETURN_SHARE) / 2 - this.#count + count);
+  #limitOf({ concurrency, count, isDue }: Lane): number {
+    if (isDue) return Math.max(concurrency, (this.#maxObjects * DUE_SHARE) / 2 - this.#count + count);
     return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
   }
 
@@ -233,18 +239,19 @@ export class ActorSender {
     // Ahead of the pool's own listener, which passes the calls on.
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);
-    beforeReturn(lane, () => this.#beforeReturn(lane));
+    // Its process may be stopped once a task has returned, and whoever reads the result may count on the calls.
+    beforeReturn(lane, () => this.#hurry(lane));
     lane.held.push(call);
     if (lane.pumped !== undefined) return;
     lane.pumped = this.#pump(lane);
     this.#pool.track(lane.pumped);
   }
 
-  // Its process may be stopped once a task has returned, and whoever reads the result may count on the calls.
-  #beforeReturn(lane: Lane): Promise<void> | undefined {
+  // Returns a promise if some calls still have to wait.
+  #hurry(lane: Lane): Promise<void> | undefined {
     if (lane.held.length === 0) return undefined;
     this.#readTableSize(this.#pool.store());
-    lane.isReturning = true;
+    lane.isDue = true;
     this.#advance(lane);
     lane.wake?.abort();
     return lane.held.length === 0 ? undefined : lane.pumped;
@@ -285,7 +292,7 @@ export class ActorSender {
     }
     lane.wake = undefined;
     lane.pumped = undefined;
-    lane.isReturning = false;
+    lane.isDue = false;
   }
 
   async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {
@@ -319,7 +326,9 @@ export class ActorSender {
       if (!isRef(call.args)) return false;
       const { method, args, needs, result } = call;
       if ("promise" in result) {
-        result.resolve(this.#run(store, lane, { method, args, needs }));
+        // The freed arguments would keep their entry until a garbage collection.
+        const release = () => store.closed || refsOf(store).release([args]);
+        result.resolve(this.#run(store, lane, { method, args, needs }).finally(release));
       } else {
         this.#bySlot.delete(result.slot);
         this.#submit(lane, { method, args, needs }, result);

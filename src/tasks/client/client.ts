@@ -264,7 +264,7 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Stops an actor. The calls that are held here get the same grace period as the others. */
   async disposeActor(actor: ActorAddress): Promise<void> {
-    this.actorCalls.release(({ number, node }) => number === actor.number && node === actor.node);
+    this.actorCalls.hurry(actor);
     await this.endActor(actor);
   }
 
