@@ -4,16 +4,19 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatNodes } from "../../src/cli/shared/cluster-server.ts";
 import { ObjectLostError, type ObjectRef } from "../../src/index.ts";
-import { Pool, task } from "../../src/tasks/index.ts";
+import { ActorDiedError, actor, Pool, task } from "../../src/tasks/index.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import { AppFolder } from "../tasks/app-folder.ts";
 import type { TestNode } from "./cluster.ts";
 import { Scene, TIMEOUTS } from "./lineage-scene.ts";
 
-const moduleOf = (name: string) => `import { Pool, task } from "plasmid-store/tasks"; import value from "#${name}";
+const moduleOf = (
+  name: string,
+) => `import { actor, Pool, task } from "plasmid-store/tasks"; import value from "#${name}";
   const read = task(import.meta, "read", () => [value, import.meta.dir]);
   task(import.meta, "call", async other => [other.run(), await Pool.current.run(other)]);
+  actor(import.meta, "Reader", class { read() { return [value, import.meta.dir]; } crash() { process.exit(1); } });
   task(import.meta, "block", () => new Uint8Array(100_000).fill(value));`;
 
 const NAMES = ["plain", "kept", "gone"];
@@ -69,6 +72,26 @@ describe.skipIf(withoutDirectory)("nodes with their own copies of the code", () 
     expect(second.server.log.match(/refused for their code/g)).toHaveLength(1);
     edit(apps[1], "plain", 1);
     await until(async () => (await missingOn("n1")) === undefined);
+  }, 120_000);
+
+  test("restart an actor elsewhere if the files on its node have changed", async () => {
+    const meta = { path: join(apps[0].path, "plain.ts") } as ImportMeta;
+    const Reader = actor(
+      meta,
+      "Reader",
+      class {
+        read = stub;
+        crash = stub;
+      },
+    );
+    await using reader = await Reader.create({ near: scene.putOn(third), restarts: 1, pool: scene.pool });
+    expect(await reader.read()).toEqual([1, apps[2].path]);
+    edit(apps[2], "plain", 0);
+    expect(await reader.crash().catch(error => error)).toBeInstanceOf(ActorDiedError);
+    const [value, directory] = (await reader.read()) as unknown[];
+    expect([value, directory === apps[2].path]).toEqual([1, false]);
+    edit(apps[2], "plain", 1);
+    await until(async () => (await missingOn("n2")) === undefined);
   }, 120_000);
 
   test("recompute a result with its version, even after a restart, or say why they cannot", async () => {

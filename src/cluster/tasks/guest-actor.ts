@@ -4,7 +4,7 @@ import type { Store } from "../../store/store.ts";
 import type { ActorExit, ActorHost } from "../../tasks/host/actor-host.ts";
 import { freeArguments } from "../../tasks/protocol/arguments.ts";
 import { failureOf, rejectResults } from "../../tasks/protocol/failure.ts";
-import type { ActorPlan } from "../../tasks/protocol/messages.ts";
+import type { ActorPlan, ActorStatus } from "../../tasks/protocol/messages.ts";
 import type { ActorJob } from "../../tasks/protocol/task-call.ts";
 import { ACTOR_MOVE_GRACE_MS } from "../../tasks/timeouts.ts";
 import { fulfilWhenFits } from "../../tasks/worker/fulfil.ts";
@@ -42,7 +42,11 @@ export class GuestActor implements ActorJob {
     const guest = {
       job,
       isEvicted: () => this.#isEvicted,
-      onStatus: (status: ActorReport["status"]) => this.#report({ status }),
+      onStatus: (status: ActorStatus) => {
+        this.#report({ status });
+        // A restart would load this node's files. If they have changed, the owner must find the actor a new place.
+        if (status.pid === 0 && !this.isLeaving && !this.#hasCode()) void this.#stop();
+      },
       onExit: (exit: ActorExit) => void this.#onExit(exit),
     };
     const settings = { ...this.plan, module, type, ...(file !== undefined && { file }), args, guest };
@@ -58,11 +62,20 @@ export class GuestActor implements ActorJob {
 
   /** Stops the actor once its running calls have finished, provided that it may restart elsewhere. */
   async leave(): Promise<void> {
-    const actor = this.#actor;
-    if (this.isLeaving || !actor?.queue.state.hasRestartsLeft) return;
+    if (!this.isLeaving && this.#actor?.queue.state.hasRestartsLeft) await this.#stop();
+  }
+
+  async #stop(): Promise<void> {
     this.isLeaving = true;
-    await actor.pause(ACTOR_MOVE_GRACE_MS);
-    actor.onEnd(0);
+    await this.#actor!.pause(ACTOR_MOVE_GRACE_MS);
+    this.#actor!.onEnd(0);
+  }
+
+  #hasCode(): boolean {
+    const { module, version, file } = this.#guest.job!.call;
+    if (version === undefined || file !== undefined) return true;
+    this.#parts.code.expire();
+    return this.#parts.code.currentVersionOf(module) === version;
   }
 
   perform(store: Store, { call, cancel, abandon }: SentCommand): void {

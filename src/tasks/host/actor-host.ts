@@ -381,7 +381,7 @@ export class ActorHost {
     const hasFailedToStart = this.#startFailure !== undefined;
     const willRestart = !this.#isStopping && exit.mayRestart && this.#state.hasRestartsLeft;
     this.#startFailure = undefined;
-    for (const call of this.#state.close(how)) this.#fail(call, this.#exit ?? exit);
+    for (const call of this.#state.close(how)) this.#fail(call, this.#isStopping ? this.exitReason : exit);
     for (const call of this.#state.calls.values()) if (call.isCancelled) this.queue.drop(call);
     this.#draining.set(0);
     // An actor that is leaving its node restarts on the next one.
