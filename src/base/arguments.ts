@@ -95,6 +95,10 @@ export function isOptions(options: unknown): options is object {
   return typeof options === "object" && options !== null && !(Symbol.iterator in options);
 }
 
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+}
+
 /** Throws when untyped code calls a private constructor. */
 export function throwPrivateConstructor(advice: string): never {
   throw new InvalidArgumentError("the constructor is private", {}, advice);

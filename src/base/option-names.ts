@@ -110,12 +110,12 @@ function stemOf(name: string): string {
 }
 
 export function isTypo(name: string, known: string): boolean {
+  if (Math.abs(name.length - known.length) > MAX_EDIT_DISTANCE) return false;
   return editDistance(name, known) <= Math.min(MAX_EDIT_DISTANCE, known.length / 3);
 }
 
 /** Counts the insertions, deletions, substitutions and adjacent swaps that turn `a` into `b`. */
-function editDistance(a: string, b: string): number {
-  if (Math.abs(a.length - b.length) > MAX_EDIT_DISTANCE) return Infinity;
+export function editDistance(a: string, b: string, swapCost = 1): number {
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, j) => j)];
   for (let i = 1; i <= a.length; i++) {
     const row = [i];
@@ -123,7 +123,7 @@ function editDistance(a: string, b: string): number {
       const isSame = a[i - 1] === b[j - 1];
       row[j] = Math.min(rows[i - 1]![j]! + 1, row[j - 1]! + 1, rows[i - 1]![j - 1]! + (isSame ? 0 : 1));
       const isSwapped = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
-      if (isSwapped) row[j] = Math.min(row[j]!, rows[i - 2]![j - 2]! + 1);
+      if (isSwapped) row[j] = Math.min(row[j]!, rows[i - 2]![j - 2]! + swapCost);
     }
     rows.push(row);
   }

@@ -3,8 +3,10 @@
  * package's directory may be read-only or shared by several versions of Bun, so the cache has a copy of each chunk, with
  * those two files and a `.sum` file.
  */
+
 import { closeSync, existsSync, openSync, readFileSync, readSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
+import { attempt } from "../base/attempt.ts";
 
 /** A smaller chunk is parsed in less time than it takes to check a copy. */
 const MIN_COMPILED_BYTES = 8192;
@@ -15,11 +17,7 @@ export function isWorthCompiling(chunk: string): boolean {
 
 /** Whether `copy` is complete, undamaged, and was compiled from the current contents of `chunk`. */
 export function isCompiled(chunk: string, copy: string): boolean {
-  try {
-    return readFileSync(`${copy}.sum`, "latin1") === checksumsOf(chunk, copy);
-  } catch {
-    return false;
-  }
+  return attempt(() => readFileSync(`${copy}.sum`, "latin1") === checksumsOf(chunk, copy)) ?? false;
 }
 
 function checksumsOf(chunk: string, copy: string): string {

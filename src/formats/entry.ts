@@ -1,4 +1,5 @@
 /** Looks up one entry of a value by keys that were given as text, on a command line or in a URL. */
+import { isPlainObject } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { PlasmidError } from "../base/errors.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
@@ -63,10 +64,6 @@ export function entryOf(value: unknown, text: string): unknown {
     );
   if (Object.hasOwn(value, text)) return value[text];
   throw noKey(`the object has no property ${JSON.stringify(text)}`);
-}
-
-export function isPlainObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
 }
 
 /** Returns the key of a map or set that a text stands for. @throws PlasmidError ERR_PLASMID_NO_KEY */

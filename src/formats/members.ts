@@ -1,6 +1,5 @@
-import { showValue } from "../base/arguments.ts";
+import { isPlainObject, showValue } from "../base/arguments.ts";
 import { identityOf, isKey, isSameKey, type Key } from "../collections/keys.ts";
-import { isPlainObject } from "./entry.ts";
 import { keyFromJson } from "./json-keys.ts";
 import { type InputRecord, listFields, placeOf, RecordError } from "./json-records.ts";
 

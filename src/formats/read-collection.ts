@@ -1,13 +1,13 @@
 /** Builds a collection from a file of records, for `plasmid put` and for PUT requests. */
 
 import type { Table } from "@uwdata/flechette";
+import { isPlainObject } from "../base/arguments.ts";
 import { decodeTextStream } from "../base/text/text-file.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
-import { isPlainObject } from "./entry.ts";
 import { explainRecords, isArrow, type RecordAdvice, reasonOf } from "./file-formats.ts";
 import { setOwn } from "./json-parser.ts";
 import { type InputRecord, JsonRecordReader, MAX_RECORD_LENGTH, RecordError } from "./json-records.ts";

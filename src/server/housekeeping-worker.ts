@@ -13,7 +13,7 @@ import { sweepStores } from "../store/admin/sweep.ts";
 import { openMessages, type Store } from "../store/store.ts";
 import { parseTarget } from "../store/target.ts";
 import { Housekeeper } from "./housekeeper.ts";
-import type { Activity, Commands, Report, StoreConfig, Sweep } from "./housekeeping-messages.ts";
+import type { Activity, Commands, Report, StoreConfig } from "./housekeeping-messages.ts";
 import { httpErrorOf } from "./http/http-error.ts";
 import { SMALL_BODY_BYTES } from "./http/send.ts";
 import { cacheTotals, listCaches } from "./list-caches.ts";
@@ -40,11 +40,6 @@ function startHousekeeper(config: StoreConfig): void {
     report({ delayed: { store: config.store, reason: (error as Error).message } });
     startTimeout(() => startHousekeeper(config), HOUSEKEEPING_RETRY_MS);
   }
-}
-
-function sweep(options: Sweep): void {
-  // If the directory cannot be listed right now, the next sweep tries again.
-  attempt(() => sweepStores(options));
 }
 
 function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefined): void {
@@ -125,7 +120,8 @@ const dispatch = dispatcher<Commands>({
     directory = configs[0]?.directory;
     for (const config of configs) startHousekeeper(config);
   },
-  sweep: message => startInterval(() => sweep(message.sweep), message.sweep.everyMs),
+  // If the directory cannot be listed right now, the next sweep tries again.
+  sweep: ({ sweep }) => startInterval(() => attempt(() => sweepStores(sweep)), sweep.everyMs),
   thresholds: ({ thresholds }) => {
     for (const housekeeper of housekeepers.values()) housekeeper.setThresholds(thresholds);
   },

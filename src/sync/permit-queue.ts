@@ -3,6 +3,7 @@ import { isThisProcess, pidLabel } from "../base/system/process-id.ts";
 import { idText } from "../object/ref.ts";
 import { coalesced, now } from "../runtime/time/clock.ts";
 import { startStopwatch } from "../runtime/time/fake-time.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { structuresOf } from "../store/access.ts";
 import { type Claim, type ClaimRequest, Claims, claimBytes } from "../store/shared/claims.ts";
 import type { SharedStructures, StructureKind } from "../store/shared/structures.ts";
@@ -66,11 +67,7 @@ export class PermitQueue {
 
   /** @throws BadNameError, StoreFullError, TableFullError. */
   static of(store: Store, kind: PermitKind, name: string): PermitQueue {
-    let queues = open.get(store);
-    if (queues === undefined) {
-      queues = { byName: new Map(), limit: MIN_OPEN_QUEUES };
-      open.set(store, queues);
-    }
+    const queues = getOrInsertComputed(open, store, () => ({ byName: new Map(), limit: MIN_OPEN_QUEUES }));
     return queues.byName.get(kind + name) ?? PermitQueue.#add(queues, new PermitQueue(store, kind, name));
   }
 

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { isPlainObject } from "../../base/arguments.ts";
 import { printable } from "../../base/text/printable.ts";
 import { grouped, treeLines } from "../../codec/inspect/print-tree.ts";
 import { type MessageTree, readTree } from "../../codec/inspect/tree.ts";
@@ -7,7 +8,6 @@ import { formatOf } from "../../codec/wire/header.ts";
 import { elementStep, entryStep, memberStep } from "../../codec/wire/path.ts";
 import { SharedMap } from "../../collections/index.ts";
 import { describeCollection, isCollection } from "../../formats/collections.ts";
-import { isPlainObject } from "../../formats/entry.ts";
 import { explainFormat, reasonOf } from "../../formats/file-formats.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import { ByteReader } from "../../snapshot/format/bytes.ts";

@@ -80,12 +80,8 @@ const defaults = new WeakMap<object, string>();
  * if the module has a `default` property.
  */
 export function nameOfDefault(value: object, module: string): string {
-  return getOrInsertComputed(defaults, value, () => (isModuleItself(value, module) ? "" : "default"));
-}
-
-function isModuleItself(value: object, module: string): boolean {
   // A module that cannot be imported here may still resolve in the decoding process.
-  return attempt(() => importNow(module)) === value;
+  return getOrInsertComputed(defaults, value, () => (attempt(() => importNow(module)) === value ? "" : "default"));
 }
 
 function importNow(module: string): unknown {

@@ -1,4 +1,5 @@
 import { hasIndexes } from "../../runtime/values/index-keys.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
@@ -74,12 +75,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
 
   stateOf<T extends MessageState>(type: new () => T): T {
     this.states ??= new Map();
-    let state = this.states.get(type);
-    if (state === undefined) {
-      state = new type();
-      this.states.set(type, state);
-    }
-    return state as T;
+    return getOrInsertComputed(this.states, type, type => new type()) as T;
   }
 
   protected needsSecondPass(): boolean {

@@ -1,3 +1,5 @@
+import { attempt } from "../../base/attempt.ts";
+
 /**
  * A part of a value that cannot be encoded. It prints like Ray's class of this name.
  *
@@ -37,12 +39,8 @@ const MAX_LENGTH = 80;
 export function show(value: unknown): string {
   // Loaded lazily, because it takes 5 ms and is rarely needed.
   const { inspect } = process.getBuiltinModule("node:util");
-  let text: string;
-  try {
-    text = inspect(value, { depth: 0, breakLength: Number.POSITIVE_INFINITY, customInspect: false, maxArrayLength: 3 });
-  } catch {
-    text = Object.prototype.toString.call(value);
-  }
+  const options = { depth: 0, breakLength: Number.POSITIVE_INFINITY, customInspect: false, maxArrayLength: 3 };
+  const text = attempt(() => inspect(value, options)) ?? Object.prototype.toString.call(value);
   const line = text.replace(/\s+/g, " ");
   return line.length <= MAX_LENGTH ? line : `${line.slice(0, MAX_LENGTH - 1)}…`;
 }

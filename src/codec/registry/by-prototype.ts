@@ -1,3 +1,4 @@
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isHeadersLazy } from "../../runtime/values/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
@@ -67,13 +68,8 @@ const equivalents = new WeakMap<object, Leaf | Composite | null>();
  * emulation), or of the built-in class from another realm or from before the global was replaced.
  */
 function equivalentType(prototype: object): Leaf | Composite | undefined {
-  let known = equivalents.get(prototype);
-  if (known === undefined) {
-    // Cache the result, because instances of a replacement class may still exist after the global is restored.
-    known = findEquivalent(prototype) ?? null;
-    equivalents.set(prototype, known);
-  }
-  return known ?? undefined;
+  // Cache the result, because instances of a replacement class may still exist after the global is restored.
+  return getOrInsertComputed(equivalents, prototype, key => findEquivalent(key) ?? null) ?? undefined;
 }
 
 function findEquivalent(prototype: object): Leaf | Composite | undefined {

@@ -1,4 +1,5 @@
 import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass } from "../classes/engine-classes.ts";
@@ -122,13 +123,10 @@ const privateStates = new WeakMap<object, boolean>();
 
 /** Whether a class or a superclass declares #private fields or accessors, which the encoder can't read. Cached. */
 function hasPrivateState(type: object): boolean {
-  let hides = privateStates.get(type);
-  if (hides === undefined) {
+  return getOrInsertComputed(privateStates, type, type => {
     const parent = Object.getPrototypeOf(type) as object | null;
-    hides = declaresPrivate(type) || (typeof parent === "function" && hasPrivateState(parent));
-    privateStates.set(type, hides);
-  }
-  return hides;
+    return declaresPrivate(type) || (typeof parent === "function" && hasPrivateState(parent));
+  });
 }
 
 function declaresPrivate(type: object): boolean {

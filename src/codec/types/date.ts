@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
 import type { Callable } from "../classes/callable.ts";
 import { engineClass } from "../classes/intrinsics.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
@@ -107,9 +108,5 @@ export function replacesDate(type: Callable): boolean {
     return false;
   // An application's subclass of the replacement inherits `Symbol.hasInstance`, but is not itself a replacement.
   if (!Object.hasOwn(type, Symbol.hasInstance)) return false;
-  try {
-    return sample instanceof (type as unknown as DateConstructor);
-  } catch {
-    return false;
-  }
+  return attempt(() => sample instanceof (type as unknown as DateConstructor)) ?? false;
 }

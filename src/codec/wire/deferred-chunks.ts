@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { copyBytes } from "../../runtime/core/copy-bytes.ts";
 import { MAX_MESSAGE_BYTES } from "./constants.ts";
 import { EncodeError } from "./errors.ts";
@@ -39,14 +40,7 @@ export class DeferredChunks {
   }
 
   private firstAfter(start: number): number {
-    const { deferredChunks } = this;
-    let low = 0;
-    for (let high = deferredChunks.length; low < high; ) {
-      const middle = (low + high) >> 1;
-      if (deferredChunks[middle]!.at > start) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return partitionPoint(this.deferredChunks.length, i => this.deferredChunks[i]!.at > start);
   }
 
   get isEmpty(): boolean {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { parse, TomlError } from "smol-toml";
+import { editDistance } from "../../base/option-names.ts";
 import { decodeText } from "../../base/text/text-file.ts";
 import { SETTINGS, variableOf } from "./list.ts";
 import { SettingsError } from "./settings-error.ts";
@@ -108,15 +109,5 @@ function nearestOf(known: readonly string[], name: string): string {
   return known.toSorted((a, b) => distance(a, name) - distance(b, name))[0]!;
 }
 
-/** Levenshtein distance. */
-function distance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, i) => i);
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i];
-    for (let j = 1; j <= b.length; j++) {
-      next.push(Math.min(row[j]! + 1, next[j - 1]! + 1, row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)));
-    }
-    row = next;
-  }
-  return row[b.length]!;
-}
+/** Levenshtein distance, in which a swap counts as two edits. */
+const distance = (a: string, b: string) => editDistance(a, b, 2);

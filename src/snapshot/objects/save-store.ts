@@ -63,6 +63,7 @@ export interface SaveSettings {
 }
 
 type Binding = Pick<ObjectHeader, "name" | "pins" | "pinnedByName">;
+type Pinned = Pick<ObjectInfo["pinned"], "permanent" | "byName">;
 
 /** An object that is saved because it is named or pinned, not only contained. `ref` does not retain it. */
 interface Root {
@@ -352,12 +353,7 @@ class Saver {
     return undefined;
   }
 
-  #bindingOf(
-    ref: ObjectRef,
-    name: string | undefined,
-    all: number,
-    pinned: Omit<ObjectInfo["pinned"], "forGood">,
-  ): Binding {
+  #bindingOf(ref: ObjectRef, name: string | undefined, all: number, pinned: Pinned): Binding {
     // If there are several pins, some may be temporary. Only permanent ones are saved.
     const permanent = pinned.permanent && all > 1 ? this.#pinsOf(ref) : all;
     const pins = pinned.permanent ? permanent - (pinned.byName ? 1 : 0) : 0;

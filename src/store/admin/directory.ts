@@ -6,7 +6,6 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
-  type StatsFs,
   statfsSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
@@ -95,22 +94,18 @@ export function createParents(directory: string): void {
 
 /** Warns once per directory if its stores are not in memory. */
 export function warnIfOnDisk(directory: string): void {
-  const type = fileSystemOf(directory)?.type;
+  // A sandbox may deny statfs.
+  const type = attempt(() => statfsSync(directory))?.type;
   if (type === undefined || type === TMPFS_MAGIC || type === RAMFS_MAGIC) return;
   const text = `the stores in ${directory} are on a disk, which is slower because pages are written back; use /dev/shm`;
   warnOnce(directory, () => text);
-}
-
-// Returns the file system's statistics, or undefined if a sandbox denies statfs.
-function fileSystemOf(path: string): StatsFs | undefined {
-  return attempt(() => statfsSync(path));
 }
 
 /** Returns the smallest of 1 GiB, half the directory's file system, and half this process's memory limit. */
 export function defaultCapacity(directory: string, memory = memoryLimit()): number {
   let existing = directory;
   while (!existsSync(existing)) existing = dirname(existing);
-  const { blocks = 0, bsize = 0 } = fileSystemOf(existing) ?? {};
+  const { blocks = 0, bsize = 0 } = attempt(() => statfsSync(existing)) ?? {};
   // Some file systems report a size of 0.
   const fileSystemBytes = blocks * bsize === 0 ? Number.POSITIVE_INFINITY : blocks * bsize;
   const half = Math.floor(Math.min(fileSystemBytes, memory) / 2 / PAGE) * PAGE;

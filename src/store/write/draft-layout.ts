@@ -1,4 +1,4 @@
-import { showValue } from "../../base/arguments.ts";
+import { isPlainObject, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { kindOfPrototype, TYPED_ARRAYS } from "../../codec/buffers/typed-array.ts";
 import { isSerialized } from "../../codec/classes/serializers.ts";
@@ -49,7 +49,7 @@ export function layOut(layout: DraftLayout): LaidOut {
   let length = 0;
   let text = "";
   const add = (from: DraftLayout, to: Placements, path: string, depth: number) => {
-    if (!isPlain(from) || depth > MAX_DEPTH) throw invalid(path, from);
+    if (!isPlainObject(from) || depth > MAX_DEPTH) throw invalid(path, from);
     text += "{";
     for (const [name, part] of Object.entries(from)) {
       const at = path === "" ? name : `${path}.${name}`;
@@ -95,12 +95,6 @@ function factoryOf(places: Placements): ViewFactory<Views> {
   }
   Object.defineProperty(Layout, "name", { value: `{ ${places.map(([name]) => name).join(", ")} }` });
   return Object.assign(Layout, { BYTES_PER_ELEMENT: 1 }) as unknown as ViewFactory<Views>;
-}
-
-function isPlain(value: unknown): boolean {
-  if (typeof value !== "object" || value === null) return false;
-  const prototype = Object.getPrototypeOf(value) as unknown;
-  return prototype === Object.prototype || prototype === null;
 }
 
 function invalid(path: string, value: unknown): InvalidArgumentError {
