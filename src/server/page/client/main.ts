@@ -1,5 +1,4 @@
 /** Entry point of the page. Each view has its own URL: `#/STORE/VIEW?query`. */
-import { attempt } from "../../../base/attempt.ts";
 import { ApiError, get, SIGNED_OUT, useToken } from "./api.ts";
 import { cache, caches } from "./caches.ts";
 import { channel, channels } from "./channels.ts";
@@ -43,7 +42,11 @@ function parseAddress(): { store: string; view: View; query: URLSearchParams } {
 
 /** Percent-decodes a URL segment, or returns it unchanged if it is malformed. */
 function decoded(part: string): string {
-  return attempt(() => decodeURIComponent(part)) ?? part;
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
 }
 
 async function show(): Promise<void> {
