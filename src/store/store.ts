@@ -10,6 +10,7 @@ import type { CodecMode } from "../object/object-codec.ts";
 import { localText, ObjectRef } from "../object/ref.ts";
 import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { hotReloads, markClass } from "../runtime/modules/hot-reload.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { CallSites, callerOf } from "./admin/call-sites.ts";
 import { resizeStore, type TrimOptions, trimHeap } from "./admin/capacity.ts";
 import { directoryOf, listStores } from "./admin/directory.ts";
@@ -508,13 +509,10 @@ export class Store implements Disposable {
   }
 
   get #following(): Following {
-    let following = followed.get(this);
-    if (following === undefined) {
+    return getOrInsertComputed(followed, this, () => {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
-      following = new Following(this.#internals, this, (name, ms) => this.#internals.retiringReader(name, ms));
-      followed.set(this, following);
-    }
-    return following;
+      return new Following(this.#internals, this, (name, ms) => this.#internals.retiringReader(name, ms));
+    });
   }
 
   /**

@@ -1,5 +1,6 @@
 import { fstatSync, writeSync } from "node:fs";
 import { sleepSync } from "../../runtime/process/process.ts";
+import { attempt } from "../attempt.ts";
 
 export const STDOUT = 1;
 export const STDERR = 2;
@@ -23,11 +24,7 @@ export function writeAll(fd: number, bytes: Uint8Array): void {
 
 /** Like `writeAll`, but ignores errors such as EPIPE, as Bun's console does. */
 export function writeOutput(fd: number, output: string | Uint8Array): void {
-  try {
-    writeAll(fd, typeof output === "string" ? Buffer.from(output) : output);
-  } catch {
-    // Nobody reads the output any more.
-  }
+  attempt(() => writeAll(fd, typeof output === "string" ? Buffer.from(output) : output));
 }
 
 /** Like `isTTY`, but leaves a pipe blocking. Importing `node:tty` for that would slow every start. */

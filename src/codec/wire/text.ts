@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { MAX_STRING_LENGTH } from "../../runtime/values/object-size.ts";
 
 /**
@@ -83,11 +84,7 @@ function readUtf8(bytes: Uint8Array, start: number, end: number): string | null 
 }
 
 function readStrictly(bytes: Uint8Array, start: number, end: number): string | null {
-  try {
-    return strict.decode(bytes.subarray(start, end));
-  } catch {
-    return null;
-  }
+  return attempt(() => strict.decode(bytes.subarray(start, end))) ?? null;
 }
 
 /** Longer keys are not cached. */

@@ -12,6 +12,7 @@ import { dirname, join } from "node:path";
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
+import { nearestExisting } from "../../base/system/nearest-existing.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { inProcessDirectory, inProcessFiles } from "./in-process.ts";
@@ -103,9 +104,7 @@ export function warnIfOnDisk(directory: string): void {
 
 /** Returns the smallest of 1 GiB, half the directory's file system, and half this process's memory limit. */
 export function defaultCapacity(directory: string, memory = memoryLimit()): number {
-  let existing = directory;
-  while (!existsSync(existing)) existing = dirname(existing);
-  const { blocks = 0, bsize = 0 } = attempt(() => statfsSync(existing)) ?? {};
+  const { blocks = 0, bsize = 0 } = attempt(() => statfsSync(nearestExisting(directory))) ?? {};
   // Some file systems report a size of 0.
   const fileSystemBytes = blocks * bsize === 0 ? Number.POSITIVE_INFINITY : blocks * bsize;
   const half = Math.floor(Math.min(fileSystemBytes, memory) / 2 / PAGE) * PAGE;

@@ -1,5 +1,6 @@
 import { readSync } from "node:fs";
 import { race } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
@@ -81,11 +82,8 @@ export class OutputRelay {
   flush(): void {
     if (!openRelays.has(this)) return;
     const buffer = Buffer.allocUnsafe(FLUSH_BYTES);
-    try {
-      this.#write(buffer.subarray(0, readSync(this.#source, buffer)));
-    } catch {
-      // EAGAIN: the socket is empty.
-    }
+    // This throws EAGAIN if the socket is empty.
+    attempt(() => this.#write(buffer.subarray(0, readSync(this.#source, buffer))));
     this.#lines?.flush();
   }
 

@@ -8,6 +8,7 @@
  *   after it has stopped.
  * - A message that is half written is never read, because one store publishes it.
  */
+import { attempt } from "../../base/attempt.ts";
 import { type Pollable, poller } from "../../store/wait/poller.ts";
 
 const SLOTS = 8;
@@ -162,10 +163,6 @@ export class MessageLink implements Pollable {
     words[at / 4] = 0;
     this.#read = (this.#read + 1) | 0;
     Atomics.store(words, Word.READ, this.#read);
-    try {
-      return text.startsWith("{") ? (JSON.parse(text) as object) : undefined;
-    } catch {
-      return undefined;
-    }
+    return text.startsWith("{") ? attempt(() => JSON.parse(text) as object) : undefined;
   }
 }

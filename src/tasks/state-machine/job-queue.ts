@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Job } from "./job.ts";
 
@@ -150,13 +151,7 @@ export class JobQueue {
 
   // The index of the first level whose priority is not higher.
   #indexOf(priority: number): number {
-    let low = 0;
-    for (let high = this.levels.length; low < high; ) {
-      const middle = (low + high) >> 1;
-      if (this.levels[middle]!.priority > priority) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.levels.length, i => this.levels[i]!.priority <= priority);
   }
 }
 
