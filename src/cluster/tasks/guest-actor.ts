@@ -19,7 +19,7 @@ import type { ActorReport, SentCommand, SentMethodCall } from "./task-messages.t
  */
 export class GuestActor implements ActorJob {
   readonly plan: ActorPlan;
-  readonly #parts: TaskDeps;
+  readonly #deps: TaskDeps;
   readonly #guest: Guest;
   readonly #report: (report: ActorReport, result?: ObjectRef) => void;
   /** The results of the unfinished calls, by the owner's numbers. */
@@ -29,9 +29,9 @@ export class GuestActor implements ActorJob {
   #isEvicted = false;
   isLeaving = false;
 
-  constructor(parts: TaskDeps, guest: Guest, plan: ActorPlan, report: (body: ActorReport, result?: ObjectRef) => void) {
+  constructor(deps: TaskDeps, guest: Guest, plan: ActorPlan, report: (body: ActorReport, result?: ObjectRef) => void) {
     this.plan = plan;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#guest = guest;
     this.#report = report;
   }
@@ -50,7 +50,7 @@ export class GuestActor implements ActorJob {
       onExit: (exit: ActorExit) => void this.#onExit(exit),
     };
     const settings = { ...this.plan, module, type, ...(file !== undefined && { file }), args, guest };
-    this.#actor = this.#parts.host.actorRegistry.addGuest(settings, job.owner);
+    this.#actor = this.#deps.host.actorRegistry.addGuest(settings, job.owner);
   }
 
   // Its owner has given the calls their grace period, or has failed them.
@@ -74,8 +74,8 @@ export class GuestActor implements ActorJob {
   #hasCode(): boolean {
     const { module, version, file } = this.#guest.job!.call;
     if (version === undefined || file !== undefined) return true;
-    this.#parts.code.expire();
-    return this.#parts.code.currentVersionOf(module) === version;
+    this.#deps.code.expire();
+    return this.#deps.code.currentVersionOf(module) === version;
   }
 
   perform(store: Store, { call, cancel, abandon }: SentCommand): void {
@@ -88,7 +88,7 @@ export class GuestActor implements ActorJob {
 
   #call(store: Store, actor: ActorHost, sent: SentMethodCall): void {
     const { number, method, caller, list } = sent;
-    const { host } = this.#parts;
+    const { host } = this.#deps;
     const needs = sent.needs.map(text => store.parse(text));
     const copy = list && pendingOf(store).promise();
     const isCopied = copy !== undefined && writeInline(store, copy, list!);
@@ -110,7 +110,7 @@ export class GuestActor implements ActorJob {
   }
 
   async #onExit(exit: ActorExit): Promise<void> {
-    const { store, host } = this.#parts;
+    const { store, host } = this.#deps;
     const job = this.#guest.job!;
     const { task, results } = job.call;
     try {
