@@ -10,6 +10,7 @@ import {
   TaskCancelledError,
   TaskError,
 } from "../../src/tasks/index.ts";
+import { ACTOR_STOP_GRACE_MS } from "../../src/tasks/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
@@ -202,6 +203,27 @@ test.skipIf(withoutDirectory)(
     const started = linesOf(log).flatMap(line => (line.startsWith("call") ? line.split(" ", 1) : []));
     expect(new Set(started).size).toBe(started.length);
     expect(retries).toBeGreaterThan(0);
+  },
+  120_000,
+);
+
+test.skipIf(withoutDirectory)(
+  "a node that stops lets its actor's running call finish, and the others run on the next node",
+  async () => {
+    await using cluster = await startCluster([1, 1]);
+    await using _pool = await connect(cluster.nodes[0]!);
+    const [log, gate] = [newFile(), newFile()];
+    await using model = await Model.create({ args: [log], ...GPU, restarts: 1 });
+    const node = cluster.nodes[Number((await model.place()).node!.slice(1))]!;
+    const running = model.infer("running", 1, gate);
+    await until(() => linesOf(log).length > 0);
+    const stopped = node.stop();
+    await node.server.logged("stopping");
+    const later = model.infer("later", 2);
+    await Bun.sleep(1.5 * ACTOR_STOP_GRACE_MS);
+    writeFileSync(gate, "");
+    expect(await Promise.all([running, later])).toEqual([2, 4]);
+    await stopped;
   },
   120_000,
 );

@@ -12,7 +12,7 @@ import {
   TaskError,
   TaskQueueFullError,
 } from "../../src/tasks/index.ts";
-import { RETRY_DELAY_MS } from "../../src/tasks/timeouts.ts";
+import { ACTOR_STOP_GRACE_MS, RETRY_DELAY_MS } from "../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -294,6 +294,27 @@ test("the option queue limits an actor's calls, but never those that can run", a
   await Promise.all(calls);
   await using barrier = await Params.create({ concurrency: 20 });
   await Promise.all(range(20).map(() => barrier.meet(20)));
+});
+
+test("closing a pool fails pending calls with the end of their actor, not of the store", async () => {
+  const pool = await open({ workers: 0 });
+  const actors = await Promise.all(range(3).map(() => Params.create()));
+  const errors = actors.map(params => errorOf(params.wait(newFile())));
+  await pool.close();
+  for (const error of await Promise.all(errors)) expect(error).toBeInstanceOf(ActorDiedError);
+});
+
+test("a stopping server gives actor calls as long to finish as tasks", async () => {
+  await using server = await ServeProcess.start(stores.path, ["--workers", "1", "--modules", import.meta.dir]);
+  await using _pool = await connect();
+  const [log, gate] = [newFile(), newFile()];
+  const result = (await Model.create({ args: [log] })).infer("call", 2, gate);
+  await until(() => linesOf(log).length > 0);
+  server.child.kill("SIGTERM");
+  await server.logged("stopping");
+  await Bun.sleep(1.5 * ACTOR_STOP_GRACE_MS);
+  touch(gate);
+  expect(await result).toBe(4);
 });
 
 test("getSync refuses a call that cannot start, and a timeout leaves the actor usable", async () => {

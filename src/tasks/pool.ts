@@ -351,6 +351,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.#bar?.end();
     try {
       await this.#host.close();
+      // Otherwise the store closes before the callers of the calls that have just failed learn why.
+      if (!this.store.closed) attachmentOf(this.store).waits.poll();
     } finally {
       this.wake(Infinity);
     }

@@ -35,14 +35,16 @@ async function list(options: Options): Promise<void> {
     return;
   }
   // A server of 0.3 sends no ID.
-  const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated }) => [
+  const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated, node }) => [
     type,
     name === undefined ? "–" : name,
-    String(pid),
+    pid === 0 ? "–" : String(pid),
     String(calls),
     String(restarts),
     id,
-    isOutdated ? "outdated code" : "",
+    [node && `on node ${node}`, pid === 0 && "waiting to start", isOutdated && "outdated code"]
+      .filter(Boolean)
+      .join(", "),
   ]);
   print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS", "ID", "NOTE"], rows));
 }

@@ -237,8 +237,10 @@ export class ActorHost {
     if (why !== undefined) this.#exit = { why, mayRestart: false };
     this.#isStopping = true;
     this.queue.flush();
+    // The owner of another node's actor keeps sending calls, and takes back those that have not started.
+    const drained = this.settings.guest === undefined ? this.#drain(graceMs) : this.pause(graceMs);
     // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
-    await Promise.all([this.#drain(graceMs), race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
+    await Promise.all([drained, race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
     await this.pause(0);
     await this.#process?.dispose();
   }

@@ -261,19 +261,19 @@ export class Actors {
   }
 
   /** Stops all actors. `onDisposed` runs while their processes exit, and is awaited too. */
-  async endAll(onDisposed: () => Promise<void>): Promise<void> {
+  async endAll(onDisposed: () => Promise<void>, graceMs?: number): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
     for (const reservation of this.#reservations.values()) reservation.isAbandoned = true;
-    const released = this.#endWhere(() => true);
+    const released = this.#endWhere(() => true, graceMs);
     const endings = [...this.#ending.values()];
     const following = Promise.all(endings.map(({ disposed }) => disposed)).finally(onDisposed);
     await Promise.all([released, following, ...endings.map(({ ended }) => ended)]);
   }
 
-  async #endWhere(matches: (entry: Entry) => boolean): Promise<void> {
+  async #endWhere(matches: (entry: Entry) => boolean, graceMs?: number): Promise<void> {
     const matching = [...this.#entries].filter(([, entry]) => matches(entry));
-    await Promise.all(matching.map(([number]) => this.end(number)));
+    await Promise.all(matching.map(([number]) => this.end(number, undefined, graceMs)));
   }
 
   #watch(): void {

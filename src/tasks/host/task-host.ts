@@ -2,6 +2,7 @@ import { WaitGroup } from "../../base/async/wait-group.ts";
 import { LockTimeoutError } from "../../base/errors.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, type GatedStore, gateOf, pendingOf, refsOf } from "../../store/access.ts";
+import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import "../client/names.ts";
 import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
@@ -359,21 +360,22 @@ export class TaskHost {
     else await this.actorRegistry.end(actor.number, why);
   }
 
-  /** Cancels queued tasks, waits up to `ms` for running ones, then closes the host. */
+  /** Cancels queued tasks, waits up to `ms` for running ones and for actor calls, then closes the host. */
   async stop(ms: number): Promise<void> {
     this.#draining ??= new WaitGroup();
     this.clients.announceStop();
     this.scheduler.cancelWaiting();
     this.#draining.set(this.scheduler.count);
+    const deadline = now() + ms;
     await this.#draining.wait(ms);
-    await this.close();
+    await this.close(Math.max(ACTOR_STOP_GRACE_MS, deadline - now()));
   }
 
-  async close(): Promise<void> {
+  async close(actorGraceMs?: number): Promise<void> {
     // The dispose methods of actors may still run tasks.
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
-    await this.actorRegistry.endAll(() => this.scheduler.close());
+    await this.actorRegistry.endAll(() => this.scheduler.close(), actorGraceMs);
   }
 
   /** Handles a request. `owner` is the client's id (0 for workers). */
