@@ -153,8 +153,8 @@ test("the state machine and everything that it imports use no I/O, clock, timer 
   for (const file of files) {
     // The transpiler removes comments and type imports.
     const code = transpiler.transformSync(readFileSync(file, "utf8"));
-    // A comparison with the string "process" is no use of the global.
-    expect([file, impure.exec(code.replaceAll('=== "process"', ""))?.[0]]).toEqual([file, undefined]);
+    // A comparison with the string "process" is no use of the global. Imports are checked below.
+    expect([file, impure.exec(code.replace(/=== "process"|from "[^"]+"/g, ""))?.[0]]).toEqual([file, undefined]);
     for (const { path } of transpiler.scanImports(code)) {
       expect(path).toStartWith(".");
       files.add(join(dirname(file), path));
@@ -162,7 +162,9 @@ test("the state machine and everything that it imports use no I/O, clock, timer 
   }
   const outside = [...files].filter(file => dirname(file) !== directory).map(file => relative(root, file));
   expect(outside.sort()).toEqual([
+    "src/base/arrays/binary-search.ts",
     "src/base/async/backoff.ts",
+    "src/runtime/values/maps.ts",
     "src/tasks/protocol/pacing.ts",
     "src/tasks/timeouts.ts",
   ]);
