@@ -4,12 +4,13 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Store, VersionError } from "../../src/index.ts";
-import { Pool, WorkerDiedError } from "../../src/tasks/index.ts";
+import { Actor, Pool, WorkerDiedError } from "../../src/tasks/index.ts";
 import { findWorkerProgram } from "../../src/tasks/process/child.ts";
 import { workerVersionError } from "../../src/tasks/process/worker-version.ts";
 import own from "../../src/tasks/protocol.json" with { type: "json" };
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
 
 // spec/compat/processes.spec.ts has the compatible cases, with real copies of earlier releases.
@@ -102,6 +103,8 @@ test("while the installed package is incompatible, tasks and actors fail and no 
   await expect(pool.get(tasks.add.submit(1, 2))).rejects.toMatchObject(refusal);
   await expect(tasks.Counter.create()).rejects.toMatchObject(refusal);
   process.kill(actors[0]!.pid, "SIGKILL");
+  // A call that reaches the dying process would report the kill instead.
+  await until(async () => (await Actor.list()).every(({ restarts }) => restarts > 0));
   await expect(counter.add(1)).rejects.toMatchObject({ ...refusal, code: "ERR_PLASMID_ACTOR_DIED" });
   expect(app.starts).toBe(3);
 
