@@ -1735,6 +1735,8 @@ static void wait_for_death(plasmid_store *of) {
 
 /* For each change of the last operation that was stepped through, the instruction that made it. */
 static uintptr_t changed_by[MAX_POINTS];
+/* Whether that operation ran in a process with a single thread. */
+static bool was_alone;
 
 /* Runs the process until it has made that many changes, or has paused. Returns whether it has made them. With `skips`, it runs at full
  * speed to each instruction that made a change before, which fails if this run takes another path. */
@@ -1851,6 +1853,7 @@ static uint32_t step_through(const operation *what) {
 		all[points] = is_examined(points) ? look_at_death(&view, &before, points, instructions) : (findings){0};
 		points++;
 	}
+	was_alone = !has_threads(pid);
 	take_picture(&view, &after);
 	between(all, points, &before, &after);
 	end_child(pid);
@@ -1899,7 +1902,7 @@ static uint32_t step_through_making(void) {
 static uint32_t step_and_kill(const operation *what, uint32_t *kills) {
 	uint32_t points = step_through(what), most = getenv("PLASMID_TEST_QUICK") == NULL ? 8 : 2;
 	for (uint32_t at = 1; what->dead == NULL && at <= points; at += 1 + points / (most - 1), ++*kills)
-		if (!kill_really(at, true))
+		if (!was_alone || !kill_really(at, true))
 			kill_really(at, false);
 	return points;
 }

@@ -241,6 +241,15 @@ static inline bool run_to(pid_t pid, uintptr_t address) {
 #endif
 }
 
+/* Only the main thread is traced. Another one that ran into the breakpoint of `run_to` would kill the process. */
+static inline bool has_threads(pid_t pid) {
+	char path[40];
+	struct stat info;
+	snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
+	CHECK(stat(path, &info) == 0);
+	return info.st_nlink > 3;
+}
+
 /* Whether to test a death at this point. A quick run skips most later points, which only operations with repeated steps
  * reach. */
 static inline bool is_examined(uint32_t point) {
