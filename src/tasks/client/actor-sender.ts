@@ -57,7 +57,7 @@ interface Lane {
   wake: AbortController | undefined;
   /** Resolves once no call is held. */
   pumped: Promise<void> | undefined;
-  /** See `DUE_SHARE`. */
+  /** Whether `DUE_SHARE` applies. */
   isDue: boolean;
 }
 
@@ -146,17 +146,8 @@ export class ActorSender {
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
     this.#lastLane = getOrInsertComputed(this.#lanes, `${number} ${node} ${caller}`, () => {
       const address = { number, ...(node !== undefined && { node }) };
-      return {
-        address,
-        caller,
-        concurrency,
-        count: 0,
-        refs: [],
-        held: [],
-        wake: undefined,
-        pumped: undefined,
-        isDue: false,
-      };
+      const idle = { count: 0, wake: undefined, pumped: undefined, isDue: false };
+      return { address, caller, concurrency, refs: [], held: [], ...idle };
     });
     return this.#lastLane;
   }

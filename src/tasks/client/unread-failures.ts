@@ -3,6 +3,7 @@
  * read or passed on, so no other process has to report its reads.
  */
 
+import { attempt } from "../../base/attempt.ts";
 import { isStoredError } from "../../codec/wire/errors.ts";
 import { beforeCollecting } from "../../gc/thread.ts";
 import { type ObjectRef, type RefWatcher, weakCopyOf } from "../../object/ref.ts";
@@ -24,15 +25,9 @@ const HEAD_BYTES = 64;
 const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
 
 /** Runs `work` on a ref's store, unless that fails or would block the application. A later check tries again. */
-function attempt(ref: ObjectRef, work: (store: Store) => boolean | undefined): boolean | undefined {
+function ifUnlocked(ref: ObjectRef, work: (store: Store) => boolean | undefined): boolean | undefined {
   const store = storeOfRef(ref);
-  if (store === undefined) return undefined;
-  const gate = gateOf(store);
-  try {
-    return gate.unlessStuck(store => gate.briefly(() => work(store)));
-  } catch {
-    return undefined;
-  }
+  return store && attempt(() => gateOf(store).unlessStuck(() => gateOf(store).briefly(() => work(store))));
 }
 
 /** Whether the application caused this error by cancelling a call or stopping an actor. */
@@ -64,7 +59,7 @@ class Watch implements RefWatcher {
   /** Finds out how the call has ended, if it has. */
   check(): void {
     const { failure, result } = this;
-    if (failure === undefined && result !== undefined) attempt(result, store => this.#check(store, result));
+    if (failure === undefined && result !== undefined) ifUnlocked(result, store => this.#check(store, result));
   }
 
   #check(store: Store, ref: ObjectRef): undefined {
@@ -86,7 +81,7 @@ class Watch implements RefWatcher {
   /** A result is freed with its last ref. */
   get isDropped(): boolean {
     const refs = [this.result!, ...(this.others ?? [])];
-    return attempt(refs[0]!, store => store.closed || !refs.some(ref => store.contains(ref))) === true;
+    return ifUnlocked(refs[0]!, store => store.closed || !refs.some(ref => store.contains(ref))) === true;
   }
 }
 
@@ -158,7 +153,7 @@ export class UnreadFailures {
   readonly #release = (): void => {
     for (const watch of this.#watches) {
       const { result } = watch;
-      if (result?.handle && attempt(result, store => !isPending(store, result))) watch.result = weaken(result);
+      if (result?.handle && ifUnlocked(result, store => !isPending(store, result))) watch.result = weaken(result);
     }
   };
 
