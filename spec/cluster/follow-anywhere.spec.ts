@@ -1,9 +1,12 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
+import { attempt } from "../../src/base/attempt.ts";
 import { InvalidArgumentError, NameTakenError, StoreClosedError } from "../../src/base/errors.ts";
 import { connect } from "../../src/cluster/index.ts";
+import { SharedList } from "../../src/collections/index.ts";
 import { Store } from "../../src/store/store.ts";
 import { Pool } from "../../src/tasks/index.ts";
+import { ON_BUN } from "../store/fresh.ts";
 import { outputOf } from "../support/child-output.ts";
 import { until } from "../support/until.ts";
 import { evictUnreferenced, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
@@ -65,14 +68,18 @@ test("follow returns the latest version once, and skips those in between", async
 
 test("current and follow retire the versions of a published name", async () => {
   const options = { anywhere, retireAfter: 1 };
-  await publish(a, "retired", new Float64Array(5000).fill(1));
-  const current = await b.store.current<Float64Array>("retired", options).ready;
-  await using follower = b.store.follow<Float64Array>("retired", options);
+  const versionOf = (n: number) => ({ rows: new Float64Array(5000).fill(n), list: SharedList.from([n]) });
+  type Version = ReturnType<typeof versionOf>;
+  await publish(a, "retired", versionOf(1));
+  const current = await b.store.current<Version>("retired", options).ready;
+  await using follower = b.store.follow<Version>("retired", options);
   const old = [current.value, (await follower.next()).value!];
-  expect(old.map(rows => rows[0])).toEqual([1, 1]);
-  await publish(a, "retired", new Float64Array(5000).fill(2));
-  await until(() => old.every(rows => rows.length === 0));
-  expect([current.value[0], (await follower.next()).value![0]]).toEqual([2, 2]);
+  expect(old.map(({ rows }) => rows[0])).toEqual([1, 1]);
+  await publish(a, "retired", versionOf(2));
+  await until(() => old.every(({ list }) => attempt(() => list.at(0)) === undefined));
+  // On Node.js, large arrays stay valid.
+  expect(old.map(({ rows }) => rows.length)).toEqual(ON_BUN ? [0, 0] : [5000, 5000]);
+  expect([current.value.rows[0], (await follower.next()).value!.rows[0]]).toEqual([2, 2]);
 });
 
 test("follow ends with its signal, with its store, and on request with the name", async () => {
