@@ -100,7 +100,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     try {
       expect(pool.store.getSync(refs.at(-1)!)).toBe(refs.length + 1);
     } catch (error) {
-      // So many calls may not fit in the buffer of a socket.
+      // The calls ahead of it may overflow the socket's buffer.
       expect([kind, String(error)]).toEqual(["a server", expect.stringContaining("cannot be sent to the server")]);
       await pool.get(refs.at(-1)!);
     }
