@@ -89,8 +89,11 @@ for (const release of LATER_RELEASES) {
         const first = await startPeer(root, name, "explicit");
         expect([await first.admit(0, 15_000), await first.admit(0, 15_000)]).toEqual([15_000, 15_000]);
         await endProcesses();
+        const filler = await startPeer(sharing.path, name, "explicit");
+        for (let i = 0; i < 30; i++) await filler.fill(300_000);
+        // Until they are collected, its views take the room that the limiter needs for new keys.
+        await endProcesses();
         const old = await startPeer(sharing.path, name, "explicit");
-        for (let i = 0; i < 30; i++) await old.fill(300_000);
         expect([await old.admit(0, 15_000), await old.admit(15_000, 15_100)]).toEqual([0, 100]);
         await old.close();
       }, 60_000);

@@ -173,6 +173,14 @@ static void until_files_agree(void) {
 	CHECK(!"files of which the store knows nothing");
 }
 
+/* The I/O thread may be compacting, with files of its own open. What a failed call has leaked never goes away. */
+static void until_released(uint32_t files, uint32_t maps) {
+	for (uint32_t turn = 0; entries_in("/proc/self/fd", "") > files || mappings_of(s.folders[0]) > maps; turn++) {
+		CHECK(turn < 1000);
+		wait_ms(5);
+	}
+}
+
 static void examine(void) {
 	WELL(plasmid_check(store));
 	if (large_there)
@@ -203,7 +211,7 @@ static void fail_each_call_of(size_t k, int error) {
 		if (r < 0)
 			CHECK(plasmid_error_name(r) != NULL && plasmid_detail()[0] != 0);
 		WELL(plasmid_drain(store));
-		CHECK(entries_in("/proc/self/fd", "") <= files && mappings_of(s.folders[0]) <= maps);
+		until_released(files, maps);
 		examine();
 		WELL(OPERATIONS[k].operation());
 	}

@@ -38,18 +38,31 @@ export async function serve(command: string[], cwd: string, stores: string, env 
     await child.exited;
     return await errors;
   };
-  while (!(await isListening(Number(PORT)))) {
+  const waitForStart = async () => {
     if (child.exitCode !== null || child.signalCode !== null) throw new Error(`the server has exited: ${await errors}`);
     await Bun.sleep(100);
+  };
+  while (!(await isListening(Number(PORT)))) await waitForStart();
+  let hasAnswered = false;
+  async function request(path: string): Promise<Response> {
+    try {
+      // A connection of its own, which any process of a cluster may accept.
+      const response = await fetch(`http://127.0.0.1:${PORT}${path}`, { keepalive: false });
+      hasAnswered = true;
+      return response;
+    } catch (error) {
+      // Vite checks that its port is free by listening on it briefly, so only an answer shows that it has started.
+      if (hasAnswered) throw error;
+      await waitForStart();
+      return await request(path);
+    }
   }
   return {
     url: `http://127.0.0.1:${PORT}`,
     async get(path) {
-      // A connection of its own, which any process of a cluster may accept.
-      const request = () => fetch(`http://127.0.0.1:${PORT}${path}`, { keepalive: false });
-      let response = await request();
+      let response = await request(path);
       // Nitro's development server listens before it has built the application.
-      for (; response.status === 503; response = await request()) await Bun.sleep(100);
+      for (; response.status === 503; response = await request(path)) await Bun.sleep(100);
       const body = await response.text();
       if (!response.ok) throw new Error(`${path} has the status ${response.status}: ${body}\n${await stop()}`);
       return body;
