@@ -480,6 +480,20 @@ test("a message that waits for space in the store does not delay other senders",
   expect(await take(other, 1)).toEqual([large]);
 });
 
+test.each(["times out", "is aborted", "is closed"])("the store keeps no space for a send that %s", async how => {
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  using channel = Channel.open<unknown>(store, "jobs");
+  store.put(new Uint8Array(2_500_000), { pin: true });
+  const abort = new AbortController();
+  const options = { timeout: how === "times out" ? 20 : "1m", signal: abort.signal } as const;
+  const sending = channel.send(new Uint8Array(3_800_000), options);
+  if (how === "is aborted") abort.abort();
+  if (how === "is closed") channel.close();
+  await expect(sending).rejects.toThrow();
+  await new Promise(setImmediate);
+  expect(store.peek(store.put(new Uint8Array(1_000_000)))).toHaveLength(1_000_000);
+});
+
 /** A channel in a store without space for a text of 10,000 characters. */
 function withoutSpace(options?: ChannelOptions) {
   const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });

@@ -244,6 +244,21 @@ test("a put succeeds if it cannot delay the first waiter", async () => {
   store.check();
 });
 
+test.each(["times out", "is aborted", "is closed"])("no space is kept for a put that %s", async how => {
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const other = sameStore(store);
+  store.put(new Uint8Array(2_500_000), { pin: true });
+  const abort = new AbortController();
+  const waiting = other.putAsync(new Uint8Array(3_800_000), {
+    timeout: how === "times out" ? 20 : "1m",
+    signal: abort.signal,
+  });
+  if (how === "is aborted") abort.abort();
+  if (how === "is closed") other.close();
+  await expect(waiting).rejects.toThrow();
+  expect(store.peek(store.put(new Uint8Array(1_000_000)))).toHaveLength(1_000_000);
+});
+
 test("a putAsync that fits gets its space although larger ones have waited longer", async () => {
   for (const sizes of [
     [500_000, 70_000],

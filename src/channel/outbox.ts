@@ -33,6 +33,7 @@ interface Pending {
   isBusy: boolean;
   /** True if some values are not encoded or stored yet. */
   readonly needsSpace: boolean;
+  readonly spaceWait?: WaitOptions;
   /** The error to reject with, if the operation has failed or was cancelled. */
   error: unknown;
   /** Sends as much as possible: see `SendBatch.send`. */
@@ -55,6 +56,7 @@ class SendBatch implements Pending {
   /** If the next message to send is large, the store object that holds it. */
   #object: ObjectRef | undefined;
   #isDropped = false;
+  #spaceWait: AbortController | undefined;
   isBusy = false;
   error: unknown;
 
@@ -154,14 +156,21 @@ class SendBatch implements Pending {
     if (this.#count > 0 && this.#copy === undefined) this.#saveFrom(0);
   }
 
+  /** The options of a wait for space. It ends with the send, or the store would keep space free for a dropped message. */
+  get spaceWait(): WaitOptions {
+    this.#spaceWait ??= new AbortController();
+    return { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#spaceWait.signal };
+  }
+
   drop(): void {
     this.#isDropped = true;
+    if (this.isBusy) this.#spaceWait?.abort();
     if (this.#object !== undefined) this.#outbox.freeObject(this.#object);
     this.#object = undefined;
   }
 
   #putObject(encoded: EncodedValue): Promise<void> | undefined {
-    const stored = this.#outbox.putObject(encoded);
+    const stored = this.#outbox.putObject(encoded, this.spaceWait);
     if (!(stored instanceof Promise)) {
       this.#object = stored;
       return undefined;
@@ -317,8 +326,8 @@ export class Outbox {
     return code === NO_RECEIVERS ? 1 : code;
   }
 
-  putObject(encoded: EncodedValue): ObjectRef | Promise<ObjectRef> {
-    return valuesOf(this.#store).writer.putWhenFits(new Encoded(encoded), { timeoutMs: SPACE_TIMEOUT_MS });
+  putObject(encoded: EncodedValue, options: WaitOptions): ObjectRef | Promise<ObjectRef> {
+    return valuesOf(this.#store).writer.putWhenFits(new Encoded(encoded), options);
   }
 
   /** Frees the object of a message that will not be sent. */
@@ -395,7 +404,7 @@ export class Outbox {
       large = code;
       return 0;
     };
-    await this.calls.structures.reclaimAsync(attempt, SMALL_BYTES, { timeoutMs: SPACE_TIMEOUT_MS });
+    await this.calls.structures.reclaimAsync(attempt, SMALL_BYTES, batch.spaceWait!);
     // `large` is set if the attempt reached a large message, which waits for space on its own.
     await large;
   }

@@ -15,6 +15,7 @@
 #include "recovery/truncation.h"
 #include "base/error.h"
 #include "object/lifecycle/event_log.h"
+#include "object/lifecycle/lifecycle.h"
 #include "process/exit.h"
 #include "process/fault_handler.h"
 #include "process/notifier.h"
@@ -38,6 +39,7 @@
 #include "object/lanes/recycle.h"
 #include "object/space/reservation.h"
 #include "object/space/space.h"
+#include "object/space/space_queue.h"
 #include "api/cluster/server.h"
 #include "api/store.h"
 #include "process/sweep.h"
@@ -424,6 +426,11 @@ static int32_t end_tokens(plasmid_store *store) {
 		return pm_load(&client->refused) != 0 ? 0 : r;
 	pm_preallocation_end(store);
 	pm_subscriptions_end(store);
+	/* The client may stay attached. If this thread also waits through another store, it regains its place when it retries. */
+	if (pm_queued(client)) {
+		pm_queue_leave(client, pm_thread_self());
+		pm_space_released(client);
+	}
 	/* Not if the application closes the store, because a call further up its stack may still read under such a lease. */
 	const bool ends_unconfirmed = store->confirms && store->being_closed;
 	for (uint32_t token = 1, steps = 0; token < client->tokens.high; token++) {

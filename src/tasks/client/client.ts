@@ -59,7 +59,7 @@ interface Submission {
   readonly held?: BareRef[];
   /** See `TaskCall.onEnd`. */
   readonly onEnd?: (() => void) | undefined;
-  /** If it aborts while the call waits for room in the queue, the call is not submitted. */
+  /** If it aborts while the call waits for room in the queue or the store, the call is not submitted. */
   readonly stopped?: AbortSignal;
 }
 
@@ -157,10 +157,8 @@ export abstract class PoolClient implements TaskPool {
     const send = this.#prepare(call);
     if (isRef(list)) return send(list);
     // If the store is full, wait: space becomes free as other tasks finish.
-    const storedArgs = writer.putWhenFits(list, {
-      timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS,
-      isBare: this.isHost,
-    });
+    const wait = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal: call.stopped, isBare: this.isHost };
+    const storedArgs = writer.putWhenFits(list, wait);
     if (!(storedArgs instanceof Promise)) return send(storedArgs);
     const sent = storedArgs.then(stored =>
       this.#whenQueueHasSpace(() => {
