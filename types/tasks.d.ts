@@ -767,7 +767,7 @@ export interface TaskPlace {
 /** The pool's `queue` limit is reached. Use `submitAsync` to wait for space. */
 export declare class TaskQueueFullError extends PlasmidError {
   readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
-  constructor(limit: number, areActorCalls?: boolean);
+  constructor(limit: number, reason?: "tasks" | "actor refs" | "stalled actor");
 }
 
 /** A worker imported the task's module, but the module does not define the task. Define tasks at the top level. */

@@ -2,6 +2,8 @@ import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, Store, TimedOutError } from "../../src/index.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
+import { realClock } from "../../src/runtime/time/real-clock.ts";
 import {
   Actor,
   ActorDiedError,
@@ -12,13 +14,25 @@ import {
   TaskError,
   TaskQueueFullError,
 } from "../../src/tasks/index.ts";
-import { ACTOR_STOP_GRACE_MS, RETRY_DELAY_MS } from "../../src/tasks/timeouts.ts";
+import { ACTOR_STOP_GRACE_MS, ARGUMENT_SPACE_TIMEOUT_MS, RETRY_DELAY_MS } from "../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { linesOf } from "./actor-classes.ts";
-import { Database, Delegator, flood, gated, gradient, Model, Params, step, units } from "./actor-programs.ts";
+import {
+  Database,
+  Delegator,
+  flood,
+  floodAndRecord,
+  gated,
+  gradient,
+  Model,
+  Params,
+  recorded,
+  step,
+  units,
+} from "./actor-programs.ts";
 
 let files: ReturnType<typeof temporaryFolder>;
 let stores: TestFolder;
@@ -294,6 +308,59 @@ test("the option queue limits an actor's calls, but never those that can run", a
   await Promise.all(calls);
   await using barrier = await Params.create({ concurrency: 20 });
   await Promise.all(range(20).map(() => barrier.meet(20)));
+});
+
+test("the limits on an actor's calls grow with the store", async () => {
+  await using pool = await open({ workers: 0, maxObjects: undefined });
+  await using params = await Params.create();
+  const gate = newFile();
+  const refs: Disposable[] = [params.call.wait(gate)];
+  const { capacity, maxObjects } = pool.store.stats();
+  const callMany = () => range(maxObjects).map(i => refs.push(params.call.apply(i)));
+  expect(callMany).toThrow(TaskQueueFullError);
+  pool.store.resize(2 * capacity);
+  expect(callMany).toThrow(TaskQueueFullError);
+  expect(refs.length).toBeGreaterThanOrEqual(pool.store.stats().maxObjects / 2);
+  expect(refs.length).toBeGreaterThan(maxObjects / 2);
+  touch(gate);
+  expect(await params.get()).toHaveLength(refs.length - 1);
+});
+
+test("a task whose calls an actor never takes returns in the end, and the unsent calls fail", async () => {
+  await using pool = await open({ workers: 0 });
+  await using params = await Params.create();
+  const gate = newFile();
+  const waiting = params.wait(gate);
+  const flooded = pool.run(floodAndRecord, params, MAX_OBJECTS);
+  await until(async () => (await Actor.list())[0]!.calls > MAX_OBJECTS / 4);
+  {
+    using _ = useClock({ ...realClock, now: () => realClock.now() + ARGUMENT_SPACE_TIMEOUT_MS });
+    await flooded;
+  }
+  touch(gate);
+  await waiting;
+  const outcomes = await Promise.all(recorded.map(errorOf));
+  const sent = await params.get();
+  expect(sent).toEqual(range(sent.length));
+  expect(outcomes.filter(error => error instanceof TaskQueueFullError)).toHaveLength(MAX_OBJECTS - sent.length);
+  expect(sent.length).toBeWithin(MAX_OBJECTS / 4, MAX_OBJECTS / 2);
+});
+
+test.each(["actor call", "map"])("the store keeps no space free for a cancelled %s", async kind => {
+  await using pool = await open({ workers: 0, capacity: "4MiB", fullTimeout: 0 });
+  await using params = await Params.create();
+  const { store } = pool;
+  store.put(new Uint8Array(2_500_000), { pin: true });
+  const large = new Uint8Array(3_800_000);
+  if (kind === "map") {
+    await expect(pool.map(units, [large as never], { timeout: 20 })).rejects.toThrow(TaskCancelledError);
+  } else {
+    const result = params.call.apply(large);
+    pool.cancel(result);
+    await expect(pool.get(result)).rejects.toThrow(TaskCancelledError);
+  }
+  await new Promise(setImmediate);
+  expect(store.peek(store.put(new Uint8Array(1_000_000)))).toHaveLength(1_000_000);
 });
 
 test("closing a pool fails pending calls with the end of their actor, not of the store", async () => {

@@ -55,6 +55,14 @@ export const flood = task(import.meta, "flood", (params: ParamsProxy, count: num
   return { count };
 });
 
+/** The calls of `floodAndRecord`, for a pool without workers. */
+export const recorded: Promise<number>[] = [];
+
+export const floodAndRecord = task(import.meta, "floodAndRecord", (params: ParamsProxy, count: number) => {
+  for (let i = 0; i < count; i++) recorded.push(params.apply(i));
+  void Promise.allSettled(recorded);
+});
+
 export const gated = task(import.meta, "gated", async (gate: string, value: unknown) => {
   await untilExists(gate);
   return value;

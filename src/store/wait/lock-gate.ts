@@ -139,6 +139,11 @@ export class LockGate<S = unknown> {
     }
   }
 
+  /** Like `unlessStuck`, and never blocks the application to find that out. */
+  ifUnlocked<R>(work: (store: S) => Synchronous<R>): R | undefined {
+    return this.briefly(() => this.unlessStuck(work));
+  }
+
   /** Runs `work` even if the lock is stuck, for work that rarely needs it. `onError` turns any error into the result. */
   orElse<R>(work: (store: S) => Synchronous<R>, onError: (error: unknown) => R): R {
     try {

@@ -1,9 +1,10 @@
 import { pause, race } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { coalesced, nextTurn } from "../../runtime/time/clock.ts";
+import { coalesced, nextTurn, now } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { attachmentOf, gateOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
@@ -54,11 +55,13 @@ interface Lane {
   refs: RefWords[];
   readonly held: HeldCall[];
   /** Interrupts the wait of the first held call. */
-  wake: AbortController | undefined;
+  wake?: AbortController | undefined;
+  /** Ends the wait of that call's arguments, for which the store would otherwise keep space free. */
+  spaceWait: AbortController;
   /** Resolves once no call is held. */
-  pumped: Promise<void> | undefined;
-  /** Whether `DUE_SHARE` applies. */
-  isDue: boolean;
+  pumped?: Promise<void> | undefined;
+  /** Set if `DUE_SHARE` applies: the held calls fail at this time, unless the actor finishes a call first. */
+  deadline?: number | undefined;
 }
 
 export interface SenderPool {
@@ -82,8 +85,8 @@ export class ActorSender {
   readonly #sweepLater = coalesced(() => this.#sweep(), 1);
   /** The held calls that have a ref, by the slot of that. */
   readonly #bySlot = new Map<number, { readonly lane: Lane; readonly call: HeldCall }>();
-  /** The size of the object table. Read only once there are many calls. */
-  #maxObjects = Number.POSITIVE_INFINITY;
+  /** The size of the object table. Read only once there are many calls, and again by each sweep: it can grow. */
+  #maxObjects = Infinity;
   readonly #watched = new WeakSet<Store>();
 
   constructor(pool: SenderPool) {
@@ -94,14 +97,14 @@ export class ActorSender {
   call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     const store = this.#pool.store();
     if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
-    if (this.#count >= MIN_SWEEP) this.#readTableSize(store);
+    if (this.#count >= MIN_SWEEP && this.#maxObjects === Infinity) this.#readTableSize();
     const lane = this.#laneOf(actor, currentCaller());
     const list = withContext(values, captureContext());
     const pending = values.length === 0 ? values : pendingRefs(store, values);
     const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
     const isNext = lane.held.length === 0 && lane.count < this.#limitOf(lane);
-    if (needsRef && !isNext) this.#checkRefs(store);
-    const args = isNext ? putArguments(store, list) : valuesOf(store).codec.snapshot(list);
+    if (needsRef && !isNext) this.#checkRefs();
+    const args = isNext ? putArguments(store, list, lane.spaceWait.signal) : valuesOf(store).codec.snapshot(list);
     if (isRef(args)) {
       const call = { method, args, needs };
       return needsRef ? this.#submit(lane, call, pendingOf(store).promise()) : this.#run(store, lane, call);
@@ -119,7 +122,10 @@ export class ActorSender {
     this.#bySlot.delete(result.slot);
     call.isCancelled = true;
     rejectResults(this.#pool.store(), [result], cancelledCall(call.method));
-    if (lane.held[0] === call) lane.wake?.abort();
+    if (lane.held[0] !== call) return true;
+    lane.wake?.abort();
+    lane.spaceWait.abort();
+    lane.spaceWait = new AbortController();
     return true;
   }
 
@@ -146,33 +152,32 @@ export class ActorSender {
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
     this.#lastLane = getOrInsertComputed(this.#lanes, `${number} ${node} ${caller}`, () => {
       const address = { number, ...(node !== undefined && { node }) };
-      const idle = { count: 0, wake: undefined, pumped: undefined, isDue: false };
-      return { address, caller, concurrency, refs: [], held: [], ...idle };
+      return { address, caller, concurrency, count: 0, refs: [], held: [], spaceWait: new AbortController() };
     });
     return this.#lastLane;
   }
 
   // A lane may take as many entries as all lanes together leave over, so a flooded actor never starves another. The
   // calls that can run always go, because they may be waiting for each other.
-  #limitOf({ concurrency, count, isDue }: Lane): number {
-    if (isDue) return Math.max(concurrency, (this.#maxObjects * DUE_SHARE) / 2 - this.#count + count);
+  #limitOf({ concurrency, count, deadline }: Lane): number {
+    if (deadline) return Math.max(concurrency, (this.#maxObjects * DUE_SHARE) / 2 - this.#count + count);
     return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
   }
 
   #add(lane: Lane, count: number): void {
     lane.count += count;
     this.#count += count;
+    if (lane.deadline && count < 0) lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
   }
 
   #prune(lane: Lane): void {
     const { length } = lane.refs;
-    const gate = gateOf(this.#pool.store());
-    // A stopped neighbour must not block the application, or fail a held call.
-    lane.refs = gate.unlessStuck(store => gate.briefly(() => stillPending(store, lane.refs))) ?? lane.refs;
+    lane.refs = gateOf(this.#pool.store()).ifUnlocked(store => stillPending(store, lane.refs)) ?? lane.refs;
     this.#add(lane, lane.refs.length - length);
   }
 
   #sweep(): void {
+    this.#readTableSize();
     for (const [key, lane] of this.#lanes) {
       this.#prune(lane);
       if (lane.count + lane.held.length === 0) this.#lanes.delete(key);
@@ -192,16 +197,17 @@ export class ActorSender {
     if (lane.wake?.signal.aborted === false && this.#missing(lane) <= 0) lane.wake.abort();
   }
 
-  #readTableSize(store: Store): void {
-    if (this.#maxObjects === Number.POSITIVE_INFINITY) this.#maxObjects = store.stats().maxObjects;
+  #readTableSize(): void {
+    const read = () => gateOf(this.#pool.store()).ifUnlocked(store => store.stats().maxObjects);
+    this.#maxObjects = attempt(read) ?? this.#maxObjects;
   }
 
   // A ref takes an entry even while its call is held. This many calls would have filled the table if they were sent.
-  #checkRefs(store: Store): void {
-    this.#readTableSize(store);
+  #checkRefs(): void {
+    if (this.#maxObjects === Infinity) this.#readTableSize();
     const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / 2;
     if (isFull()) this.#sweep();
-    if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, true);
+    if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, "actor refs");
   }
 
   #submit(lane: Lane, { method, args, needs }: StoredCall, result: ObjectRef): ObjectRef {
@@ -241,8 +247,8 @@ export class ActorSender {
   // Returns a promise if some calls still have to wait.
   #hurry(lane: Lane): Promise<void> | undefined {
     if (lane.held.length === 0) return undefined;
-    this.#readTableSize(this.#pool.store());
-    lane.isDue = true;
+    this.#readTableSize();
+    lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
     this.#advance(lane);
     lane.wake?.abort();
     return lane.held.length === 0 ? undefined : lane.pumped;
@@ -283,7 +289,7 @@ export class ActorSender {
     }
     lane.wake = undefined;
     lane.pumped = undefined;
-    lane.isDue = false;
+    lane.deadline = undefined;
   }
 
   async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {
@@ -295,6 +301,10 @@ export class ActorSender {
     else if (this.#missing(lane) > 0) await pause(HELD_CALL_POLL_MS, signal);
     this.#prune(lane);
     this.#sweepLater();
+    // The actor may be waiting for the very task that these calls keep from returning.
+    if (lane.deadline === undefined || now() < lane.deadline) return;
+    const error = new TaskQueueFullError(lane.count, "stalled actor");
+    for (const call of lane.held.splice(0)) this.#fail(call, error);
   }
 
   // Sends held calls until one has to wait.
@@ -313,7 +323,8 @@ export class ActorSender {
   #trySend(lane: Lane, call: HeldCall): boolean {
     const store = this.#pool.store();
     try {
-      if (!(isRef(call.args) || call.args instanceof Promise)) call.args = putArguments(store, call.args);
+      if (!(isRef(call.args) || call.args instanceof Promise))
+        call.args = putArguments(store, call.args, lane.spaceWait.signal);
       if (!isRef(call.args)) return false;
       const { method, args, needs, result } = call;
       if ("promise" in result) {
@@ -350,6 +361,6 @@ export class ActorSender {
 }
 
 /** Stores the arguments of an actor's constructor or method, waiting for space if needed. */
-export function putArguments(store: Store, args: readonly unknown[] | Snapshot): ObjectRef | Promise<ObjectRef> {
-  return valuesOf(store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS });
+export function putArguments(store: Store, args: unknown, signal?: AbortSignal): ObjectRef | Promise<ObjectRef> {
+  return valuesOf(store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal });
 }

@@ -27,7 +27,7 @@ const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
 /** Runs `work` on a ref's store, unless that fails or would block the application. A later check tries again. */
 function ifUnlocked(ref: ObjectRef, work: (store: Store) => boolean | undefined): boolean | undefined {
   const store = storeOfRef(ref);
-  return store && attempt(() => gateOf(store).unlessStuck(() => gateOf(store).briefly(() => work(store))));
+  return store && attempt(() => gateOf(store).ifUnlocked(work));
 }
 
 /** Whether the application caused this error by cancelling a call or stopping an actor. */

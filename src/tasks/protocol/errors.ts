@@ -83,13 +83,13 @@ export class ActorNameTakenError extends InvalidArgumentError {}
 export class TaskQueueFullError extends PlasmidError {
   declare readonly code: "ERR_PLASMID_TASK_QUEUE_FULL";
 
-  constructor(limit: number, areActorCalls = false) {
-    super(
-      "ERR_PLASMID_TASK_QUEUE_FULL",
-      areActorCalls
-        ? `This process has ${limit} unfinished actor calls, whose refs take half of the store's object table. Call the methods without \`call\` or \`with\`, which waits, or create the store with a larger maxObjects.`
-        : `The pool has ${limit} unfinished tasks, which is the limit that its option queue sets. Use submitAsync, which waits, or open the pool with a larger queue.`,
-    );
+  constructor(limit: number, reason: "tasks" | "actor refs" | "stalled actor" = "tasks") {
+    const messages = {
+      tasks: `The pool has ${limit} unfinished tasks, which is the limit that its option queue sets. Use submitAsync, which waits, or open the pool with a larger queue.`,
+      "actor refs": `This process has ${limit} unfinished actor calls, whose refs take half of the store's object table. Call the methods without \`call\` or \`with\`, which waits, or create the store with a larger maxObjects.`,
+      "stalled actor": `A task has returned without sending this call: the actor has finished none of its ${limit} earlier calls for 10 minutes. Make sure that the actor does not wait for the task, or create the store with a larger maxObjects.`,
+    };
+    super("ERR_PLASMID_TASK_QUEUE_FULL", messages[reason]);
   }
 }
 
