@@ -68,12 +68,17 @@ export function factorText(times: number): string {
   return `${factor.toLocaleString("en", { minimumFractionDigits: factor < 10 ? 1 : 0 })}× ${times > 1 ? "faster" : "slower"}`;
 }
 
+// The median of the rounds' ratios and the ratio of the two medians disagree only if the difference is noise.
+function verdictText(row: Row): string {
+  const [ofRounds, ofMedians] = [speedUp(row)!, speedUp({ ...row, ratio: undefined })!];
+  return factorText(ofRounds > 1 === ofMedians > 1 ? ofRounds : 1);
+}
+
 function resultTable(rows: readonly RecordedRow[], selections: readonly Selection[]): string {
   const cells = selections.flatMap(selection => {
     const row = findRow(rows, selection);
     if (row === undefined) return [];
-    const comparison =
-      selection.peer === undefined ? ["", ""] : [baselineText(selection, row), factorText(speedUp(row)!)];
+    const comparison = selection.peer === undefined ? ["", ""] : [baselineText(selection, row), verdictText(row)];
     const result = [selection.label, textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``];
     return [[...result, costsText(row.calls?.own)]];
   });

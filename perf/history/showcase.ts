@@ -73,13 +73,13 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   ],
   "Live data": [
     {
-      label: "Longest turn while following 100 KiB",
+      label: "Longest event loop pause of a reader, with updates of a value of 100 KiB",
       bench: "pauses",
       what: "longest turn while following 100 KiB",
       peer: "a reader",
     },
     {
-      label: "Longest turn while following small updates of 1,000,000 records",
+      label: "The same, with small updates of 1,000,000 records",
       bench: "pauses",
       what: "longest turn while following 100 of",
       peer: "a reader",

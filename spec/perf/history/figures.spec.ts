@@ -57,6 +57,10 @@ describe("the documented results", () => {
     expect(text).not.toContain("## Cluster");
   });
 
+  test("claim no difference if the rounds and the medians disagree on its direction", () => {
+    expect(figuresOf({ ...recording, rows: [{ ...selected[0]!, ratio: exactly(0.8) }] })).toContain("| same speed |");
+  });
+
   test("show the costs of a call in tables that have any, but no floors or goals", () => {
     const more = { floor: 1.5, goal: "at least 3", calls: { own: { medianNs: 100, p99Ns: 900 }, peer: {} } };
     const text = figuresOf({ ...recording, rows: [{ ...selected[0]!, ...more }] });
