@@ -133,7 +133,7 @@ export declare class EncodeError extends PlasmidError {
  * decode(message, { buffers });
  * ```
  */
-export interface EncodeOptions {
+export interface EncodeOptions extends Pick<EncoderOptions, "errorStacks" | "plainErrors" | "format" | "identity"> {
   /**
    * Enables zero-copy encoding: views of large buffers are appended to this list instead of being copied into the
    * message. `decode` needs the same buffers in the same order. Messages can share a list, in which case each needs the
@@ -162,28 +162,11 @@ export interface EncodeOptions {
    * they close over with `capture`. Default: false.
    */
   code?: boolean;
-  /** Includes error stacks, as structured clone does. Default: true. */
-  errorStacks?: boolean;
-  /**
-   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
-   * Default: false, which rejects them.
-   */
-  plainErrors?: boolean;
   /**
    * Receives the value's SharedArrayBuffers, which stay shared between the threads of a process. `decode` needs the
    * same list. Default: none, which rejects them.
    */
   shared?: SharedArrayBuffer[];
-  /**
-   * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
-   * that gains nothing from format 2 has format 1 anyway. Default: 2.
-   */
-  format?: MessageFormat;
-  /**
-   * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
-   * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
-   */
-  identity?: boolean;
 }
 
 /**

@@ -3,7 +3,7 @@ import { OptionNames } from "../base/option-names.ts";
 import type { Size } from "../base/units/size.ts";
 import { Blobs } from "./blobs.ts";
 import { BufferList } from "./buffers/buffer-list.ts";
-import { checkFormat, ENCODING_NAMES, Encoder, thresholdOf } from "./encoder.ts";
+import { checkFormat, ENCODING_NAMES, Encoder, type EncoderOptions, thresholdOf } from "./encoder.ts";
 import { StandardWriter } from "./standard.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { EncodeError } from "./wire/errors.ts";
@@ -20,7 +20,7 @@ import type { Destination } from "./wire/parts.ts";
  * decode(message, { buffers });
  * ```
  */
-export interface EncodeOptions {
+export interface EncodeOptions extends Pick<EncoderOptions, "errorStacks" | "plainErrors" | "format" | "identity"> {
   /**
    * Enables zero-copy encoding: views of large buffers are appended to this list instead of being copied into the
    * message. `decode` needs the same buffers in the same order. Messages can share a list, in which case each needs the
@@ -49,28 +49,11 @@ export interface EncodeOptions {
    * they close over with `capture`. Default: false.
    */
   code?: boolean;
-  /** Includes error stacks, as structured clone does. Default: true. */
-  errorStacks?: boolean;
-  /**
-   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
-   * Default: false, which rejects them.
-   */
-  plainErrors?: boolean;
   /**
    * Receives the value's SharedArrayBuffers, which stay shared between the threads of a process. `decode` needs the
    * same list. Default: none, which rejects them.
    */
   shared?: SharedArrayBuffer[];
-  /**
-   * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
-   * that gains nothing from format 2 has format 1 anyway. Default: 2.
-   */
-  format?: MessageFormat;
-  /**
-   * Preserves shared objects and cycles. With false, encoding is faster, but an object that occurs twice is written
-   * twice, and a cycle is rejected. Functions and ArrayBuffers always keep their identity. Default: true.
-   */
-  identity?: boolean;
 }
 
 const OPTION_NAMES = new OptionNames<EncodeOptions>("encode", { ...ENCODING_NAMES, buffers: 1, standard: 1 });
