@@ -21,7 +21,7 @@ test("an invalid duration is refused with the name of its option", () => {
   for (const wrong of [-1, Number.NaN, "", "5", "s", "-1s", "1 week", "1constructor", null, undefined, {}, 5n]) {
     const parse = () => parseDuration(wrong as Duration, "ttl");
     expect(parse).toThrow(InvalidArgumentError);
-    expect(parse).toThrow(/^ttl is .* Use milliseconds, or a string like "30s"/);
+    expect(parse).toThrow(/^ttl is .* Use a number of ms, or a string like "30s"/);
   }
 });
 

@@ -63,6 +63,10 @@ test("a cancelled task is not retried", async () => {
   expect(noted()).toBe("x");
 });
 
+test("a task that returns a value after its timeout succeeds", async () => {
+  expect(await pool.run(tasks.patient.with({ timeout: 10 }))).toBe("gave up");
+});
+
 test("the time limit of a task starts when the task starts", async () => {
   const busy = tasks.busy.submit(300);
   const short = tasks.sleep.with({ timeoutMs: 100 }).submit(5);

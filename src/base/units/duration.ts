@@ -21,7 +21,7 @@ export type Duration = number | string;
 export function parseDuration(duration: Duration, what: string): number {
   const ms = tryParseDuration(duration);
   if (ms !== undefined) return ms;
-  throw new InvalidArgumentError(`${what} is ${showValue(duration)}`, {}, `use milliseconds, or ${STRING_FORM}`);
+  throw new InvalidArgumentError(`${what} is ${showValue(duration)}`, {}, `use a number of ms, or ${STRING_FORM}`);
 }
 
 /** Like `parseDuration`, but returns undefined instead of throwing. */
