@@ -25,6 +25,22 @@ test("a promised object arrives at all of its waiters", async () => {
   expect(store.internals.pending.fulfil(ref, 2)).toBe(false);
 });
 
+test.each([{}, { quota: "1MiB" }])(
+  "a promised object needs no free entry, even if a put waits for one %j",
+  async more => {
+    const store = freshStore({ maxObjects: 1024, fullTimeoutMs: 0, ...more });
+    const ref = store.internals.pending.promise();
+    store.putMany(new Array(store.stats().maxObjects - 1).fill(0), { pin: true });
+    const waiting = store.putAsync("next");
+    expect(store.internals.pending.fulfil(ref, "result")).toBe(true);
+    expect(store.peek(ref)).toBe("result");
+    store.free(ref);
+    ref[Symbol.dispose]();
+    expect(store.peek(await waiting)).toBe("next");
+    store.check();
+  },
+);
+
 test("a value may contain a promised object", async () => {
   const store = freshStore();
   const ref = store.internals.pending.promise();

@@ -328,6 +328,9 @@ static int32_t take_extent(pm_client *client, uint32_t granules, uint32_t align,
 		pm_entry_at(client, spare)->node = 0;
 		pm_slot_return(client, spare);
 	}
+	/* The puts that wait for a slot may get one only after this object has been written and read. */
+	if (r == PLASMID_E_TABLE_FULL && *locked && pm_quota_allows(client, granules))
+		return pm_space_take_extent(client, granules, align, node, locked);
 	return r;
 }
 
