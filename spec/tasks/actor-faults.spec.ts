@@ -175,6 +175,22 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     expect(await params.get()).toEqual(range(MAX_OBJECTS));
   });
 
+  // A call takes two entries, so the last free one is that of its arguments for one of these counts.
+  test.each([0, 1])("held calls wait for entries if other objects fill the table (%d)", async more => {
+    await using params = await Params.create();
+    const others = pool.store.putMany(range(MAX_OBJECTS / 2 + more));
+    const gate = newFile();
+    const waiting = params.wait(gate);
+    const flooded = pool.run(flood, params, MAX_OBJECTS / 2, false);
+    await until(() => pool.store.stats().objects > MAX_OBJECTS - 16);
+    touch(gate);
+    await Promise.all([flooded, waiting]);
+    for (const ref of others) pool.store.free(ref);
+    for (const ref of others) ref[Symbol.dispose]();
+    await until(async () => (await params.get()).includes(MAX_OBJECTS / 2 - 1));
+    expect(await params.get()).toEqual(range(MAX_OBJECTS / 2));
+  });
+
   test("disposing of an actor ends more held calls than the object table holds", async () => {
     const params = await Params.create();
     const calls = [params.wait(newFile()), ...range(2 * MAX_OBJECTS).map(i => params.apply(i))].map(errorOf);

@@ -69,6 +69,12 @@ export class PendingObjects {
     return this.#refs.bare(this.#newToken());
   }
 
+  /** Like `promiseBare`, but returns undefined instead of blocking if the table is full. */
+  tryPromiseBare(): BareRef | undefined {
+    const code = this.#core.plasmid_promise_new(this.#at);
+    return code === Code.TABLE_FULL ? undefined : this.#refs.bare(this.#segment.check(code));
+  }
+
   // The table may be full of results whose refs are garbage.
   #newToken(): number {
     const code = this.#core.plasmid_promise_new(this.#at);

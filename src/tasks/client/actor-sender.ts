@@ -1,6 +1,7 @@
 import { pause, race } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -218,8 +219,8 @@ export class ActorSender {
   }
 
   // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
-  async #run(store: Store, lane: Lane, { method, args, needs }: StoredCall): Promise<unknown> {
-    const result = pendingOf(store).promiseBare();
+  async #run(store: Store, lane: Lane, { method, args, needs }: StoredCall, entry?: BareRef): Promise<unknown> {
+    const result = entry ?? pendingOf(store).promiseBare();
     this.#add(lane, 1);
     try {
       this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
@@ -328,9 +329,14 @@ export class ActorSender {
       if (!isRef(call.args)) return false;
       const { method, args, needs, result } = call;
       if ("promise" in result) {
+        const entry = pendingOf(store).tryPromiseBare();
+        if (entry === undefined) {
+          call.args = awaitFreeEntry(store, lane.spaceWait.signal).then(() => args);
+          return false;
+        }
         // The freed arguments would keep their entry until a garbage collection.
         const release = () => store.closed || refsOf(store).release([args]);
-        result.resolve(this.#run(store, lane, { method, args, needs }).finally(release));
+        result.resolve(this.#run(store, lane, { method, args, needs }, entry).finally(release));
       } else {
         this.#bySlot.delete(result.slot);
         this.#submit(lane, { method, args, needs }, result);
@@ -358,6 +364,14 @@ export class ActorSender {
         .then(ref => freeArguments(this.#pool.store(), ref))
         .catch(ignore);
   }
+}
+
+/** Waits as a put does, by making one: with garbage collections, and for a limited time. */
+async function awaitFreeEntry(store: Store, signal: AbortSignal): Promise<void> {
+  await nextTurn();
+  const placeholder = await putArguments(store, [], signal);
+  freeArguments(store, placeholder);
+  refsOf(store).release([placeholder]);
 }
 
 /** Stores the arguments of an actor's constructor or method, waiting for space if needed. */
