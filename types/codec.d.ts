@@ -31,8 +31,6 @@ export interface DecodeOptions extends DecoderOptions {
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
   /** The reference table that the message's indexes point into. Default: none. */
   references?: ArrayLike<unknown>;
-  /** The `shared` list filled by `encode`. Default: none. */
-  shared?: ArrayLike<SharedArrayBuffer>;
 }
 
 /**
@@ -107,7 +105,7 @@ export interface DecoderOptions extends ResolveOptions {
    * trusted senders. Default: false, which rejects such messages.
    */
   code?: boolean;
-  /** The SharedArrayBuffers that the message's indexes point to. Default: none. */
+  /** The `shared` list that the encoder has filled with the message's SharedArrayBuffers. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 
@@ -133,7 +131,7 @@ export declare class EncodeError extends PlasmidError {
  * decode(message, { buffers });
  * ```
  */
-export interface EncodeOptions extends Pick<EncoderOptions, "errorStacks" | "plainErrors" | "format" | "identity"> {
+export interface EncodeOptions extends Omit<EncoderOptions, "acceptReferences"> {
   /**
    * Enables zero-copy encoding: views of large buffers are appended to this list instead of being copied into the
    * message. `decode` needs the same buffers in the same order. Messages can share a list, in which case each needs the
@@ -157,16 +155,6 @@ export interface EncodeOptions extends Pick<EncoderOptions, "errorStacks" | "pla
    * `references` or `code`.
    */
   standard?: boolean;
-  /**
-   * Encodes functions and classes as source text, which a decoder with the same option evaluates. Declare the variables
-   * they close over with `capture`. Default: false.
-   */
-  code?: boolean;
-  /**
-   * Receives the value's SharedArrayBuffers, which stay shared between the threads of a process. `decode` needs the
-   * same list. Default: none, which rejects them.
-   */
-  shared?: SharedArrayBuffer[];
 }
 
 /**
@@ -237,7 +225,10 @@ export interface EncoderOptions {
   acceptReferences?: boolean;
   /** Assigns indexes to store refs. Default: their position in `encoder.references`. */
   references?: ReferenceEncoder;
-  /** Encodes functions and classes without a registered name as source text. Default: false. */
+  /**
+   * Encodes functions and classes without a registered name as source text, which a decoder with the same option
+   * evaluates. Declare the variables they close over with `capture`. Default: false.
+   */
   code?: boolean;
   /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
@@ -246,7 +237,7 @@ export interface EncoderOptions {
    * Default: false, which rejects them.
    */
   plainErrors?: boolean;
-  /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
+  /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
   /**
    * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message

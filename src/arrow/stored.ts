@@ -2,17 +2,7 @@ import { hasBit } from "./bits.ts";
 import { bufferCount, hasOffsets, hasValidity, isListView, parseFormat, Type, type TypeInfo } from "./format.ts";
 
 /** The typed arrays of Arrow's buffers. */
-export type Elements =
-  | Int8Array
-  | Uint8Array
-  | Int16Array
-  | Uint16Array
-  | Int32Array
-  | Uint32Array
-  | BigInt64Array
-  | BigUint64Array
-  | Float32Array
-  | Float64Array;
+export type Elements = Exclude<NodeJS.TypedArray, Uint8ClampedArray | Float16Array>;
 
 export interface ElementsConstructor {
   readonly BYTES_PER_ELEMENT: number;

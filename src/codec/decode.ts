@@ -8,8 +8,6 @@ export interface DecodeOptions extends DecoderOptions {
   buffers?: ArrayLike<ArrayBufferLike | Uint8Array>;
   /** The reference table that the message's indexes point into. Default: none. */
   references?: ArrayLike<unknown>;
-  /** The `shared` list filled by `encode`. Default: none. */
-  shared?: ArrayLike<SharedArrayBuffer>;
 }
 
 const OPTION_NAMES = DECODER_OPTION_NAMES.extend<DecodeOptions>("decode", { buffers: 1, references: 1 });

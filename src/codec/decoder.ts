@@ -47,7 +47,7 @@ export interface DecoderOptions extends ResolveOptions {
    * trusted senders. Default: false, which rejects such messages.
    */
   code?: boolean;
-  /** The SharedArrayBuffers that the message's indexes point to. Default: none. */
+  /** The `shared` list that the encoder has filled with the message's SharedArrayBuffers. Default: none. */
   shared?: ArrayLike<SharedArrayBuffer>;
 }
 

@@ -20,7 +20,7 @@ import type { Destination } from "./wire/parts.ts";
  * decode(message, { buffers });
  * ```
  */
-export interface EncodeOptions extends Pick<EncoderOptions, "errorStacks" | "plainErrors" | "format" | "identity"> {
+export interface EncodeOptions extends Omit<EncoderOptions, "acceptReferences"> {
   /**
    * Enables zero-copy encoding: views of large buffers are appended to this list instead of being copied into the
    * message. `decode` needs the same buffers in the same order. Messages can share a list, in which case each needs the
@@ -44,16 +44,6 @@ export interface EncodeOptions extends Pick<EncoderOptions, "errorStacks" | "pla
    * `references` or `code`.
    */
   standard?: boolean;
-  /**
-   * Encodes functions and classes as source text, which a decoder with the same option evaluates. Declare the variables
-   * they close over with `capture`. Default: false.
-   */
-  code?: boolean;
-  /**
-   * Receives the value's SharedArrayBuffers, which stay shared between the threads of a process. `decode` needs the
-   * same list. Default: none, which rejects them.
-   */
-  shared?: SharedArrayBuffer[];
 }
 
 const OPTION_NAMES = new OptionNames<EncodeOptions>("encode", { ...ENCODING_NAMES, buffers: 1, standard: 1 });

@@ -28,7 +28,10 @@ export interface EncoderOptions {
   acceptReferences?: boolean;
   /** Assigns indexes to store refs. Default: their position in `encoder.references`. */
   references?: ReferenceEncoder;
-  /** Encodes functions and classes without a registered name as source text. Default: false. */
+  /**
+   * Encodes functions and classes without a registered name as source text, which a decoder with the same option
+   * evaluates. Declare the variables they close over with `capture`. Default: false.
+   */
   code?: boolean;
   /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
@@ -37,7 +40,7 @@ export interface EncoderOptions {
    * Default: false, which rejects them.
    */
   plainErrors?: boolean;
-  /** Receives the value's SharedArrayBuffers, which can't leave their process. Default: none, which rejects them. */
+  /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
   /**
    * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
