@@ -289,4 +289,17 @@ if (!ON_BUN)
         }
       },
     );
+
+    test("ended views that V8 has promoted don't make a put fail with gc: never", () => {
+      const store = freshStore({ gc: "never", privateViews: 0 });
+      const views = Array.from({ length: 15 }, (_, i) => {
+        const ref = store.put(filled(i, MIB));
+        const view = store.lease(ref).use(rows => rows);
+        store.free(ref);
+        return view;
+      });
+      Bun.gc(true);
+      views.length = 0;
+      expect(store.peek(store.put(filled(1, 8 * MIB)))![0]).toBe(1);
+    });
   });

@@ -161,7 +161,7 @@ export class Governor {
     if (this.#decide(generation, cause, facts, time) > time) return false;
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
     if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
-    // "never" allows only a young collection, for ended views. In-process, only a full one can release those.
+    // "never" allows a young collection for ended views. In-process, only a full one can release those.
     const needsFull = this.mode === "never" && this.#segment.core.host !== undefined;
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
     this.#newViews?.reset();
