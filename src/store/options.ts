@@ -74,9 +74,9 @@ export interface OpenOptions {
    */
   eviction?: "sieve" | "lru";
   /**
-   * How long a call waits for the store's lock while a stopped process holds it. Default: `"5s"`. The first Store that
-   * a process opens on the store sets it. Time in which a crash recovery makes progress does not count. Releasing a ref
-   * or a view does not wait that long, but is postponed until the lock is free.
+   * How long a call waits for the store's lock while a stopped process holds it, in milliseconds or as a string like
+   * `"5s"`. Default: 5,000. The first Store that a process opens on the store sets it. Time in which a crash recovery
+   * makes progress does not count. Releasing a ref or a view is postponed until the lock is free, instead of waiting.
    */
   lockTimeout?: Duration;
   /** @deprecated Use `lockTimeout`. */
