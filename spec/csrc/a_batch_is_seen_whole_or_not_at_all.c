@@ -92,7 +92,6 @@ static bool survives_death(const segment_view *view) {
 	if (pid == 0) {
 		uint32_t fresh = 0;
 		WELL(plasmid_open(DIRECTORY, image, &(plasmid_options){.capacity = 0}, &store));
-		stop_housekeeping(store);
 		WELL(plasmid_reap(store));
 		WELL(plasmid_check(store));
 		for (uint32_t i = 0; i < count; i++)

@@ -198,7 +198,6 @@ int main(void) {
 #endif
 	uint64_t seed = 1;
 	uint32_t rounds = 8 + scaled(16);
-	mkdir(DIRECTORY, 0700);
 	for (uint32_t i = 0; i < rounds; i++)
 		round_of(&seed, i % 8 == 7);
 	return 0;

@@ -116,7 +116,6 @@ static bool promises; /* the survivor is a server, and retains promised objects 
 
 static void open_store(void) {
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
-	stop_housekeeping(store);
 }
 
 static plasmid_item item_of(uint32_t bytes, const char *label, const plasmid_ref *refs, uint32_t count,

@@ -93,7 +93,6 @@ static const char *path_of(const image *it) {
 }
 
 static void restore(const image *it) {
-	mkdir(DIRECTORY, 0700);
 	unlink(path_of(it));
 	int fd = open(path_of(it), O_RDWR | O_CREAT | O_EXCL, 0600);
 	CHECK(fd >= 0 && __real_pwrite(fd, it->bytes, it->size, 0) == (ssize_t)it->size);

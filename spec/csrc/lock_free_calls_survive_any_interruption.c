@@ -19,7 +19,6 @@ static uint32_t last_token;
 static void open_store(void) {
 	plasmid_options options = {.capacity = 1u << 20, .max_objects = 8192, .max_clients = 4};
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
-	stop_housekeeping(store);
 }
 
 static plasmid_ref put_named(uint32_t bytes, const char *label, uint32_t flags) {

@@ -17,9 +17,16 @@
 #include <sys/stat.h>
 #include <sys/user.h>
 
+#include "process/housekeeping.h"
 #include "segment/layout/layout.h"
-#include "no_housekeeping.h"
 #include "support.h"
+
+/* The notifier thread is not traced, so its housekeeping would change the segment while an image is copied. Stepping
+ * through an open can take longer than the sweep interval, before the test could call stop_housekeeping. */
+void __wrap_pm_housekeeping_when_due(pm_client *client);
+void __wrap_pm_housekeeping_when_due(pm_client *client) {
+	(void)client;
+}
 
 /* A segment's file, mapped for reading. */
 typedef struct segment_view {
@@ -282,7 +289,8 @@ static inline void without_string_instructions(char **arguments) {
 	if (getenv("GLIBC_TUNABLES") != NULL)
 		return;
 	CHECK(setenv("GLIBC_TUNABLES", tunables, 1) == 0);
-	execv("/proc/self/exe", arguments);
+	remove_test_directory();
+	CHECK(execv("/proc/self/exe", arguments) == 0);
 }
 
 /* The two processes run in turns, which is several times faster on one core than on two. */

@@ -15,15 +15,6 @@
 
 #include "plasmid.h"
 
-/* The directory for these tests' stores. `verify` uses a separate one per run: see scripts/support/leftovers.ts. */
-static char test_directory[96];
-#define DIRECTORY ((const char *)test_directory)
-
-__attribute__((constructor)) static void name_test_directory(void) {
-	const char *root = getenv("PLASMID_TEST_ROOT");
-	snprintf(test_directory, sizeof test_directory, "%s/plasmid-spec", root == NULL ? "/dev/shm" : root);
-}
-
 #define CHECK(condition)                                                                     \
 	do {                                                                                       \
 		if (!(condition)) {                                                                      \
@@ -41,6 +32,28 @@ __attribute__((constructor)) static void name_test_directory(void) {
 			abort();                                                                                       \
 		}                                                                                                \
 	} while (0)
+
+/* The directory for this test's stores. Tests run concurrently and some stop a process that holds the directory's lock, so
+ * they must not share one. `verify` sets a separate root per run: see scripts/support/leftovers.ts. */
+static char test_directory[96];
+static pid_t test_directory_owner;
+#define DIRECTORY ((const char *)test_directory)
+
+__attribute__((constructor)) static void create_test_directory(void) {
+	const char *root = getenv("PLASMID_TEST_ROOT");
+	snprintf(test_directory, sizeof test_directory, "%s/plasmid-spec-XXXXXX", root == NULL ? "/dev/shm" : root);
+	if (mkdtemp(test_directory) == NULL) {
+		perror(test_directory);
+		abort();
+	}
+	test_directory_owner = getpid();
+}
+
+/* Leftover files stay, so that the runner reports them. */
+__attribute__((destructor)) static void remove_test_directory(void) {
+	if (getpid() == test_directory_owner)
+		rmdir(test_directory);
+}
 
 #define REF(ref) (ref).slot, (ref).id[0], (ref).id[1], (ref).id[2], (ref).id[3]
 

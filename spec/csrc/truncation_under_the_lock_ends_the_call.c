@@ -27,7 +27,6 @@ static void open_store(void) {
 	plasmid_options options = {
 			.capacity = 1u << 20, .max_objects = in_lane ? 8192 : 64, .max_clients = 8, .lock_timeout_ms = 60000};
 	WELL(plasmid_open(DIRECTORY, name, &options, &store));
-	stop_housekeeping(store);
 }
 
 static int32_t put(uint32_t bytes, const char *label, plasmid_ref *ref, const plasmid_ref *inner, uint32_t flags) {
@@ -260,7 +259,6 @@ int main(int count, char **arguments) {
 	printf("skipped: the thread sanitizer counts a new mapping as a write of its thread\n");
 	return 0;
 #endif
-	mkdir(DIRECTORY, 0700);
 	for (uint32_t which = 0; which < 8; which++) {
 		in_a_hold(which, check);
 		in_a_hold(which, pm_rebuild);
