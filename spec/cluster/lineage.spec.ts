@@ -246,7 +246,9 @@ test.skipIf(withoutDirectory)(
     const isSorted = ({ state, bytes }: ObjectInfo) =>
       (state === "sealed" || state === "spilled") && bytes > size.bytes / PARTITIONS / 2;
     const hasSorted = ({ store }: TestNode) => [...store.objects()].some(isSorted);
-    await until(() => pool.progress().done >= 47 && others.some(hasSorted));
+    // One wait per task, because on a busy machine all of them together take as long as a hang.
+    for (let count = 1; count <= 47; count++) await until(() => pool.progress().done >= count);
+    await until(() => others.some(hasSorted));
     const [victim, other] = hasSorted(others[0]!) ? others : others.toReversed();
     await victim!.kill();
     const summaries = sorted.map(ref => summarize.submit(ref));
