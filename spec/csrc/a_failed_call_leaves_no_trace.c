@@ -124,6 +124,23 @@ static void a_name_that_is_taken_evicts_nothing(void) {
 	end(store, name);
 }
 
+/* A notifier thread that detaches its client unmaps the segment before it closes the file. Meanwhile, the application
+ * may call the closed store. */
+static void stats_fail_while_the_client_detaches(void) {
+	const char *name = fresh_name();
+	plasmid_store *store = open_store(name);
+	plasmid_stats stats;
+	const int file = dup(store->client->file.fd);
+	WELL(plasmid_close(store));
+	CHECK(file >= 0 && store->client->base == NULL);
+	const int closed = store->client->file.fd;
+	store->client->file.fd = file;
+	CHECK(plasmid_stats_of(store, &stats) == PLASMID_E_CLOSED);
+	store->client->file.fd = closed;
+	CHECK(close(file) == 0);
+	WELL(plasmid_destroy(DIRECTORY, name));
+}
+
 /* The index of a closed store is not reused. */
 static void closing_one_store_ends_nothing_of_another(void) {
 	const char *name = fresh_name();
@@ -218,6 +235,7 @@ int main(void) {
 	a_dead_ones_lock_is_never_given_on_as_it_is();
 	a_dead_ones_draft_has_no_name();
 	a_name_that_is_taken_evicts_nothing();
+	stats_fail_while_the_client_detaches();
 	closing_one_store_ends_nothing_of_another();
 	a_put_that_finds_the_lock_taken_leaves_nothing();
 	opening_and_closing_costs_no_memory();

@@ -28,6 +28,11 @@ export const FUNCTIONS: Readonly<Record<string, Signature>> = Object.fromEntries
   ]),
 );
 
+/** The public functions whose first parameter is a store. */
+export const STORE_FUNCTIONS: readonly string[] = [
+  ...HEADER.matchAll(/^PLASMID_API [^(]*?(plasmid_\w+)\(\s*(?:const )?plasmid_store \*\w/gm),
+].map(([, name]) => name!);
+
 function ffiType(declaration: string): string {
   if (declaration.includes("*")) return "ptr";
   const [type] = declaration.trim().split(/\s/);

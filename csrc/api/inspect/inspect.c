@@ -63,7 +63,9 @@ static void add_spill(const pm_client *client, plasmid_stats *stats) {
 
 PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats) {
 	pm_client *client = store->client;
-	pm_truncation_check(client);
+	/* The notifier thread may be unmapping the segment of a closed store. */
+	if (pm_load_relaxed(&store->closed) == 0)
+		pm_truncation_check(client);
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;

@@ -336,7 +336,8 @@ PLASMID_API int32_t plasmid_wake_fd_close(int32_t fd) {
 }
 
 PLASMID_API int32_t plasmid_events(plasmid_store *store) {
-	pm_awaited_lookup_begin(store);
+	if (is_open(store))
+		pm_awaited_lookup_begin(store);
 	/* Clear `wake_sent` before taking the events, so that any later event sends another datagram. */
 	pm_store(&store->wake_sent, 0);
 	pm_fence();
