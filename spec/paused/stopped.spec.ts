@@ -1,11 +1,11 @@
 /** A neighbour is stopped with SIGSTOP while it holds the store's lock, and resumed later. */
 import { expect, spyOn, test } from "bun:test";
-import { readFileSync } from "node:fs";
 import { Channel } from "../../src/channel/index.ts";
 import { AbortedError, LockTimeoutError, type Store } from "../../src/index.ts";
 import { Lock, listLocks } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { startProcess } from "../store/process.ts";
+import { pauseWhen } from "../support/pause.ts";
 import { until } from "../support/until.ts";
 import { patiently, StuckLock } from "./injector.ts";
 
@@ -27,14 +27,8 @@ async function stopNeighbour(store: Store): Promise<() => void> {
     directory,
   );
   const id = await child.json<number>();
-  const isStopped = () => readFileSync(`/proc/${child.pid}/status`, "utf8").includes("State:\tT");
-  for (;;) {
-    child.signal("SIGSTOP");
-    await until(isStopped);
-    if (lock.owner === id) return () => child.signal("SIGCONT");
-    child.signal("SIGCONT");
-    await Bun.sleep(1);
-  }
+  pauseWhen(child.pid, () => lock.owner === id);
+  return () => child.signal("SIGCONT");
 }
 
 test("a released lock goes to another process without a further call", async () => {

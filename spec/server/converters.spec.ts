@@ -12,6 +12,7 @@ import { checkRequestLine, readJsonLines } from "../../src/rpc/json-lines.ts";
 import { CONVERTER_FLAG } from "../../src/server/converter-messages.ts";
 import { Converters } from "../../src/server/converters.ts";
 import { PROTOCOL_HEADER, TASK_PROTOCOL } from "../../src/tasks/protocol/messages.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { until } from "../support/until.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
@@ -64,7 +65,7 @@ async function stopConverter(): Promise<number> {
   await until(() => readFileSync(`/proc/${server.child.pid}/task/${server.child.pid}/children`, "utf8") === "");
   expect((await put("records?replace", JSON_TYPE, recordsJson)).status).toBe(201);
   const [pid] = converters();
-  process.kill(pid!, "SIGSTOP");
+  pauseOutsideLock(pid!, store);
   return pid!;
 }
 

@@ -1,5 +1,6 @@
 import { expect, spyOn, test } from "bun:test";
 import { scaled } from "../support/long.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
@@ -50,7 +51,8 @@ test("an object is not kept for long on behalf of a waiter that is stopped or de
     const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 10_000 });
     const child = startProcess(wait, store.name, directory);
     await child.line();
-    child.signal(signal);
+    if (signal === "SIGSTOP") pauseOutsideLock(child.pid, store);
+    else child.signal(signal);
     store.put(new Uint8Array(1_500_000), { name: "b" });
     Bun.gc(true);
     // This put needs the space of "b". At most half of the store is kept for waiters, and only for a limited time.

@@ -3,6 +3,7 @@ import { type Store, StoreFullError } from "../../src/index.ts";
 import { HeldBy } from "../../src/native/code.ts";
 import { useClock } from "../../src/runtime/time/clock.ts";
 import { realClock } from "../../src/runtime/time/real-clock.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { type Body, type Child, startProcess } from "./process.ts";
@@ -84,7 +85,7 @@ test("a put waits once for a reader that keeps its versions, and never beyond fu
 
 test("a put does not wait for a stopped reader", async () => {
   const { store, reader } = await fullStore(false);
-  reader.signal("SIGSTOP");
+  pauseOutsideLock(reader.pid, store);
   await until(() => store.internals.gc.bytesHeld(HeldBy.RUNNING) === 0);
   expect(failureMs(store)).toBeWithin(99, 102);
 });

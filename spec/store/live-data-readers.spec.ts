@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Child, startProcess } from "./process.ts";
@@ -70,7 +71,7 @@ longOnly(test)("a writer at full speed waits for its readers instead of taking n
 
 test("a stopped reader holds only its own version, which goes when it is killed", async () => {
   const { store, readers } = await storeWithReaders();
-  for (const reader of readers) reader.signal("SIGSTOP");
+  for (const reader of readers) pauseOutsideLock(reader.pid, store);
   for (let version = 1; version <= 10; version++) publish(store, version);
   expect(residentBytes()).toBeLessThan(5 * BYTES);
   for (const reader of readers) await reader.kill();

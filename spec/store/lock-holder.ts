@@ -1,7 +1,7 @@
-import { closeSync, openSync, readFileSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import type { Store } from "../../src/index.ts";
-import { until } from "../support/until.ts";
+import { pauseWhen } from "../support/pause.ts";
 import { directory } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 
@@ -38,13 +38,7 @@ export async function stopInLock(store: Store): Promise<(name?: string) => Promi
     directory,
   );
   const id = await child.json<number>();
-  await until(async () => {
-    child.signal("SIGSTOP");
-    await until(() => readFileSync(`/proc/${child.pid}/status`, "utf8").includes("State:\tT"));
-    if (lockOwner(store) === id) return true;
-    child.signal("SIGCONT");
-    return false;
-  });
+  pauseWhen(child.pid, () => lockOwner(store) === id);
   return async (name = "") => {
     child.signal("SIGCONT");
     await child.ask(name);

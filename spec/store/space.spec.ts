@@ -2,6 +2,7 @@ import { expect, spyOn, test } from "bun:test";
 import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { scaled } from "../support/long.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
@@ -188,7 +189,7 @@ test("waiters get space in order of arrival across processes, except for dead an
     await child.line();
     served.push(i);
   });
-  children[0]!.signal("SIGSTOP");
+  pauseOutsideLock(children[0]!.pid, store);
   const killed = all[1]!.catch(() => "killed");
   await children[1]!.kill();
   for (const i of [2, 3, 4]) {

@@ -1,6 +1,7 @@
 import { expect, test } from "bun:test";
 import type { Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Io, startProcess } from "./process.ts";
@@ -72,7 +73,8 @@ test.each(["SIGKILL", "SIGSTOP"] as const)("updates wait for a turn until its pr
   await expect(store.updateAsync("n", count("late"), { timeoutMs: 5 })).rejects.toThrow(/Waiting for other updates/);
   const updating = store.updateAsync("n", count("writer"));
   expect(store.update("other", count("writer"))).toEqual({ writer: 1 });
-  holder.signal(signal);
+  if (signal === "SIGSTOP") pauseOutsideLock(holder.pid, store);
+  else holder.signal(signal);
   store.update("n", count("writer"));
   expect(await updating).toEqual({ writer: 2 });
 });

@@ -1,5 +1,5 @@
 /** Only a hang takes this long, even on a busy machine. */
-const HANG_MS = 30_000;
+export const HANG_MS = 30_000;
 
 /** Waits until a condition holds, and returns the milliseconds that it took. Long waits poll less often. */
 export async function until(holds: () => boolean | Promise<boolean>): Promise<number> {

@@ -4,6 +4,7 @@ import { type Store, Store as Stores } from "../../src/index.ts";
 import { Lock } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { startWorker } from "../store/process.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { startActor } from "./actor.ts";
 
 cleanUpAfterEach();
@@ -236,7 +237,7 @@ test("a killed owner's lock passes to the next process, and a stopped owner keep
   const { token } = await owner.ask("acquire", "job");
   const error = await Lock.acquire(store, "job", { timeoutMs: 10 }).catch(error => error);
   expect(error.message).toContain(`process ${owner.pid} holds it`);
-  owner.signal("SIGSTOP");
+  pauseOutsideLock(owner.pid, store);
   expect(await Lock.acquire(store, "job", { timeoutMs: 250 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
   const next = waiter.ask("acquire", "job");
   await owner.kill();

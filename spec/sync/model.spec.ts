@@ -4,6 +4,7 @@ import { listLocks } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { Actor } from "./actor.ts";
 
 cleanUpAfterEach();
@@ -64,7 +65,8 @@ class Run {
       this.#parties[who] = await this.#newParty(await replace(who));
     } else if (act === "stop") {
       party.isStopped = !party.isStopped;
-      party.actor.signal(party.isStopped ? "SIGSTOP" : "SIGCONT");
+      if (party.isStopped) pauseOutsideLock(party.actor.pid, this.#store);
+      else party.actor.signal("SIGCONT");
     } else if (!party.isStopped) {
       await this.#use(party, act);
     }

@@ -5,6 +5,7 @@ import { InvalidArgumentError } from "../../src/index.ts";
 import { type ConnectedPool, Pool, TaskCancelledError } from "../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { outputOf } from "../support/child-output.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { AppFolder, report } from "./app-folder.ts";
@@ -95,7 +96,7 @@ describe.each(POOLS)("the drain of %s", (_, open) => {
 
 test("a drain ends at its timeout while the server is paused", async () => {
   await using pool = await Pool.connect("main", { directory });
-  process.kill(server.child.pid, "SIGSTOP");
+  pauseOutsideLock(server.child.pid, pool.store);
   try {
     const result = add.submit(1, 2);
     await pool.close({ drain: true, timeoutMs: 1 });

@@ -6,6 +6,7 @@ import { WakeLoop } from "../../src/store/wait/wake-loop.ts";
 import { Pool, type PoolOptions, WorkerDiedError } from "../../src/tasks/index.ts";
 import { MessageLink } from "../../src/tasks/protocol/message-link.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, sameStore } from "../store/fresh.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { EAGER_POLLING, ownTimeouts, workerTimeouts } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
 import * as tasks from "./defined.ts";
@@ -73,7 +74,7 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
     await using pool = await openPool();
     const pid = await pool.run(tasks.pidOf);
     await addUntilPolled(pool);
-    process.kill(pid, "SIGSTOP");
+    pauseOutsideLock(pid, pool.store);
     const sums: Promise<number>[] = [];
     for (let i = 0; i < 20; i++) await Bun.sleep(sums.push(pool.run(tasks.add, i, 0)) % 2);
     process.kill(pid, "SIGCONT");

@@ -18,6 +18,7 @@ import {
 } from "../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { outputOf } from "../support/child-output.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
@@ -332,7 +333,7 @@ test("a killed server also fails the requests that it has not read, and all late
   await using connected = await Pool.connect("main", { directory: own.path, reconnectTimeoutMs: 0 });
   await using counter = await tasks.Counter.create();
   const controller = new AbortController();
-  stopped.child.kill("SIGSTOP");
+  pauseOutsideLock(stopped.child.pid, connected.store);
   const result = tasks.add.with({ signal: controller.signal }).submit(1, 2);
   const made = tasks.Counter.create().catch(error => error); // it may fail before the result does
   await Bun.sleep(20);
