@@ -3,6 +3,8 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { Store } from "../../src/index.ts";
+import { StuckLock } from "../paused/injector.ts";
+import { pauseOutsideLock } from "../support/pause.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
@@ -93,7 +95,7 @@ test("a stopped server delays no program, and answers its requests when it conti
   using folder = new TestFolder();
   await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB"]);
   using store = Store.open("main", { directory: folder.path });
-  server.child.kill("SIGSTOP");
+  pauseOutsideLock(server.child.pid, store);
   const late = server.fetch(`${OBJECTS}/late`);
   for (let i = 0; i < 1000; i++) store.put(i, { name: `n${i % 100}`, replace: true });
   expect(store.peek<number>("n99")).toBe(999);
@@ -101,6 +103,25 @@ test("a stopped server delays no program, and answers its requests when it conti
   server.child.kill("SIGCONT");
   expect(await (await late).text()).toBe("there");
 }, 60_000);
+
+test.each([
+  ["GET", "/readyz"],
+  ["GET", "/metrics"],
+  ["PUT", `${OBJECTS}/a?replace`],
+])("%s %s succeeds as soon as a stuck lock is free again", async (method, path) => {
+  using folder = new TestFolder();
+  await using server = await ServeProcess.start(folder.path, ["--capacity", "16MiB"]);
+  using store = Store.open("main", { directory: folder.path });
+  const lock = new StuckLock(store, folder.path);
+  const request = () => server.fetch(path, { method, ...(method === "PUT" && { body: "value" }) });
+  for (let i = 0; i < 2; i++) {
+    lock.pause();
+    expect((await server.fetch("/readyz")).status).toBe(503);
+    expect((await request()).status).toBe(503);
+    lock.resume();
+    expect((await request()).status).toBeLessThan(300);
+  }
+});
 
 test("a missing certificate makes the server exit immediately with the reason", async () => {
   using folder = new TestFolder();

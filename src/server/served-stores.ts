@@ -81,10 +81,10 @@ export class ServedStores {
     return all;
   }
 
-  /** @throws LockTimeoutError if a served store of this name is known to be locked */
+  /** @throws LockTimeoutError if a served store of this name was found locked, and still is */
   checkLock(name: string): void {
     const store = this.#stores.get(name);
-    const error = store && gateOf(store).error;
+    const error = store && gateOf(store).error && gateOf(store).probe();
     if (error !== undefined) throw error;
   }
 

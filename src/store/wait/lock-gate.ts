@@ -2,7 +2,7 @@ import { race } from "../../base/async/race.ts";
 import { LockTimeoutError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
-import { MAX_TIMER_MS, now, startInterval, startTimeout } from "../../runtime/time/clock.ts";
+import { MAX_TIMER_MS, now, startInterval, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { STUCK_LOCK_POLL_MS } from "../timeouts.ts";
 
 export interface LockListener {
@@ -40,6 +40,7 @@ export class LockGate<S = unknown> {
   #postponed = new Set<() => unknown>();
   #listener = WARNS;
   #error: LockTimeoutError | undefined;
+  #nextPoll: Timeout | undefined;
   #since = 0;
   /** The holder's progress counter, and when it was seen to change. */
   #progress = 0;
@@ -94,9 +95,10 @@ export class LockGate<S = unknown> {
     return this.#error === undefined ? 0 : now() - this.#since;
   }
 
-  /** Tries the lock, and returns `error`. */
+  /** Tries the lock, and returns `error`. If a stuck lock has become free, the postponed work runs first. */
   probe(): LockTimeoutError | undefined {
     if (this.#error === undefined) this.catches(this.#tryLock());
+    else this.#poll();
     return this.#error;
   }
 
@@ -220,11 +222,12 @@ export class LockGate<S = unknown> {
 
   // A stopped process must not keep this one from exiting, unless something awaits `retry`.
   #pollLater(): void {
-    const timer = startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
-    if (!this.isServer) timer.unref();
+    this.#nextPoll = startTimeout(this.#poll, STUCK_LOCK_POLL_MS);
+    if (!this.isServer) this.#nextPoll.unref();
   }
 
   readonly #poll = (): void => {
+    this.#nextPoll?.cancel();
     const { stuckMs } = this;
     this.#error = this.#tryLock();
     this.#noteProgress();
