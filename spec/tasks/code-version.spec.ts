@@ -7,7 +7,7 @@ import { useClock } from "../../src/runtime/time/clock.ts";
 import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { ModuleRules } from "../../src/tasks/code/module-rules.ts";
 import { ServedCode } from "../../src/tasks/code/served-code.ts";
-import { relativePartOf, versionOf } from "../../src/tasks/code/version.ts";
+import { relativeHashOf, versionOf } from "../../src/tasks/code/version.ts";
 import { Pool, task } from "../../src/tasks/index.ts";
 import { findWorkerProgram } from "../../src/tasks/process/child.ts";
 import { ServeProcess } from "../server/serve.ts";
@@ -115,7 +115,7 @@ describe("the version of a module", () => {
     const hashOf = (...texts: string[]) => Bun.SHA256.hash(texts.join("\0"), "hex");
     expect(versionOf(join(folder.path, "main.ts"))).toBe(hashOf(main, "b", "a"));
     write(folder.path, { "a.ts": 'import "pkg"' });
-    expect(relativePartOf(versionOf(join(folder.path, "main.ts")))).toBe(hashOf(main, "b", 'import "pkg"'));
+    expect(relativeHashOf(versionOf(join(folder.path, "main.ts")))).toBe(hashOf(main, "b", 'import "pkg"'));
   }, 60_000);
 
   test("is that of its bundle, although this process has resolved an earlier one", async () => {

@@ -248,11 +248,11 @@ export class JsonRecordReader {
     return false;
   }
 
-  #append(part: string): void {
+  #append(piece: string): void {
     this.#line = this.#scanner.line;
     this.#column = this.#scanner.column;
     if (this.#text === undefined) return;
-    this.#text += part;
+    this.#text += piece;
     if (this.#role === "other" && this.#text.length > MAX_CHECKED_LENGTH) this.#text = undefined;
     else if (this.#text.length > MAX_RECORD_LENGTH) {
       const place = placeOf({ line: this.#start.line, index: this.#index() });

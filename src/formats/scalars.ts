@@ -55,10 +55,10 @@ export function durationOf(count: bigint, unit: number): Scalar {
   return new Scalar(`${count} ${UNITS[unit]}`, int64Json(count));
 }
 
-/** Formats an interval. `parts` maps the name of each unit to its count. */
-export function intervalOf(parts: Record<string, bigint>): Scalar {
-  const text = Object.entries(parts).map(([unit, count]) => `${count} ${unit}`);
-  const json = Object.values(parts).map(int64Json);
+/** Formats an interval. `counts` maps the name of each unit to its count. */
+export function intervalOf(counts: Record<string, bigint>): Scalar {
+  const text = Object.entries(counts).map(([unit, count]) => `${count} ${unit}`);
+  const json = Object.values(counts).map(int64Json);
   return new Scalar(text.join(" "), json.length === 1 ? json[0]! : `[${json.join(",")}]`);
 }
 

@@ -58,7 +58,7 @@ export function elementAt({ data, shape, strides }: Tensor, position: number): n
 /** Returns the properties or collection entries of an object whose class is not registered in this process. */
 export function opaqueFields({ type, class: name, parts }: OpaqueValue): unknown {
   if (type !== EXT_INSTANCE) {
-    const rest = parts.filter(part => part !== name);
+    const rest = parts.filter(field => field !== name);
     return rest.length === 1 ? rest[0] : rest;
   }
   // An instance's `parts` are a nil, its class, and then alternating keys and values.

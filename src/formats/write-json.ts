@@ -47,9 +47,9 @@ export function isJson(value: unknown): boolean {
 export function writeJson(value: unknown): string {
   if (value instanceof SharedList) return `[${value.values().map(writeJson).toArray().join(",")}]`;
   if (!needsReplacer(value)) return JSON.stringify(value);
-  return JSON.stringify(value, (_, part) => {
-    if (part instanceof SharedList) return part.slice();
-    return isSpecialNumber(part) ? rawJSON(typeof part === "bigint" ? String(part) : numberJson(part)) : part;
+  return JSON.stringify(value, (_, item) => {
+    if (item instanceof SharedList) return item.slice();
+    return isSpecialNumber(item) ? rawJSON(typeof item === "bigint" ? String(item) : numberJson(item)) : item;
   });
 }
 

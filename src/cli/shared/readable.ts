@@ -39,7 +39,7 @@ export function readableLine(value: unknown): string {
 
 function treeText(value: unknown, options: InspectOptions): string {
   // Install the `inspect` hook on all objects, because tables and tensors can be nested anywhere in the value.
-  Object.defineProperty(Object.prototype, inspect.custom, { value: inspectPart, configurable: true });
+  Object.defineProperty(Object.prototype, inspect.custom, { value: inspectHook, configurable: true });
   try {
     // Use Node's `inspect`: Bun.inspect omits properties named "constructor", and prints -0 in typed arrays as 0.
     return inspect(value, { ...options, stylize } as InspectOptions);
@@ -55,7 +55,7 @@ function stylize(text: string, style: string): string {
 }
 
 /** Custom `inspect` hook. Returning `this` selects the default format. */
-function inspectPart(this: object, depth: number, options: InspectOptions): unknown {
+function inspectHook(this: object, depth: number, options: InspectOptions): unknown {
   if (isTable(this)) {
     const rows = rowsOf(this);
     return drawTable(this.names.map(String), rows.length, row => {

@@ -45,7 +45,7 @@ const CONSTANTS = {
 };
 
 const prelude = `local ${Object.keys(CONSTANTS)} = ${Object.values(CONSTANTS)}\n${keys}`;
-const script = (...parts: string[]) => new Script(prelude + parts.join(""));
+const script = (...sources: string[]) => new Script(prelude + sources.join(""));
 
 export const REGISTER = script(sweep, membership, register);
 export const RENEW = script(sweep, membership, renew);

@@ -35,7 +35,7 @@ export interface SentinelUrl {
   readonly primaryAccess: Access;
 }
 
-const URL_PARTS =
+const URL_COMPONENTS =
   /^(?:redis|valkey)(s?)(?:\+(unix)|[+-](sentinel))?:\/\/([^/?#]*)(\/[^?#]*)?(?:\?([^#]*))?(?:#(.*))?$/s;
 const REDIS_PORT = 6379;
 const SENTINEL_PORT = 26379;
@@ -55,7 +55,7 @@ export function parseDirectoryUrl(url: string): DirectUrl | SentinelUrl {
   // Released versions accept `redis:6379` for a host of that name.
   const complete = url.trim().replace(/^redis:(?!\/)/, "redis://$&");
   const [, tls, unix, sentinel, authority = "", path = "", query = "", fragment] =
-    URL_PARTS.exec(complete) ?? invalid("is not a Redis URL");
+    URL_COMPONENTS.exec(complete) ?? invalid("is not a Redis URL");
   const credentials = authority.slice(0, authority.lastIndexOf("@") + 1);
   const hosts = authority.slice(credentials.length);
   const parameters = parseQuery(query);

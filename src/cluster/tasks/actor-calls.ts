@@ -102,15 +102,15 @@ export class ActorCalls {
   async #send(node: string): Promise<void> {
     const unsent = this.#unsent.get(node)!;
     while (unsent.length > 0) {
-      const parts = unsent.splice(0);
+      const batch = unsent.splice(0);
       try {
-        await this.#deps.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts });
-        for (const call of parts.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
+        await this.#deps.peers.send(node, TaskPath.CALL_ACTOR, { epoch: this.#epoch, parts: batch });
+        for (const call of batch.flatMap(({ number }) => this.#calls.get(number) ?? [])) {
           call.isSent = true;
           this.#sendCancel(call);
         }
       } catch (error) {
-        for (const { number } of parts) this.#lose(number, `does not answer: ${error}`);
+        for (const { number } of batch) this.#lose(number, `does not answer: ${error}`);
       }
     }
     this.#unsent.delete(node);

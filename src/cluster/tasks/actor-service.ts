@@ -134,23 +134,23 @@ export class ActorService {
   }
 
   async #report(caller: Caller): Promise<void> {
-    const parts = caller.outbox.splice(0);
+    const finished = caller.outbox.splice(0);
     try {
-      await this.#deps.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts });
-      this.#onReported(caller, parts);
+      await this.#deps.peers.send(caller.node, TaskPath.DONE, { epoch: caller.epoch, parts: finished });
+      this.#onReported(caller, finished);
     } catch {
       // The peer also polls the states of its calls, and learns of the results that way.
     }
   }
 
-  #onReported({ node, calls }: Caller, parts: readonly DoneCall[]): void {
-    for (const call of parts.map(({ number }) => calls.get(number))) {
+  #onReported({ node, calls }: Caller, finished: readonly DoneCall[]): void {
+    for (const call of finished.map(({ number }) => calls.get(number))) {
       if (call?.result === undefined) continue;
       this.#deps.held.hold([call.result], node);
       call.result = undefined;
     }
     startTimeout(() => {
-      for (const { number } of parts) calls.delete(number);
+      for (const { number } of finished) calls.delete(number);
     }, CALL_DEDUPLICATION_MS).unref();
   }
 }

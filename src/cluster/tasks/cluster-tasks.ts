@@ -7,7 +7,7 @@ import { gateOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { resumeStream } from "../../tasks/client/stream.ts";
-import { relativePartOf } from "../../tasks/code/version.ts";
+import { relativeHashOf } from "../../tasks/code/version.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, MethodCall, TaskCall } from "../../tasks/protocol/task-call.ts";
@@ -243,7 +243,7 @@ export class ClusterTasks implements Placement {
     try {
       const own = this.#deps.code.admit(module).version;
       // Release 0.3 compares only the hash of relative imports.
-      const wanted = relativePartOf(own) === version ? own : version;
+      const wanted = relativeHashOf(own) === version ? own : version;
       return { isBuilt: true, text: await this.#bundles.bundleOf(module, wanted) };
     } catch (error) {
       this.#deps.log("sending a module to another node failed", error);

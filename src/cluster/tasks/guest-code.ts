@@ -1,5 +1,5 @@
 import type { LocalCode } from "../../tasks/code/served-code.ts";
-import { relativePartOf } from "../../tasks/code/version.ts";
+import { relativeHashOf } from "../../tasks/code/version.ts";
 import type { TaskDeps } from "./deps.ts";
 import { type BundleFile, type ModuleBundles, packageDirectoryOf } from "./module-bundles.ts";
 import { checkBundleReply, type SentCall, TaskPath } from "./task-messages.ts";
@@ -69,7 +69,7 @@ export class GuestCode {
   }
 
   #find({ module, version, fullVersion }: Wanted): LocalCode | undefined {
-    return this.#deps.code.find(module, fullVersion ?? version, fullVersion === undefined ? relativePartOf : undefined);
+    return this.#deps.code.find(module, fullVersion ?? version, fullVersion === undefined ? relativeHashOf : undefined);
   }
 
   #fetchBundle(owner: string, sent: SentCall): BundleFile {

@@ -64,7 +64,7 @@ export const isOffer = is.object<Offer>({
 export type SentCall = is.Shape<typeof isSentCall>;
 const isSentCall = is.object({
   module: is.string,
-  /** What release 0.3 compares: the `relativePartOf` the version, unless it must refuse the call. */
+  /** What release 0.3 compares: the `relativeHashOf` the version, unless it must refuse the call. */
   version: is.string,
   /** Release 0.3 does not send these. */
   fullVersion: is.optional(is.string),
@@ -158,12 +158,12 @@ function isMessage(value: unknown): value is Message {
   return typeof type === "string" && Object.hasOwn(MESSAGE_SCHEMAS, type) && MESSAGE_SCHEMAS[type](value);
 }
 
-/** A message with one part per actor call. Their numbers restart with the calling server, so `epoch` identifies it. */
-export interface CallsOf<Part> {
+/** A message with one item per actor call. Call numbers restart with the calling server, so `epoch` identifies it. */
+export interface CallsOf<Item> {
   readonly epoch: string;
-  readonly parts: readonly Part[];
+  readonly parts: readonly Item[];
 }
-const isCallsOf = <Part>(part: is.Schema<Part>) => is.object({ epoch: is.string, parts: is.array(part) });
+const isCallsOf = <Item>(item: is.Schema<Item>) => is.object({ epoch: is.string, parts: is.array(item) });
 
 /** A call of an actor that lives on the receiver. */
 export type SentActorCall = is.Shape<typeof isActorCall>;

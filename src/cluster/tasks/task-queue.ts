@@ -2,7 +2,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { inNextTurn, now, sleep, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf } from "../../store/access.ts";
-import { relativePartOf } from "../../tasks/code/version.ts";
+import { relativeHashOf } from "../../tasks/code/version.ts";
 import { Failure, rejectResults } from "../../tasks/protocol/failure.ts";
 import { sentOptions, wordsOf } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
@@ -365,7 +365,7 @@ export class TaskQueue implements ClusterQueue {
     const remaining = usedRetries === 0 ? options : { ...options, retries: options.retries - usedRetries };
     return {
       module,
-      version: call.isExact ? version : relativePartOf(version),
+      version: call.isExact ? version : relativeHashOf(version),
       fullVersion: version,
       isExact: call.isExact,
       task,

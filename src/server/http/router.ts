@@ -64,10 +64,10 @@ class CompiledRoute<Context> {
   readonly #names: readonly (readonly [at: number, name: string])[];
 
   constructor(route: Route<Context>) {
-    const parts = route.path.split("/");
+    const segments = route.path.split("/");
     this.route = route;
-    this.#literals = parts.map(part => (part.startsWith("{") ? undefined : part));
-    this.#names = parts.flatMap((part, i) => (part.startsWith("{") ? [[i, part.slice(1, -1)] as const] : []));
+    this.#literals = segments.map(text => (text.startsWith("{") ? undefined : text));
+    this.#names = segments.flatMap((text, i) => (text.startsWith("{") ? [[i, text.slice(1, -1)] as const] : []));
   }
 
   /** Whether a request's path matches. `segments` must have the same length as the route's path. */

@@ -35,34 +35,34 @@ class Skipped {
 /** Builds the preview tree breadth-first, so that a large first child does not crowd out its siblings. */
 export function treeOf(value: unknown, maxNodes = MAX_NODES): PreviewNode {
   const root: PreviewNode =
-    typeof value === "string" ? { type: "text", text: truncate(value, MAX_ROOT_TEXT_LENGTH) } : partOf(value);
-  const queue: { part: PreviewNode; value: unknown }[] = [{ part: root, value }];
+    typeof value === "string" ? { type: "text", text: truncate(value, MAX_ROOT_TEXT_LENGTH) } : nodeOf(value);
+  const queue: { node: PreviewNode; value: unknown }[] = [{ node: root, value }];
   // Expand each object only once, which also handles cycles.
   const seen = new Set<unknown>();
   let left = maxNodes;
   const budget = { bytes: MAX_DECODED_BYTES };
-  for (const { part, value } of queue) {
+  for (const { node, value } of queue) {
     const container = containerOf(value);
     if (container === undefined || container.count === 0) continue;
     if (seen.has(value)) {
-      part.text = "shown above";
+      node.text = "shown above";
       continue;
     }
     seen.add(value);
-    part.parts = [];
+    node.parts = [];
     for (const [key, child] of container.entries(budget).take(Math.min(MAX_CHILDREN, left))) {
       left--;
-      const childPart = { key: truncate(key), ...partOf(child) };
-      part.parts.push(childPart);
-      queue.push({ part: childPart, value: child });
+      const childNode = { key: truncate(key), ...nodeOf(child) };
+      node.parts.push(childNode);
+      queue.push({ node: childNode, value: child });
     }
-    const more = container.count - part.parts.length;
-    if (more > 0) part.more = more;
+    const more = container.count - node.parts.length;
+    if (more > 0) node.more = more;
   }
   return root;
 }
 
-function partOf(value: unknown): PreviewNode {
+function nodeOf(value: unknown): PreviewNode {
   if (value instanceof ObjectRef) return { type: "ref", ref: value.toString() };
   const container = containerOf(value);
   if (container !== undefined) return { type: container.type };

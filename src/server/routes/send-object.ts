@@ -75,31 +75,31 @@ function sendLeased(get: Get, leased: Leased): Promise<void> | undefined {
     : sendNewBody(get, leased, body);
 }
 
-/** The server converts a value itself up to this many parts, counting 16 characters as one. */
-const MAX_OWN_PARTS = 50_000;
+/** The server converts a value itself if it has at most this many nested items. 16 characters count as one item. */
+const MAX_IN_PROCESS_ITEMS = 50_000;
 /** A value with this many bytes in arrays stays with the server, which can send them without copying. */
 const MIN_UNCOPIED_BYTES = 2 ** 26;
 
-/** Whether building the body could block the event loop. A part counts each time it occurs, as it does in JSON. */
+/** Whether building the body could block the event loop. An item counts each time it occurs, as it does in JSON. */
 function isSlowToRender(value: unknown, lease: Lease<unknown>, accept: string | undefined): boolean {
   if (value === LONG_MESSAGE || typeof value !== "object") return value === LONG_MESSAGE;
   const bytes = bufferBytes(lease.buffers);
-  const parts = [value as unknown];
-  for (let left = MAX_OWN_PARTS; parts.length > 0; ) {
-    const part = parts.pop();
-    if (typeof part === "string") left -= part.length / 16;
-    else if (typeof part !== "object" || part === null || ArrayBuffer.isView(part) || part instanceof LongText)
+  const pending = [value as unknown];
+  for (let left = MAX_IN_PROCESS_ITEMS; pending.length > 0; ) {
+    const item = pending.pop();
+    if (typeof item === "string") left -= item.length / 16;
+    else if (typeof item !== "object" || item === null || ArrayBuffer.isView(item) || item instanceof LongText)
       continue;
-    else if (isTable(part)) {
+    else if (isTable(item)) {
       // The rows of even a small table can expand enormously.
-      if (isSentAsJson(part, accept)) return true;
-    } else if (isCollection(part)) {
+      if (isSentAsJson(item, accept)) return true;
+    } else if (isCollection(item)) {
       if (bytes >= LONG_MESSAGE_BYTES && acceptedFormat(accept) < ENVELOPE_FORMAT) return true;
-    } else if (!isRef(part)) {
-      const isIterable = Array.isArray(part) || part instanceof Map || part instanceof Set;
-      for (const child of isIterable ? part : Object.entries(part).flat()) {
+    } else if (!isRef(item)) {
+      const isIterable = Array.isArray(item) || item instanceof Map || item instanceof Set;
+      for (const child of isIterable ? item : Object.entries(item).flat()) {
         if (--left < 0) break;
-        parts.push(child);
+        pending.push(child);
       }
     }
     if (left < 0) return bytes < MIN_UNCOPIED_BYTES;

@@ -16,8 +16,8 @@ import { MAX_LISTED_CACHES } from "../list-caches.ts";
 import { EVENT_HEARTBEAT_MS, HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { PAGING, requestSignal, sendListing, sendReport, storeOf } from "./call.ts";
 
-const MAX_PARTS = 16_384;
-const DEFAULT_PARTS = 1024;
+const MAX_CELLS = 16_384;
+const DEFAULT_CELLS = 1024;
 const MAX_COMMAND_LENGTH = 1000;
 
 const holderRowsOf = (call: ServerCall) => runStepsAsync(inspectorOf(storeOf(call)).holderSteps());
@@ -113,7 +113,7 @@ export const STORE_ROUTES: readonly ServerRoute[] = [
       heapOf,
     ),
     query: [
-      { name: "parts", about: `number of parts, at most ${MAX_PARTS}; ${DEFAULT_PARTS} by default`, type: "integer" },
+      { name: "parts", about: `number of parts, at most ${MAX_CELLS}; ${DEFAULT_CELLS} by default`, type: "integer" },
     ],
   },
   {
@@ -138,8 +138,8 @@ function listEntries(call: ServerCall): Promise<void> {
 }
 
 function heapOf(call: ServerCall): Promise<unknown> {
-  const parts = wholeNumber(call.query, "parts", DEFAULT_PARTS, MAX_PARTS);
-  return runStepsAsync(inspectorOf(storeOf(call)).heapMapSteps(parts));
+  const cells = wholeNumber(call.query, "parts", DEFAULT_CELLS, MAX_CELLS);
+  return runStepsAsync(inspectorOf(storeOf(call)).heapMapSteps(cells));
 }
 
 async function historyOf({ context, path, query }: ServerCall): Promise<object> {

@@ -66,8 +66,8 @@ function parseVariable({ kind }: Setting, text: string): unknown {
   if (kind === "list")
     return text
       .split(",")
-      .map(part => part.trim())
-      .filter(part => part !== "");
+      .map(item => item.trim())
+      .filter(item => item !== "");
   if (kind !== "flag") return text;
   // Don't guess at unrecognized text, which could turn on `insecure` or `allow-code`. It is rejected later.
   if (/^\s*(1|true|yes|y|on)\s*$/i.test(text)) return true;
@@ -92,7 +92,7 @@ function convert(kind: Kind, value: unknown, where: string): unknown {
     throw new SettingsError(`${where} is ${formatValue(value)}: expected true or false`);
   }
   if (kind === "list") {
-    if (Array.isArray(value) && value.every(part => typeof part === "string" && part !== "")) return value;
+    if (Array.isArray(value) && value.every(item => typeof item === "string" && item !== "")) return value;
     if (typeof value === "string" && value !== "") return [value];
     throw new SettingsError(`${where} is ${formatValue(value)}: expected a list of strings`);
   }
@@ -229,7 +229,7 @@ function withoutPassword(value: unknown): unknown {
 
 /** Formats an invalid value for an error message. TOML tables are not shown, because they may contain a password. */
 function formatValue(value: unknown): string {
-  const isTable = (part: unknown) => typeof part === "object" && !(part instanceof Date);
+  const isTable = (item: unknown) => typeof item === "object" && !(item instanceof Date);
   return [value].flat().some(isTable) ? "a table" : JSON.stringify(withoutPassword(value));
 }
 

@@ -261,9 +261,9 @@ export class Actor<C extends ActorType> {
   // The host only sees edits of the actor's own files, but a new release may be in another directory or on another node.
   #isOutdated({ isOutdated, module, version, fullVersion }: ActorDetails): boolean {
     if (isOutdated || version === undefined || basename(module) !== basename(this.module)) return isOutdated;
-    const { relativePartOf, versionOf } = require("../code/version.ts") as typeof import("../code/version.ts");
+    const { relativeHashOf, versionOf } = require("../code/version.ts") as typeof import("../code/version.ts");
     const own = versionOf(this.module);
-    return own !== "" && (fullVersion === undefined ? relativePartOf(own) !== version : own !== fullVersion);
+    return own !== "" && (fullVersion === undefined ? relativeHashOf(own) !== version : own !== fullVersion);
   }
 
   #proxyOf(pool: ActorPool, actor: ActorId): ActorProxy<InstanceType<C>> {

@@ -186,6 +186,6 @@ export class ServedCode {
 function localCode(given: string, module: string, version: string): LocalCode {
   if (given === module) return { module, version };
   const [from, to] = [given.split("/"), module.split("/")];
-  while (from.length > 1 && to.length > 1 && from.at(-1) === to.at(-1)) for (const parts of [from, to]) parts.pop();
+  while (from.length > 1 && to.length > 1 && from.at(-1) === to.at(-1)) for (const names of [from, to]) names.pop();
   return { module, version, relocation: [from.join("/"), to.join("/")] };
 }

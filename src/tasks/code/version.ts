@@ -22,7 +22,7 @@ export function versionOf(module: string): string {
 }
 
 /** The part of a version that release 0.3 computes and compares. It covers only relative imports. */
-export function relativePartOf(version: string): string {
+export function relativeHashOf(version: string): string {
   return version.split(".")[0]!;
 }
 

@@ -159,7 +159,7 @@ export class ActorHost {
       type: withoutFingerprints(type),
       module,
       isStarting: this.isStarting,
-      ...(version !== undefined && { fullVersion: version, version: versions().relativePartOf(version) }),
+      ...(version !== undefined && { fullVersion: version, version: versions().relativeHashOf(version) }),
       isOutdated: version !== undefined && this.#versionOf(code?.rules.successorOf(module, true) ?? module) !== version,
     };
   }

@@ -208,7 +208,7 @@ export const isActorDetails = is.object({
   module: is.string,
   /** True until the constructor has returned. */
   isStarting: is.boolean,
-  /** For a detached actor, the version of its module when its process started, and the `relativePartOf` that. */
+  /** For a detached actor, the version of its module when its process started, and the `relativeHashOf` that. */
   fullVersion: is.optional(is.string),
   version: is.optional(is.string),
   /** See `ActorInfo`. */

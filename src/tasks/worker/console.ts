@@ -44,8 +44,8 @@ export function writeSynchronously(): void {
       defineLazily(process, name, () => synchronousStream(fd));
   }
   if (!Object.hasOwn(console, "write")) return;
-  console.write = (...parts) => {
-    const bytes = Buffer.concat(parts.map(part => Buffer.from(part as string)));
+  console.write = (...chunks) => {
+    const bytes = Buffer.concat(chunks.map(chunk => Buffer.from(chunk as string)));
     print(STDOUT, bytes);
     return bytes.length;
   };

@@ -4,8 +4,8 @@ import { caption, color, el } from "./elements.ts";
 import { bytesText, countText } from "./units.ts";
 
 const POLL_MS = 2000;
-const PARTS = 1024;
-/** The grid widths to choose from, depending on the screen size. Each one divides `PARTS` evenly. */
+const CELLS = 1024;
+/** The grid widths to choose from, depending on the screen size. Each one divides `CELLS` evenly. */
 const COLUMNS = [128, 64, 32];
 const MIN_CELL_PX = 8;
 const GAP = 1;
@@ -16,7 +16,7 @@ const KINDS = { held: "first", evictable: "faint", free: "panel" } as const;
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
 /**
- * A heap map that shows fragmentation. Cells are equal parts of the heap in address order, filled in proportion to
+ * A heap map that shows fragmentation. Cells are equal ranges of the heap in address order, filled in proportion to
  * their use. The legend shows the totals as text, for screen readers too.
  */
 export class HeapPicture {
@@ -42,7 +42,7 @@ export class HeapPicture {
     observer.observe(this.element);
     signal.addEventListener("abort", () => observer.disconnect());
     poll(POLL_MS, signal, this.#caption, async () => {
-      this.#map = await get<HeapMap>(storePath(store, "heap", { parts: String(PARTS) }), signal);
+      this.#map = await get<HeapMap>(storePath(store, "heap", { parts: String(CELLS) }), signal);
       this.#describe(this.#map);
       this.#draw();
     });
@@ -56,8 +56,8 @@ export class HeapPicture {
     this.#values.evictable.textContent = bytesText(sum(cache));
     this.#values.free.textContent = bytesText(sum(free));
     this.#caption.textContent = `Each cell is ${bytesText(partBytes)} of memory, filled in proportion to its use.`;
-    const parts = [`${countText(full)} full`, `${countText(kept.length - full - empty)} partly full`, `${empty} empty`];
-    this.#canvas.setAttribute("aria-label", `Map of the heap: ${parts.join(", ")} cells`);
+    const texts = [`${countText(full)} full`, `${countText(kept.length - full - empty)} partly full`, `${empty} empty`];
+    this.#canvas.setAttribute("aria-label", `Map of the heap: ${texts.join(", ")} cells`);
   }
 
   #draw(): void {
@@ -68,11 +68,11 @@ export class HeapPicture {
     const size = width / columns;
     const scale = devicePixelRatio;
     this.#canvas.width = Math.round(width * scale);
-    this.#canvas.height = Math.round((PARTS / columns) * size * scale);
+    this.#canvas.height = Math.round((CELLS / columns) * size * scale);
     const context = this.#canvas.getContext("2d")!;
     context.scale(scale, scale);
     const colors = [color(KINDS.held), color(KINDS.evictable), color(KINDS.free)];
-    for (let i = 0; i < PARTS; i++) {
+    for (let i = 0; i < CELLS; i++) {
       const left = (i % columns) * size;
       let bottom = (Math.floor(i / columns) + 1) * size;
       const shares = [kept[i]! / partBytes, cache[i]! / partBytes];

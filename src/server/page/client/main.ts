@@ -41,11 +41,11 @@ function parseAddress(): { store: string; view: View; query: URLSearchParams } {
 }
 
 /** Percent-decodes a URL segment, or returns it unchanged if it is malformed. */
-function decoded(part: string): string {
+function decoded(component: string): string {
   try {
-    return decodeURIComponent(part);
+    return decodeURIComponent(component);
   } catch {
-    return part;
+    return component;
   }
 }
 

@@ -60,21 +60,21 @@ export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width
   const xOf = (time: number) => LEFT + ((Math.max(time, from) - from) / (to - from)) * (width - LEFT - MIN_BAR_WIDTH);
   const colors = colorsOf(bars);
 
-  const parts: SVGElement[] = [];
+  const shapes: SVGElement[] = [];
   let top = 0;
   for (const [pid, track] of tracks) {
-    parts.push(svg("text", { x: 0, y: top + ROW_HEIGHT / 2 + TRACK_GAP / 2 }, `pid ${pid}`));
+    shapes.push(svg("text", { x: 0, y: top + ROW_HEIGHT / 2 + TRACK_GAP / 2 }, `pid ${pid}`));
     const rows = stack(track);
     for (const [row, stacked] of rows.entries()) {
       for (const { task, start, end } of stacked) {
         const color = task.state === "done" ? (colors.get(task.task) ?? "faint") : "failed";
         const bar = barOf(task, color, xOf(start), xOf(end), top + TRACK_GAP / 2 + row * ROW_HEIGHT);
         bar.addEventListener("click", () => onSelect(task));
-        parts.push(bar);
+        shapes.push(bar);
       }
     }
     top += rows.length * ROW_HEIGHT + TRACK_GAP;
-    parts.push(svg("line", { x1: 0, x2: width, y1: top, y2: top }));
+    shapes.push(svg("line", { x1: 0, x2: width, y1: top, y2: top }));
   }
   const label = `The ${spanText}: ${plural(bars.length, "task")} in ${plural(tracks.length, "worker")}`;
   const size = { width, height: top + AXIS_HEIGHT };
@@ -84,7 +84,7 @@ export function timeline(tasks: readonly RecentTask[], { spanMs, spanText, width
       "svg",
       { class: "timeline", ...size, role: "img", "aria-label": label },
       ...axisOf(from, to, xOf, top),
-      ...parts,
+      ...shapes,
     ),
   ];
 }
@@ -123,17 +123,17 @@ function barOf(
 function axisOf(from: number, to: number, xOf: (time: number) => number, bottom: number): SVGElement[] {
   const minStep = ((to - from) * MIN_TICK_DISTANCE) / Math.max(MIN_TICK_DISTANCE, xOf(to) - LEFT);
   const step = STEPS.find(each => each >= minStep) ?? STEPS.at(-1)!;
-  const parts: SVGElement[] = [];
+  const shapes: SVGElement[] = [];
   for (let time = Math.ceil(from / step) * step; time <= to; time += step) {
     const x = xOf(time);
     const text = clockText(new Date(time), step < 1000);
     const half = (text.length * CHARACTER_WIDTH) / 2;
-    parts.push(
+    shapes.push(
       svg("line", { x1: x, x2: x, y1: 0, y2: bottom + 5 }),
       svg("text", { class: "tick", x: Math.min(x, xOf(to) - half) - half, y: bottom + 15 }, text),
     );
   }
-  return parts;
+  return shapes;
 }
 
 /** Assigns colours in alphabetical order, so that they don't swap whenever the counts change. */

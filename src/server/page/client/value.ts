@@ -13,7 +13,7 @@ const MAX_SUMMARY_LENGTH = 100;
 export function valueElements(store: string, value: Preview, openLevels = OPEN_LEVELS): HTMLElement[] {
   switch (value.kind) {
     case "tree":
-      return [el("div", { class: "tree" }, partElement(store, value.root, openLevels))];
+      return [el("div", { class: "tree" }, nodeElement(store, value.root, openLevels))];
     case "table": {
       const { rows, width, columns, cells } = value;
       const about = `Table of ${countText(rows)} rows and ${countText(width)} columns; here are the first ${cells.length} rows`;
@@ -71,8 +71,8 @@ function summaryOf({ parts = [], more = 0 }: PreviewNode): string {
   return line.length > MAX_SUMMARY_LENGTH || more > 0 ? `${line.slice(0, MAX_SUMMARY_LENGTH)}…` : line;
 }
 
-function partElement(store: string, part: PreviewNode, openLevels: number): HTMLElement {
-  const { key, type, text, ref, parts = [], more = 0 } = part;
+function nodeElement(store: string, node: PreviewNode, openLevels: number): HTMLElement {
+  const { key, type, text, ref, parts = [], more = 0 } = node;
   const label: (Node | string)[] = key === undefined ? [] : [el("b", {}, key), " "];
   if (ref !== undefined)
     label.push(el("a", { href: addressOf(store, "object", { name: ref }) }, `${ref.slice(0, 16)}…`), " ");
@@ -81,13 +81,13 @@ function partElement(store: string, part: PreviewNode, openLevels: number): HTML
   if (parts.length === 0 && more === 0) return el("div", { class: "leaf" }, ...label);
   const title = el("summary", {}, ...label);
   const inner = el("details", {}, title);
-  const summary = el("span", { class: "summary" }, ` ${summaryOf(part)}`);
+  const summary = el("span", { class: "summary" }, ` ${summaryOf(node)}`);
   const update = () => (inner.open ? summary.remove() : title.append(summary));
   inner.open = openLevels > 0;
   update();
   inner.addEventListener("toggle", update);
   const below = parts.length > MAX_OPEN_SIBLINGS ? 0 : openLevels - 1;
-  inner.append(...parts.map(child => partElement(store, child, below)));
+  inner.append(...parts.map(child => nodeElement(store, child, below)));
   if (more > 0) inner.append(el("div", { class: "leaf" }, el("small", {}, `${countText(more)} more`)));
   return inner;
 }
