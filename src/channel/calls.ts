@@ -294,7 +294,7 @@ export class ChannelCalls implements Disposable {
   }
 
   get hasEnded(): boolean {
-    // A structure that the channel has left counts as ended.
+    // A move to a larger structure marks the old one as ended, so follow any move and check again.
     if (this.words[ChannelHeader.ended / 4] !== 1) return false;
     this.#followMove();
     return this.words[ChannelHeader.ended / 4] === 1;

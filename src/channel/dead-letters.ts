@@ -27,7 +27,7 @@ export class DeadLetters {
   #targetFailures: FailureTable | undefined;
   /** A failure without an error. */
   #spareFailure: ObjectRef | undefined;
-  /** For the messages that wait for room in the target. */
+  /** Holds the failures of messages that stay in the source channel until the dead-letter channel has room. */
   readonly #sourceFailures: FailureTable;
 
   /** @throws InvalidArgumentError, BadNameError, StoreFullError. */

@@ -37,7 +37,7 @@ export async function requeue(store: Store, channel: ChannelCalls, options?: Req
     throw invalid(`to is ${showValue(to)}`, "pass the name of another channel");
   if (channel.fansOut) throw invalid("a fanout channel has no dead letters", "call requeue on a dead-letter channel");
   using opened = new DisposableStack();
-  /** By name. Undefined once a channel has refused a message, so that later ones cannot overtake it. */
+  /** Target channels by name. One that refuses a message is set to undefined, so later messages cannot overtake it. */
   const targets = new Map<string | undefined, ChannelCalls | undefined>([[undefined, undefined]]);
   const targetOf = (name: string | undefined) => {
     if (targets.has(name) || name === channel.name) return targets.get(name);

@@ -89,7 +89,6 @@ export async function* chunksIn(bytes: Uint8Array): Chunks {
   for (let at = 0; at < bytes.length; at += CHUNK_BYTES) yield bytes.subarray(at, at + CHUNK_BYTES);
 }
 
-/** Joins all chunks. */
 export async function readAll(chunks: Chunks): Promise<Uint8Array> {
   return Buffer.concat(await Array.fromAsync(chunks));
 }

@@ -84,8 +84,8 @@ export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
 }
 
 /**
- * Returns a function that finds the key of a collection for a key of the input, whose type may be an accident of its format:
- * CSV has only strings, and JSON no BigInts. A new key of an unusual type gets that of the first key, if it can.
+ * Returns a function that maps an input key to the collection's key. Their types may differ: CSV has only strings, and
+ * JSON no BigInts. A new key whose type no sampled key has is converted to the first key's type, if possible.
  */
 export function keyMatcher(collection: SharedMap | SharedSet): (key: Key) => Key {
   const sample = [...collection.keys().take(SAMPLED_KEYS)];

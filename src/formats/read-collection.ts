@@ -120,7 +120,7 @@ export async function readCollection(input: Input, request: CollectionRequest): 
 function holdsRecords({ as, key, format }: CollectionRequest, first: string): boolean {
   const isLine = format === "jsonLines";
   if (as !== "map") return !isLine;
-  // This is the first of many pairs, or the array that is the key of one.
+  // In JSON, `[[` starts an array of pairs. In JSON Lines, it starts one pair whose key is an array.
   if (first === "[") return !isLine;
   return key === undefined ? first === "]" : !/["\d-]/.test(first);
 }

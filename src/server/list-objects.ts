@@ -59,7 +59,7 @@ export async function listObjects(store: Store, query: URLSearchParams, signal?:
     scan: { patterns: patternsOf(prefix) },
     matches: (rows, row) => prefix === "" || (rows.names(row).name?.startsWith(prefix) ?? false),
     describe(info) {
-      // Finding the parts counts as a use, which must not decide what is evicted.
+      // Only for pinned objects: finding the parts touches the object, and a listing must not affect eviction order.
       const partBytes = info.name !== undefined && info.pins > 0 ? inspectorOf(store).partBytesOf(info) : 0;
       return { ...objectJsonOf(info), ...(partBytes > 0 && { partBytes }) };
     },

@@ -1,6 +1,6 @@
 import { printable, printableLines } from "../base/text/printable.ts";
 
-/** Beyond this many characters that the log's reader has not taken, the output of workers is dropped. */
+/** Worker output is dropped while more than this many characters are waiting to be written to the log. */
 const MAX_BACKLOG = 16 * 2 ** 20;
 
 type Stream = "stdout" | "stderr";
@@ -22,7 +22,6 @@ export class Log {
     return this.#backlog.stdout + this.#backlog.stderr > 0;
   }
 
-  /** Logs an event as one line. */
   write(event: string, details: Record<string, unknown> = {}): void {
     const time = new Date().toISOString();
     if (this.format === "json") {

@@ -55,10 +55,10 @@ export const HISTORY_SCAN_PAUSE_MS_PER_OBJECT = 0.04;
 /** How long the list of caches waits for the lock of each. Housekeeping pauses meanwhile. */
 export const CACHE_LIST_LOCK_TIMEOUT_MS = 250;
 
-/** How long /metrics waits for those of channels and caches, before it responds without them. Prometheus waits 10 s. */
+/** How long /metrics waits for channel and cache metrics before it omits them. Prometheus times out after 10 s. */
 export const ACTIVITY_TIMEOUT_MS = 5000;
 
-/** How long the answer to a cancellation waits for the task to end. Longer than stopping it by force takes. */
+/** How long a cancel request waits for the task to end. Long enough to stop the task by force. */
 export const CANCEL_WAIT_MS = 5000;
 
 /** How long a request to stop an actor waits for the node that has its name. */

@@ -3,12 +3,12 @@ import { isAbsolute, join } from "node:path";
 
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
-/** As in Linux. It ends a cycle of links. */
+/** Maximum symbolic links to follow, as in Linux. Guards against cycles. */
 const MAX_LINKS = 40;
 
 /**
- * Returns how a user other than this one and root could choose the contents of a file, or undefined if none can. It checks
- * every directory and symbolic link on the way, because replacing any of them replaces the file. The file may be missing.
+ * Describes how a user other than this one or root could control a file's contents, or returns undefined. Checks every
+ * directory and symbolic link in the path, because replacing any of them replaces the file. The file may be missing.
  */
 export function exposureOf(file: string): string | undefined {
   try {

@@ -223,7 +223,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       store?.close();
       throw error;
     } finally {
-      // The host has taken them all, unless it failed to start.
+      // The host removes the workers that it adopts, so any that remain here are left over from a failed start.
       for (const { child } of spawned.splice(0)) child.kill();
     }
   }

@@ -192,6 +192,6 @@ export const WORKER_LOCK_TIMEOUT_MS = 3_600_000;
 /** How long the process that resolves a module's imports may take. */
 export const MODULE_SCAN_TIMEOUT_MS = 30_000;
 
-/** How often results that nothing has read are checked for failures, and how much longer that is for each of them. */
+/** Interval between checks of unread results for failures: a base time, plus a time per watched result. */
 export const UNREAD_POLL_MS = 100;
 export const UNREAD_POLL_MS_PER_RESULT = 0.02;

@@ -136,7 +136,7 @@ function structureNamed(store: Store, text: string): StructureName | undefined {
     const kind = READABLE.find(kind => structuresOf(store).has(StructureKind[kind], text));
     if (kind !== undefined) return { kind, name: text };
   } catch (error) {
-    // The names of structures are shorter. Reading the object reports a name that is invalid for both.
+    // The name may only be too long for a structure. If it is invalid for an object too, the later read reports it.
     if (!(error instanceof BadNameError)) throw error;
   }
   const kind = (Object.keys(StructureKind) as StructureName["kind"][]).find(kind => text.startsWith(`${kind} `));

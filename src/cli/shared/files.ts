@@ -12,7 +12,7 @@ export const MAX_EXPANSION_OPTION = [
   count("--max-expansion"),
 ] as const;
 
-/** Makes the command fail if its memory grows far beyond the input that is counted on the result. */
+/** Fails the command if it uses far more memory than its input's size, which the caller reports through `count`. */
 export function limitMemory(file: string, maxExpansion = DEFAULT_MAX_EXPANSION): MemoryLimit {
   const limit = new MemoryLimit(1, `plasmid: ${expansionProblem(printable(inputName(file)), maxExpansion)}\n`);
   limit.begin(maxExpansion);

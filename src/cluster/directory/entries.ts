@@ -22,7 +22,7 @@ export interface PublishedName extends Published {
 export interface NameHistory {
   /** Its latest withdrawals, oldest first. */
   readonly withdrawn: readonly (readonly [field: string, version: number])[];
-  /** The highest version that it has seen. A name with a version up to this one has ended unless it is passed on. */
+  /** The highest version that it has seen. Names up to this version count as withdrawn unless it passes them on. */
   readonly version: number;
   /** The name fields that it had yet to correct. A publication that timed out may still reach the directory. */
   readonly unsettled?: readonly string[];

@@ -159,7 +159,7 @@ export class LineageGraph<D extends Derivation> {
 
   /**
    * Decides what to do about a result that no node has. `hasFailed` tells whether a node has died or lost the result.
-   * Only then is it a loss. A result that was merely released may be recomputed any number of times.
+   * Only such failures count as losses. A result that was merely released may be recomputed any number of times.
    */
   request(id: string, hasFailed: (node: string) => boolean): Decision<D> {
     const entry = this.#byResult.get(id);

@@ -53,7 +53,7 @@ export class GuestActor implements ActorJob {
     this.#actor = this.#deps.host.actorRegistry.addGuest(settings, job.owner);
   }
 
-  // Its owner has given the calls their grace period, or has failed them.
+  // No grace period here, because the owner node has already waited for the pending calls or failed them.
   evict(): void {
     this.#isEvicted = true;
     void this.#actor?.pause(0);

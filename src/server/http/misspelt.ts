@@ -2,7 +2,7 @@ import { isTypo } from "../../base/option-names.ts";
 import { badRequest, type HttpError } from "./http-error.ts";
 import type { RouteMatch } from "./router.ts";
 
-/** What other APIs call a parameter that selects a part. Ignoring one would apply the request to the whole. */
+/** Common names of filter parameters in other APIs. Ignoring one would make a request affect more than was meant. */
 const SELECTOR =
   /^(key.*|entr.*|(k|id|name|field|member|item|element|record|row|path|prefix|filter|where|only|state|offset|limit|count)s?|index|property)$/;
 

@@ -1,4 +1,4 @@
-/** Work whose time and memory depend on a value's shape. The server does it itself if it is small, or else a converter. */
+/** Work whose cost depends on a value's shape. Small jobs run in the server, and large ones in a converter process. */
 
 import { isCollection } from "../../formats/collections.ts";
 import { bufferBytes, LONG_MESSAGE } from "../../object/long-text.ts";

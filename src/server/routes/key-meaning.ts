@@ -59,7 +59,7 @@ function hasEntry(store: Store, name: string, key: string): boolean {
     entryAt(lease.value, [key], LONG_MESSAGE);
     return true;
   } catch {
-    // Also for a value that cannot be read, which must remain replaceable.
+    // Treat an unreadable value like a missing entry, so that a PUT can still replace the value.
     return false;
   }
 }

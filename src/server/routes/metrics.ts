@@ -37,10 +37,10 @@ const STORE_METRICS: readonly [stat: keyof StoreStats, name: string, help: strin
   ["quarantinedTotal", "quarantined_objects_total", "Objects that failed checksum verification"],
 ];
 
-/** Loaded at the first request, because it would take a seventh of the server's start. */
+/** Loaded on first use, because it would account for a seventh of the server's startup time. */
 const promClient = () => require("prom-client") as typeof import("prom-client");
 
-/** Registers a metric with one value, or with series that have the same labels. By Prometheus convention, a counter's name ends in `_total`. */
+/** Registers one value, or series with the same labels. A name ending in `_total` is a counter, any other a gauge. */
 function register(registry: Registry, name: string, help: string, value: number | readonly Series[]): void {
   const series: readonly Series[] = typeof value === "number" ? [[{}, value]] : value;
   if (series.length === 0) return;

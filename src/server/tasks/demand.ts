@@ -13,7 +13,7 @@ const MAX_NAME_LENGTH = 100;
 const OTHERS = "(other)";
 
 export interface ResourceDemand {
-  /** The amount that tasks need which could start now. */
+  /** The amount requested by queued tasks that are ready to start. */
   queued: number;
   /** The amount that running tasks hold. */
   running: number;

@@ -72,7 +72,7 @@ function rejectIteration(this: Promise<unknown>): never {
   throw new InvalidArgumentError("an actor method cannot be a generator", {}, advice);
 }
 
-// A large result stays on the actor's node until it is read. Callers retry on one error, however late that node is lost.
+// A large result can be lost with the actor's node after the call. Callers should only have to handle ActorDiedError.
 function rethrowLoss(task: string, error: unknown): never {
   if (!(error instanceof ObjectLostError || error instanceof NodeUnavailableError)) throw error;
   throw new ActorDiedError(

@@ -19,13 +19,13 @@ import { beforeReturn, currentCaller } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { stillPending } from "./signals.ts";
 
-/** All the calls that one client has sent take at most this part of the object table, with two entries each. */
+/** Maximum fraction of the object table that one client's sent calls may use. Each call takes two entries. */
 const TABLE_SHARE = 1 / 4;
 
 /** The same for calls that are due, because their task has returned or their actor is being disposed. */
 const DUE_SHARE = 3 / 4;
 
-/** Finished calls and idle lanes are first forgotten, and the table's size is read, when there are this many. */
+/** Minimum number of calls and lanes before a sweep, which drops finished calls and idle lanes. */
 const MIN_SWEEP = 64;
 
 /** A call that waits in this process, for its place in the actor's queue or for store space. */
@@ -39,7 +39,7 @@ interface HeldCall {
   /** For a caller that only needs the value, the call takes no entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
   isCancelled: boolean;
-  /** It goes regardless of the limits. */
+  /** Whether to send the call even if its lane is at its limit. */
   isReleased: boolean;
 }
 
@@ -52,7 +52,7 @@ interface Lane {
   readonly concurrency: number;
   /** The number of sent calls that may be unfinished. */
   count: number;
-  /** The results of those that have returned a ref. Real refs would keep them alive. */
+  /** The results of sent calls whose caller got a ref. Stored as words, because real refs would keep them alive. */
   refs: RefWords[];
   readonly held: HeldCall[];
   /** Interrupts the wait of the first held call. */
@@ -82,9 +82,9 @@ export class ActorSender {
   /** The sum of the lanes' counts. */
   #count = 0;
   #sweepAt = MIN_SWEEP;
-  // Never in the turn of a call: its entries stay in use until the event loop has brought the actor's report.
+  // Deferred, because a finished call's table entries stay in use until the event loop delivers the actor's report.
   readonly #sweepLater = coalesced(() => this.#sweep(), 1);
-  /** The held calls that have a ref, by the slot of that. */
+  /** The held calls whose caller got a ref, by that ref's slot. */
   readonly #bySlot = new Map<number, { readonly lane: Lane; readonly call: HeldCall }>();
   /** The size of the object table. Read only once there are many calls, and again by each sweep: it can grow. */
   #maxObjects = Infinity;
@@ -158,8 +158,8 @@ export class ActorSender {
     return this.#lastLane;
   }
 
-  // A lane may take as many entries as all lanes together leave over, so a flooded actor never starves another. The
-  // calls that can run always go, because they may be waiting for each other.
+  // A lane's limit is the unused rest of the client's share, so a flooded actor never starves another. At least
+  // `concurrency` calls are always allowed, because they may be waiting for each other.
   #limitOf({ concurrency, count, deadline }: Lane): number {
     if (deadline) return Math.max(concurrency, (this.#maxObjects * DUE_SHARE) / 2 - this.#count + count);
     return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
@@ -203,7 +203,7 @@ export class ActorSender {
     this.#maxObjects = attempt(read) ?? this.#maxObjects;
   }
 
-  // A ref takes an entry even while its call is held. This many calls would have filled the table if they were sent.
+  // A held call's ref also takes a table entry, so refuse more calls than the table could hold at two entries each.
   #checkRefs(): void {
     if (this.#maxObjects === Infinity) this.#readTableSize();
     const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / 2;
@@ -234,10 +234,10 @@ export class ActorSender {
 
   #hold(store: Store, lane: Lane, call: HeldCall): void {
     if (!("promise" in call.result)) this.#bySlot.set(call.result.slot, { lane, call });
-    // Ahead of the pool's own listener, which passes the calls on.
+    // Release held calls before the pool's own listener runs, because that one forwards them to the actor.
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);
-    // Its process may be stopped once a task has returned, and whoever reads the result may count on the calls.
+    // Send held calls before the task returns: its worker may then stop, and its caller may assume that they were made.
     beforeReturn(lane, () => this.#hurry(lane));
     lane.held.push(call);
     if (lane.pumped !== undefined) return;
@@ -366,7 +366,7 @@ export class ActorSender {
   }
 }
 
-/** Waits as a put does, by making one: with garbage collections, and for a limited time. */
+/** Waits for a free table entry by storing a placeholder, so it triggers GCs and times out like any put. */
 async function awaitFreeEntry(store: Store, signal: AbortSignal): Promise<void> {
   await nextTurn();
   const placeholder = await putArguments(store, [], signal);

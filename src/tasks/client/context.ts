@@ -135,7 +135,7 @@ export class Cancellation {
     return this.#isAborted;
   }
 
-  /** Whether it was aborted by the end of this process. Its result may be left to a later attempt, so it stores none. */
+  /** Whether the call was aborted because this process is exiting. It leaves its result to a later attempt. */
   get isAbandoned(): boolean {
     return this.#isAborted && abortedCalls.areAbandoned;
   }

@@ -17,7 +17,7 @@ import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
 
 /** A pool warns of at most this many tasks. */
 const MAX_WARNINGS = 100;
-/** A program may never yield to the timer, so every this many calls read the clock. */
+/** A busy application may never let the timer fire, so calls also check whether a poll is due. */
 const CALLS_PER_CLOCK_READ = 1024;
 /** An encoded failure is longer than this, and names `failedTask` within it. */
 const HEAD_BYTES = 64;

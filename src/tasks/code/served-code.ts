@@ -30,7 +30,7 @@ export class ServedCode {
   #program: WorkerProgram;
   /** The result of each module's last check. */
   readonly #graphs = new Map<string, Graph>();
-  /** What was checked since `#checkedAt`, by the module that a caller named. */
+  /** Caches the checks made since `#checkedAt`, by the caller's path of the module. */
   readonly #checked = new Map<string, LocalCode>();
   #checkedAt = Number.NEGATIVE_INFINITY;
   /** Whether a client may have new code, so that missing imports are searched again. */
@@ -177,7 +177,7 @@ export class ServedCode {
       // Modules of an earlier release would otherwise register their tasks with that release's copy of this package.
       if (program.file !== this.#program.file) this.#program = { ...program, sharesPackage: !program.kind };
     } catch {
-      // A deployment is under way. Starting a worker reports it if the earlier program is gone too.
+      // A deployment is under way, so keep the previous program. If that is gone too, starting a worker will report it.
     }
     for (const listener of this.listeners) listener();
   }

@@ -38,7 +38,7 @@ export interface ActorSettings extends ActorSource, ActorPlan {
   readonly args: ObjectRef;
   /** Set if the actor is placed like a task, by a job that then holds its slots and resources. */
   readonly placement?: ActorPlacement | undefined;
-  /** Set if the actor belongs to another node, whose `job` it is. That node learns of each start. */
+  /** Set if the actor runs here for another node, which owns `job` and is notified of each start. */
   readonly guest?: {
     readonly job: Job;
     isEvicted(): boolean;
@@ -47,7 +47,7 @@ export interface ActorSettings extends ActorSource, ActorPlan {
   };
 }
 
-/** What actors use of their `TaskHost`. */
+/** The subset of `TaskHost` that actors use. */
 export interface ActorServices {
   readonly store: GatedStore;
   readonly workers: ActorProcesses;
@@ -214,7 +214,7 @@ export class ActorHost {
     this.#command({ abandon: true });
   }
 
-  /** Whether that has happened. Pending calls then don't keep the actor alive, as they may never finish. */
+  /** Whether the actor's creator has exited. Pending calls then don't keep it alive, as they may never finish. */
   get isAbandoned(): boolean {
     return this.#isAbandoned;
   }
@@ -463,7 +463,7 @@ export class ActorHost {
   async #onJobEnd(job: Job | undefined, result: ObjectRef<ActorExit>): Promise<void> {
     const { store } = this.#services;
     const how = job?.state === "done" ? "left" : "lost";
-    // The store has been destroyed if the job is unfinished. Otherwise calls must stop going to its node at once.
+    // The job can be unfinished here only if the store was destroyed. Otherwise, stop sending calls to its node now.
     if (job !== undefined && !isFinal(job.state)) return;
     this.#state.target = undefined;
     this.#job = undefined;

@@ -27,15 +27,15 @@ export interface QueueEvents {
   cancelTask(store: Store, result: ObjectRef): void;
 }
 
-/** An actor's unfinished calls and their subtasks. Performs what the `ActorState` decides about them. */
+/** An actor's unfinished calls and their subtasks. `ActorState` decides when to send calls; this class does the I/O. */
 export class ActorQueue {
   readonly state: ActorState<Call>;
   readonly #store: GatedStore;
   readonly #type: string;
   readonly #events: QueueEvents;
-  /** Exists only from a cancellation until the actor is idle. One signal or deadline can cancel all calls at once. */
+  /** An index for cancelling many calls at once. Built on first use, and dropped when the actor is idle. */
   #byResult: Map<string, Call> | undefined;
-  /** By the number of the unfinished call that has submitted them. */
+  /** The subtasks of each unfinished call, by call number. */
   readonly #subtasks = new Map<number, PendingResults>();
   readonly #allSubtasks = new PendingResults();
   #lastNumber = CONSTRUCTOR_CALL;
@@ -85,7 +85,7 @@ export class ActorQueue {
   flushBlocking(store: Store, last: Call, deadline: number): void {
     for (const call of this.state.calls.values()) {
       if (call.number > last.number || this.state.target !== "process") return;
-      // A thread that keeps blocking reads no reports.
+      // A blocked thread cannot receive the actor's reports, so check the store for finished calls.
       if (call.state === "sent" && !isPending(store, call.request.result)) this.finish(call, now());
       if (call.caller !== last.caller || call.state === "sent" || call.state === "ended") continue;
       for (const ref of call.request.needs ?? []) outcomeOf(store, ref, Math.max(1, deadline - now()));
@@ -96,7 +96,7 @@ export class ActorQueue {
 
   /** Marks a call as cancelled, and ends it unless it has been sent. */
   cancel(store: Store, call: Call): void {
-    // A caller that gives up fails the result first. A call with a value is only unreported.
+    // Keep the subtasks if the call has already returned a value. A stored error may be the caller's own cancellation.
     if (this.#subtasks.has(call.number) && !("value" in (outcomeOf(store, call.request.result) ?? {})))
       this.cancelSubtasks(call.number);
     call.isCancelled = true;
@@ -135,7 +135,7 @@ export class ActorQueue {
     }
   }
 
-  /** Records a task that the actor has submitted, in the call with this number unless that has ended. */
+  /** Records a task that the actor has submitted, and attributes it to call `number` if that call is unfinished. */
   addSubtask(store: Store, number: number | undefined, result: ObjectRef): void {
     this.#allSubtasks.add(store, result);
     const call = this.state.calls.get(number ?? CONSTRUCTOR_CALL);
@@ -155,7 +155,7 @@ export class ActorQueue {
     if (subtasks === undefined) return;
     if (number !== undefined) this.#subtasks.delete(number);
     const cancel = (store: Store) => {
-      // Newest first, so that none takes the place of a cancelled one.
+      // Newest first. Otherwise cancelling a running subtask would free its worker, and a queued one would start.
       for (const words of subtasks.prune(store).toReversed()) this.#events.cancelTask(store, refAt(words));
     };
     gateOf(this.#store).run(cancel, ignore);

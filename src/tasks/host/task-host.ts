@@ -43,9 +43,9 @@ export interface HostOptions extends SchedulerOptions {
   readonly workers: number;
   /** The store's directory. */
   readonly directory: string;
-  /** For tasks and actors that run in this process. They may time out on its lock, because a result reports that. */
+  /** The store for in-process tasks and actors. Its lock may time out, because the call's result reports the error. */
   readonly inlineStore?: Store;
-  /** On a server, the code that clients may run. Default: any, in workers like this process, and edits are ignored. */
+  /** On a server, the code that clients may run. By default any module may run, and edits to it are not tracked. */
   readonly served?: ServedCode;
   /** Whether workers forward their console output to clients. Default: false. */
   readonly forwardsLines?: boolean;
@@ -78,7 +78,7 @@ export interface TaskReport {
 /** A snapshot of a host's tasks, workers and actors. */
 export interface HostReport extends Progress {
   readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
-  /** The unfinished tasks. Those that a worker or another node has come first. */
+  /** The unfinished tasks, starting with those that are assigned to a worker or another node. */
   readonly tasks: readonly TaskReport[];
   readonly actors: readonly ActorReport[];
 }
@@ -131,7 +131,7 @@ interface Sender {
   readonly owner: number;
   /** Set if the client is an actor. */
   readonly actor: ActorHost | undefined;
-  /** The number of its calls that have been taken. It goes on from there if the store's lock was stuck. */
+  /** How many of the request's calls have been accepted. After a lock timeout, handling resumes at this index. */
   taken: number;
 }
 
@@ -472,7 +472,7 @@ export class TaskHost {
     this.observer?.onVersion(call);
   }
 
-  // On a server, adds the version of the call's module, and where that is here.
+  // On a server, checks that the call's code is allowed, and adds the local path and version of its module.
   #withCode(call: TaskCall, owner: number): TaskCall {
     const served = this.#served;
     if (served === undefined || call.file !== undefined) return call;
@@ -513,7 +513,7 @@ export class TaskHost {
       needs,
       near: sent.near && bind(sent.near),
     };
-    // The job of a placed actor is checked like any other.
+    // A placed actor's module is checked later, when its job is submitted.
     const source =
       file !== undefined ? { module, file } : { module: placement ? module : this.#actorModule(module, owner) };
     return await this.createActor(store, { ...source, type, args: bind(args), placement }, rules, job?.owner ?? owner);

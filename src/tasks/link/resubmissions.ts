@@ -71,7 +71,7 @@ export class Resubmissions {
 
 function isUnfinished(store: Store, { call, inputs }: SentCall): boolean {
   const result = refsOf(store).borrowAt(call.results[0]!);
-  // A pending result disappears if nothing refers to it, but the task must still run. The arguments show that.
+  // A pending result disappears with its last ref, but the task must still run. If its arguments exist, it has not.
   if (!pendingOf(store).isPending(result)) return store.contains(inputs[0]!) && !store.contains(result);
   // The result of a task that has finished on another node is pending here until it is fetched.
   const origin = refsOf(store).originOf(result);

@@ -161,7 +161,7 @@ export class Definitions<T> {
   }
 }
 
-/** The directory of some modules for their submitter, and the one that holds them here. */
+/** Maps a module directory of the submitter to the directory that holds the same modules here. */
 export type Relocation = readonly [from: string, to: string];
 
 let relocation: Relocation | undefined;

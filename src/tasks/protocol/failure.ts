@@ -113,7 +113,7 @@ function withNode(data: FailureData): FailureData {
   // An actor may have run on another node, which its `Child.reason` then names.
   if (data.kind === "actor")
     return { ...data, node: new RegExp(`process ${data.pid} on node (.+?)(?: died)?:`).exec(data.message)?.[1] };
-  // After the process, or else at the end of the first line.
+  // Insert the node's name after "process PID", or else at the end of the message's first line.
   const message = data.message.replace(new RegExp(`\\bprocess ${data.pid}\\b|$`, "m"), found =>
     found === "" ? ` (node ${node})` : `${found} on node ${node}`,
   );

@@ -169,7 +169,7 @@ export interface ActorMessage extends ActorSource {
   readonly made: RefWords;
   readonly concurrency: number;
   readonly isRestart: boolean;
-  // Earlier releases neither send nor read the rest.
+  // Earlier releases neither send nor read the fields below.
   /** The actor's number on its host. */
   readonly number?: number;
   readonly assignment?: Assignment;
@@ -189,7 +189,7 @@ export const isActorPlan = is.object({
   isRestart: is.boolean,
 });
 
-/** What a node reports when the process of another node's actor has died, or has been constructed: see `hasWith`. */
+/** Sent to an actor's owner node when its process has died, or (with `hasWith`) its constructor has returned. */
 export type ActorStatus = is.Shape<typeof isActorStatus>;
 export const isActorStatus = is.object({ pid: is.count, restarts: is.count, hasWith: is.optional(is.boolean) });
 
@@ -208,7 +208,7 @@ export const isActorDetails = is.object({
   module: is.string,
   /** True until the constructor has returned. */
   isStarting: is.boolean,
-  /** For a detached actor, the version of its module when its process started, and the `relativeHashOf` that. */
+  /** For a detached actor, its module's version when its process started. `version` holds only the relative hash. */
   fullVersion: is.optional(is.string),
   version: is.optional(is.string),
   /** See `ActorInfo`. */

@@ -72,7 +72,7 @@ export interface MethodCall {
 /** The options of an actor that is placed like a task. */
 export type ActorPlacement = Pick<TaskCall, "options" | "needs" | "near">;
 
-/** From an actor's own node to the one that runs it. Calls are numbered by the former. */
+/** A command from the node that created an actor to the node that runs it. The sender assigns the call numbers. */
 export type ActorCommand = { call: number; request: MethodCall } | { cancel: number } | { abandon: true };
 
 /** Connects a job to the actor that it places. */
@@ -84,7 +84,7 @@ export interface ActorJob {
   evict(): void;
   /** Reports of the node that has been granted the job. `collect` stores the call's result. */
   onStatus?(status: ActorStatus): void;
-  /** The node is lost, and this call had not left for it. */
+  /** Called for each call that had not been sent yet when the actor's node was lost. */
   onUnsent?(number: number): void;
   onCalled?(number: number, collect: (call: MethodCall) => void): void;
 }

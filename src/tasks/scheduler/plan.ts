@@ -216,7 +216,7 @@ export class Plan {
   }
 }
 
-/** What the order of a step depends on, including all that it needs. */
+/** The sort keys of a step. `weight` and `age` also cover its transitive inputs. */
 interface Mark {
   /** The bytes of the results that exist or are being computed, plus the number of steps. */
   weight: number;

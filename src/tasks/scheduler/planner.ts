@@ -25,7 +25,7 @@ const PLAN_SHARE = 1 / 2;
 /** The share of space for results that await their consumers. The rest holds garbage, and copies from other nodes. */
 const BUDGET_SHARE = 1 / 4;
 
-/** A caller is paused if results without a known consumer take `BUDGET_SHARE`, and are going to take this share. */
+/** A caller is paused once results without a known consumer use `BUDGET_SHARE`, and are projected to use this share. */
 const PAUSE_SHARE = 3 / 4;
 
 /** A plan is dropped after this many small results in a row. */
@@ -180,7 +180,7 @@ export class Planner {
     for (const job of leaders) if (keyOf(job) === key) this.#host.emit({ type: "unpack", job });
     const candidates = jobs.get(parent ?? 0)?.children ?? jobs.values();
     group.incoming = [...candidates].filter(job => keyOf(job) === key && !job.call.isGuest);
-    // Unpacked jobs are listed behind later ones.
+    // Restore submission order, because unpacking appends jobs after newer ones.
     group.incoming.sort((a, b) => a.number - b.number);
     this.#groups.set(key, group);
     this.#timer ??= startInterval(() => this.#poll(), PLAN_POLL_MS).unref();

@@ -5,7 +5,7 @@ import { retryDelay } from "../protocol/pacing.ts";
 import type { Caller } from "../protocol/task-call.ts";
 import { ACTOR_WINDOW_MS, MAX_RETRY_DELAY_MS } from "../timeouts.ts";
 
-/** The most calls of one caller that go to another node ahead of those that can run. */
+/** Maximum calls per caller that are sent to a remote actor in advance, beyond its `concurrency`. */
 const MAX_AHEAD = 1024;
 
 export interface QueuedCall {
@@ -176,7 +176,7 @@ export class ActorState<Call extends QueuedCall> {
       .filter(({ state, sequence }) => state === "sent" && sequence > 0)
       .sort((a, b) => a.sequence - b.sequence);
     let places = how === "died" ? this.#limits.concurrency : how === "lost" ? sent.length : 0;
-    // The process may have dropped a cancelled call, which then took no place.
+    // Cancelled calls don't count toward `concurrency`, because the process may have skipped them.
     const started = sent.filter(({ isCancelled }) => places > 0 && (isCancelled || places-- > 0));
     for (const call of started) call.state = "ended";
     this.target = undefined;

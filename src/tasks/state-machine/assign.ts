@@ -62,7 +62,7 @@ function canReleaseBytes(state: State): boolean {
     const worker = state.workers.get(job.worker)!;
     // A job that has not started counts as blocked in its worker while its inputs are restored.
     if (isUnconfirmed(job.state)) return !worker.isThreadBlocked;
-    // Its start is read from shared memory, and can overtake the report that this wait has ended.
+    // The job's start can show in shared memory before the worker has reported that it is no longer blocked.
     const isReportDue = worker.isVacant && !worker.isFull && !worker.isThreadBlocked;
     return job.cpus > 0 && (worker.slots > 0 || isReportDue);
   });
@@ -125,7 +125,7 @@ class Round {
     for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
       if (this.#hosts(job)) continue;
       const open = this.#workers.sort(byLoad).filter(worker => this.#accepts(worker, job));
-      // Each worker that these jobs take must be replaced for the others, so they spread only as far as the slots.
+      // A worker with light jobs must be replaced by a new one for other jobs, so use at most `slots` workers for them.
       const used = open.filter(({ light }) => light > 0);
       const [worker] = this.#mayGrow && used.length >= this.#state.config.slots ? used : open;
       if (worker === undefined) {
@@ -147,7 +147,7 @@ class Round {
     const jobs: Job[] = [];
     for (const job of this.#state.ready.plainJobs()) {
       if (consumes(job) && jobs.push(job) >= room) break;
-      // The iteration goes on with these jobs.
+      // Unpacking inserts the jobs directly after this one, so the loop visits them next.
       if (job.pack?.consumes) this.#state.unpack(job);
     }
     if (jobs.length === 0) return;

@@ -111,7 +111,7 @@ export type Effect =
   | { type: "resolve" | "fetch"; job: Job }
   /** Cancels a job that is away. Answered by "returned", "finishedAway" or "lost". */
   | { type: "withdraw"; job: Job }
-  /** A job of this node is due for a retry, and is away to be placed. Or a guest is delayed, and may be released. */
+  /** Asks the cluster to place a local job whose retry is due, or lets it return a failed guest to its owner. */
   | { type: "retry"; job: Job }
   /** Replaces a job's timer, or clears it if `ms` is undefined. */
   | { type: "setTimer"; job: Job; ms: number | undefined }

@@ -183,7 +183,7 @@ function delay(state: State, job: Job): void {
 
 // Fails a job that this pool cannot start. In a cluster, another node may be able to.
 function failToStart(state: State, job: Job, cause: Cause, worker: Worker | undefined): void {
-  // Its retry has not been tried yet.
+  // The job already awaits a retry, which may run on another node.
   if (state.config.isNode && job.state === "delayed") return;
   if (!state.config.isNode || isCancelled(job) || !mayRunAgain(job, false)) {
     state.settle(job, "failed", cause, worker);

@@ -101,7 +101,7 @@ export class State {
     return slots;
   }
 
-  /** The next job to admit. One that must wait for an actor would hold its bytes, and those behind it, for that long. */
+  /** The next job to admit. Skips jobs that wait for an actor to stop, which could block the queue indefinitely. */
   get firstThrottled(): Job | undefined {
     if (this.throttled.size === 0) return undefined;
     return this.throttled.plainJobs().find(({ call }) => !this.isCrowdedOut(call.options));
@@ -220,7 +220,7 @@ export class State {
     } else {
       worker.jobs.delete(job.number);
       if (worker.jobs.size === 0) worker.since = this.now;
-      // The worker's next report says so too, but a job that is assigned before it must not count as blocked.
+      // Update the count before the worker's next report, or a job assigned in the meantime would count as blocked.
       worker.reportedBlocked = worker.blocked;
       // At the limit on processes, wide jobs share a worker.
       if (worker.wide === job) worker.wide = widestOf(worker);

@@ -196,7 +196,7 @@ export class ActorRunner {
       if (this.#object === undefined) return; // The host reports why the actor has stopped.
       rejectResults(this.#store, call.results, cancelledCall(task, process.pid));
     }
-    // A failure may wait for space. After a crash, the host takes the oldest pending calls for the ones that started.
+    // Wait until the error is stored: after a crash, the host assumes that only the oldest pending calls had started.
     if (outcome !== "done" && isPending(this.#store, call.results[0]!))
       await this.#store.wait(call.results).catch(ignore);
     this.#running.delete(job);

@@ -54,7 +54,7 @@ const link = new MessageLink({
 
 const send = (message: FromWorker) => link.send(message);
 
-/** Called when a lone call has finished, which the next may follow at once. */
+/** Polls for the next message after an unbatched call, because a sequential caller is likely to send one at once. */
 function onIdle(): void {
   if (attachmentOf(store).waits.usesPoller) link.expectMessage();
 }
@@ -124,7 +124,7 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   // Have the kernel kill this process and its subprocesses when its parent exits. A busy worker would not notice.
   symbols().plasmid_end_with(settings.parent);
   if (inherited?.linkFile !== undefined) attachLink(inherited.linkFile);
-  // As variables, the pool's options also apply to the stores and caches that tasks open.
+  // Set environment variables, so that the pool's options also apply to the stores and caches that tasks open.
   if (open.polling === false) process.env.PLASMID_POLLING = "0";
   if (open.gc !== undefined && open.gc !== defaultMode()) process.env.PLASMID_GC = open.gc;
   await findEmptyContext();

@@ -104,7 +104,7 @@ export class Runner {
   readonly #maxBatchBytes: number;
   /** The bytes of the large results since the host last sent tasks. */
   #batchBytes = 0;
-  /** The queue pauses until the host has taken this call back, which it does last. */
+  /** The last call that the host will take back. The queue is paused until it has done so. */
   #returned: QueuedCall | undefined;
   /** When the first task in `#done` started. */
   #unreportedSince = 0;
@@ -241,7 +241,7 @@ export class Runner {
   }
 
   #begin({ job, ticket, isLight }: QueuedCall): boolean {
-    // The task may have waited for its arguments, and may now keep the timer from firing.
+    // Recount now: this task may still count as waiting for its arguments, and no timer can fire while it computes.
     if (this.#blocked > 0) this.#countBlocked();
     if (this.#hasEnded || !this.#state.begin(ticket)) return false;
     if (!isLight && this.#running.has(job)) this.#begun.add(job);
@@ -355,7 +355,7 @@ export class Runner {
     if (running === undefined || running.isReported) return;
     running.isReported = true;
     this.#begun.delete(job);
-    // The host must learn that the others don't block the worker before it sees a free slot, or it starts another.
+    // Report that the worker is vacant before reporting the free slot, or the host would start an extra worker.
     if (this.#blocked > 0 && !this.#wasVacant && this.#isVacant && this.#running.size > 1) this.#countBlocked();
     if (outcome === "retry") {
       this.flush();

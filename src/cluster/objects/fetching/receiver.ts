@@ -35,7 +35,6 @@ const MAX_ARRIVALS = 1024;
 
 export type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
-/** How a transfer can end. */
 interface Outcomes {
   stored(wanted: PendingFetch, bytes: number): void;
   failed(wanted: PendingFetch, error: unknown): void;

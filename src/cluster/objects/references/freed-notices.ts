@@ -15,7 +15,6 @@ export class FreedNotices {
     this.#peers = peers;
   }
 
-  /** Queues a notice for `node` about these objects. */
   add(node: string, refs: RefList, list: keyof Notice = "refs"): void {
     this.#waiting.getOrInsert(node, { refs: [], ended: [] })[list].push(refs);
   }

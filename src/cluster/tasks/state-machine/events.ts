@@ -22,7 +22,7 @@ export interface Member {
   readonly problem?: string | undefined;
   /** It runs another release, so its workers and resources are unknown. */
   readonly isForeign?: boolean;
-  /** It knows the jobs of actors. Release 0.4 would run them as tasks. */
+  /** Whether the node can host other nodes' actors. Release 0.4 would run their jobs as ordinary tasks. */
   readonly hostsActors?: boolean | undefined;
 }
 

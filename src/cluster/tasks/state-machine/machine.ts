@@ -25,7 +25,7 @@ export function handle(state: State, event: Event, now: number): Effect[] {
 
 /** Whether the node's only guests are actors, and it has no messages to send or to wait for. */
 export function isQuiet({ guests, bidding, sending }: State): boolean {
-  // Actors that stay may be called until the node stops.
+  // Ignore pings and actor traffic, which may continue until the node stops if an actor cannot move.
   const isNews = ({ type }: Message) => !["ping", "pong", "command", "report"].includes(type);
   const hasNews = ({ outbox, batch }: Dialog) => outbox.some(isNews) || batch?.messages.some(isNews);
   return bidding.size === 0 && guests.values().every(runner.isHosting) && !sending.values().some(hasNews);
@@ -38,7 +38,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
     state.isDraining = isDraining;
     if (!isDraining) return;
     runner.recall(state);
-    // At once, because the drain may check in this turn whether anything is left.
+    // Don't wait for the next dispatch: the drain may check for remaining work in this turn of the event loop.
     runner.moveActors(state);
   },
   recalled: runner.giveBackSurplus,

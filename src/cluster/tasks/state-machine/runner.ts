@@ -244,7 +244,7 @@ export function giveBackSurplus(state: State): void {
     if (surplus.length === 0) continue;
     giveBack(state, surplus, "unstarted");
     state.lastGrantSize = 0;
-    // Idle nodes get their chance before this one gives the tasks another turn.
+    // Reset the age of this owner's offers, so that idle nodes can bid for the returned tasks before this one does.
     for (const held of state.held.values()) if (held.offer.owner === node) held.since = state.now;
   }
 }

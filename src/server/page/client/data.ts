@@ -196,7 +196,6 @@ export interface ObjectPage {
   cursor: string | null;
 }
 
-/** What identifies an object. */
 export interface Related {
   ref: string;
   name?: string;
