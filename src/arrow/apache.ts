@@ -148,16 +148,16 @@ export class Apache implements Library {
       getOrInsertComputed(dictionaries, dictionary, () => {
         const chunks = dictionary.length > 0 ? dictionary : [emptyArray(field.dictionary!)];
         return new this.#arrow.Vector(
-          chunks.map(part => this.#data(type.dictionary!, field.dictionary!, part, dictionaries)),
+          chunks.map(chunk => this.#data(type.dictionary!, field.dictionary!, chunk, dictionaries)),
         );
       });
-    const parts = [
+    const buffersByType = [
       offsets && viewAs(OffsetArrayType!, offsets),
       values && viewAs(ArrayType!, values),
       validity,
       typeIds,
     ];
-    return new this.#arrow.Data(type, 0, length, nullCount, parts, childData, vector, dataBuffers) as object;
+    return new this.#arrow.Data(type, 0, length, nullCount, buffersByType, childData, vector, dataBuffers) as object;
   }
 }
 
@@ -173,6 +173,6 @@ function chunkOf(data: Data): Chunk {
     typeIds: data.typeIds,
     dataBuffers: data.variadicBuffers,
     children: data.children.map(chunkOf),
-    dictionary: dictionary && { key: dictionary, parts: () => dictionary.data.map(chunkOf) },
+    dictionary: dictionary && { key: dictionary, chunks: () => dictionary.data.map(chunkOf) },
   };
 }

@@ -49,7 +49,7 @@ function checkColumn(field: StoredField, column: StoredArray, needed: number, ch
   for (const [i, child] of children.entries()) checkColumn(childFields[i]!, child, minElements(type, length), checked);
   if (field.dictionary === undefined || checked.get(field) === dictionary) return;
   checked.set(field, dictionary);
-  for (const part of dictionary) checkColumn(field.dictionary, part, 0, checked);
+  for (const chunk of dictionary) checkColumn(field.dictionary, chunk, 0, checked);
 }
 
 function checkBuffer(field: StoredField, { buffers }: StoredArray, index: number, bytes: number): void {

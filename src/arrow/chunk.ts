@@ -30,7 +30,7 @@ export interface Chunk {
 export interface Dictionary {
   /** Identity of the dictionary, shared by all chunks that use it. */
   readonly key: object;
-  parts(): readonly Chunk[];
+  chunks(): readonly Chunk[];
 }
 
 /** Converts chunks to stored arrays, sharing their buffers where possible. A dictionary is converted only once. */
@@ -55,7 +55,7 @@ export class ChunkWriter {
   #dictionary(field: StoredField, dictionary: Dictionary | undefined): readonly StoredArray[] {
     if (dictionary === undefined) throw new InvalidArgumentError("a column of the table is missing its dictionary");
     return getOrInsertComputed(this.#dictionaries, dictionary.key, () =>
-      dictionary.parts().map(part => this.store(field, part)),
+      dictionary.chunks().map(chunk => this.store(field, chunk)),
     );
   }
 

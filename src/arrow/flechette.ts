@@ -111,9 +111,9 @@ export class FlechetteLibrary implements Library {
       );
     }
     const writer = new ChunkWriter();
-    const batches = lengths.map((length, part) => ({
+    const batches = lengths.map((length, batchIndex) => ({
       length,
-      columns: fields.map((field, i) => writer.store(field, chunkOf(children[i]!.data[part]!))),
+      columns: fields.map((field, i) => writer.store(field, chunkOf(children[i]!.data[batchIndex]!))),
     }));
     return [{ fields, ...(schema.metadata?.size && { metadata: new Map(schema.metadata) }) }, batches];
   }
@@ -124,8 +124,8 @@ export class FlechetteLibrary implements Library {
     const dictionaries: Dictionaries = new Map();
     const columns = fields.map((field, i) => {
       const { type } = schema.fields[i]!;
-      const parts = batches.map(({ columns }) => this.#batch(type, field, columns[i]!, dictionaries));
-      return new Column(parts, type) as object;
+      const chunks = batches.map(({ columns }) => this.#batch(type, field, columns[i]!, dictionaries));
+      return new Column(chunks, type) as object;
     });
     const table = new Table(schema, columns, this.#options.useProxy) as object;
     if (fields.length === 0)
@@ -204,12 +204,12 @@ export class FlechetteLibrary implements Library {
   }
 
   /** Attaches a dictionary to a batch lazily. flechette's own method decodes all values up front, which can throw. */
-  #setDictionary(batch: Batch, field: StoredField, parts: readonly StoredArray[], dictionaries: Dictionaries): void {
+  #setDictionary(batch: Batch, field: StoredField, chunks: readonly StoredArray[], dictionaries: Dictionaries): void {
     const type = batch.type.dictionary!;
-    const columns = getOrInsertComputed(dictionaries, parts, () => new Map());
+    const columns = getOrInsertComputed(dictionaries, chunks, () => new Map());
     const [first] = columns.values();
     const dictionary = getOrInsertComputed(columns, type, () => {
-      const data = first?.data ?? parts.map(part => this.#batch(type, field, part, dictionaries));
+      const data = first?.data ?? chunks.map(chunk => this.#batch(type, field, chunk, dictionaries));
       return new this.#flechette.Column(data, type) as Column;
     });
     const get = () => {
@@ -240,6 +240,6 @@ function chunkOf(batch: Batch): Chunk {
     typeIds: batch.typeIds,
     dataBuffers: batch.data,
     children: (batch.children ?? []).map(chunkOf),
-    dictionary: dictionary && { key: dictionary.data, parts: () => dictionary.data.map(chunkOf) },
+    dictionary: dictionary && { key: dictionary.data, chunks: () => dictionary.data.map(chunkOf) },
   };
 }

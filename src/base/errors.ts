@@ -297,7 +297,7 @@ function describeHolders(holders: readonly HolderSummary[]): string {
     .filter(row => row.pid !== 0 && heldBytes(row) > 0)
     .sort((a, b) => heldBytes(b) - heldBytes(a));
   const named = [...holders.filter(row => row.pid === 0), ...processes.slice(0, MAX_LISTED_HOLDERS)];
-  const parts: string[] = [];
+  const clauses: string[] = [];
   for (const row of named) {
     const [leased, handled] = row.pid === 0 ? ["pinned", "contained"] : ["leased", "by refs"];
     const held = [
@@ -306,10 +306,11 @@ function describeHolders(holders: readonly HolderSummary[]): string {
       row.draftCount > 0 && `drafts ${row.draftCount} (${formatBytes(row.draftBytes)})`,
     ].filter(Boolean);
     const process = row.pid === 0 ? "" : `pid ${pidLabel(row)} `;
-    if (held.length > 0) parts.push(`${process}${held.join(", ")}`);
+    if (held.length > 0) clauses.push(`${process}${held.join(", ")}`);
   }
-  if (processes.length > MAX_LISTED_HOLDERS) parts.push(`and ${processes.length - MAX_LISTED_HOLDERS} more processes`);
-  return parts.length === 0 ? "" : `Held objects: ${parts.join("; ")}. `;
+  if (processes.length > MAX_LISTED_HOLDERS)
+    clauses.push(`and ${processes.length - MAX_LISTED_HOLDERS} more processes`);
+  return clauses.length === 0 ? "" : `Held objects: ${clauses.join("; ")}. `;
 }
 
 /** The store has reached its client limit. Close it in another process, or create it with a larger `maxClients`. */

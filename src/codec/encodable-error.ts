@@ -82,7 +82,7 @@ class Copier {
   #fill(original: object, copy: object): void {
     if (copy instanceof Map) {
       for (const entry of original as Map<unknown, unknown>) {
-        const [key, value] = entry.map(part => this.#copy(part));
+        const [key, value] = entry.map(item => this.#copy(item));
         if (key !== OMITTED && value !== OMITTED) Map.prototype.set.call(copy, key, value);
       }
     } else if (copy instanceof Set) {

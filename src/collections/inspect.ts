@@ -9,16 +9,16 @@ const MAX_SHOWN_ENTRIES = 20;
 /** Formats a collection for `console.log`, decoding only the entries that it shows. */
 export function inspectEntries(
   entries: Entries,
-  partsAt: (position: number) => readonly unknown[],
+  itemsAt: (position: number) => readonly unknown[],
   depth: number | null,
   options: InspectOptions,
 ): string {
   const { name, count } = entries;
   if (depth !== null && depth < 0) return `[${name}(${count})]`;
   if (count === 0) return `${name}(0) {}`;
-  const show = (part: unknown) => inspect(part, { ...options, depth: depth === null ? null : depth - 1 });
-  const shown = entries.each(partsAt, 0, Math.min(count, MAX_SHOWN_ENTRIES));
-  const lines = shown.map(parts => parts.map(show).join(" => ")).toArray();
+  const show = (item: unknown) => inspect(item, { ...options, depth: depth === null ? null : depth - 1 });
+  const shown = entries.each(itemsAt, 0, Math.min(count, MAX_SHOWN_ENTRIES));
+  const lines = shown.map(items => items.map(show).join(" => ")).toArray();
   if (count > lines.length) lines.push(`... ${count - lines.length} more`);
   return `${name}(${count}) {\n${lines.join(",\n").replace(/^/gm, "  ")}\n}`;
 }

@@ -65,7 +65,7 @@ function objectJson(value: object, ancestors: Set<object>): unknown {
   // This covers refs and nested collections.
   const own = hasToJson(value) ? value.toJSON("") : value;
   if (own !== value) return jsonOf(own, ancestors);
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, jsonOf(part, ancestors)]));
+  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, jsonOf(child, ancestors)]));
 }
 
 /** Converts an element of a typed array, or nested arrays of them. */

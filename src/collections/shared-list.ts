@@ -103,7 +103,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
    * @example `SharedList.from(["a", "b"]).at(-1) // "b"`
    */
   at(index: number): T | undefined {
-    return this.#partAt(index, WHOLE) as T | undefined;
+    return this.#valueAt(index, WHOLE) as T | undefined;
   }
 
   /**
@@ -113,7 +113,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
    * @example `SharedList.from([{ tags: ["red"] }]).getIn(0, "tags", 0) // "red"`
    */
   getIn<const P extends readonly Step[]>(index: number, ...path: PathIn<T, P>): ValueAt<T, P> | undefined {
-    return this.#partAt(index, path) as ValueAt<T, P> | undefined;
+    return this.#valueAt(index, path) as ValueAt<T, P> | undefined;
   }
 
   /**
@@ -169,7 +169,7 @@ export class SharedList<T = unknown> implements Iterable<T> {
     return integer < 0 ? integer + this.length : integer;
   }
 
-  #partAt(index: number, path: readonly Step[]): unknown {
+  #valueAt(index: number, path: readonly Step[]): unknown {
     const position = this.#resolve(index);
     return position >= 0 && position < this.length ? this.#entries.elementAt(position, path) : undefined;
   }

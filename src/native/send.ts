@@ -52,7 +52,7 @@ export class Send {
   begin(upload: Upload): boolean {
     const host = utf8.encode(`${upload.host}\0`);
     const filled = upload.parts.filter(({ length }) => length > 0);
-    const spans = spansOf(filled.map(part => ({ address: Number(ptr(part)), bytes: part.length })));
+    const spans = spansOf(filled.map(buffer => ({ address: Number(ptr(buffer)), bytes: buffer.length })));
     const args = new Uint32Array(SendLayout.size / 4);
     setU64(args, SendLayout.host, Number(ptr(host)));
     setU64(args, SendLayout.parts, Number(ptr(spans)));

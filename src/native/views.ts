@@ -52,8 +52,8 @@ function wrap(core: Symbols, at: number, bytes: number, context: number, isCount
 
 /** Returns a buffer over a part of another, which keeps its bytes valid. Bun can do that only for leased memory. */
 function share(buffer: ArrayBufferLike, offset: number, bytes: number): ArrayBuffer | undefined {
-  const part = subBuffer(buffer, offset, bytes);
-  if (part !== undefined) return part;
+  const slice = subBuffer(buffer, offset, bytes);
+  if (slice !== undefined) return slice;
   const links = Linked.of(buffer);
   if (links?.core === undefined) return undefined;
   links.core.plasmid_share(links.context);

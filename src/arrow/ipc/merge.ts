@@ -19,7 +19,7 @@ const MAX_MERGED_VALUES = 2 ** 24;
 
 /**
  * Merges each column's dictionaries into one, because the IPC file format doesn't allow replacing a dictionary. The
- * result has one part, because polars cannot read deltas, and no repeated values, which pandas refuses.
+ * result has one chunk, because polars cannot read deltas, and no repeated values, which pandas refuses.
  *
  * @throws InvalidArgumentError if the dictionaries are damaged or too large, or their orders conflict.
  */
@@ -31,17 +31,17 @@ export function mergeDictionaries({ fields }: StoredSchema, batches: readonly St
   return batches.map(({ length }, i) => ({ length, columns: merged[i]! }));
 }
 
-/** Concatenates the parts of a dictionary, for readers that don't support deltas. Returns them unchanged if that fails. */
-export function joinDeltas(field: StoredField, parts: readonly StoredArray[]): readonly StoredArray[] {
-  if (parts.length <= 1) return parts;
+/** Concatenates a dictionary's chunks, for readers that don't support deltas. Returns them unchanged if that fails. */
+export function joinDeltas(field: StoredField, chunks: readonly StoredArray[]): readonly StoredArray[] {
+  if (chunks.length <= 1) return chunks;
   try {
-    validate(field, parts, field.name);
-    const sources = mergeColumn(field, parts, field.name);
+    validate(field, chunks, field.name);
+    const sources = mergeColumn(field, chunks, field.name);
     const builder = new ArrayBuilder(field, sources, reason => cannotMerge(field.name, reason));
     for (const source of sources) builder.append(source);
     return [builder.finish()];
   } catch (error) {
-    if (error instanceof InvalidArgumentError) return parts;
+    if (error instanceof InvalidArgumentError) return chunks;
     throw error;
   }
 }
@@ -74,17 +74,17 @@ function mergeColumn(field: StoredField, arrays: readonly StoredArray[], column:
   }
   if (field.dictionary === undefined) return arrays;
   const originals = [...new Set(arrays.map(({ dictionary }) => dictionary!))];
-  // Merge nested dictionaries first, so that equal values have equal indexes in all parts.
-  const parts = mergeColumn(field.dictionary, originals.flat(), column);
-  if (parts.length <= 1 && originals.length <= 1) return arrays.map(array => ({ ...array, dictionary: parts }));
+  // Merge nested dictionaries first, so that equal values have equal indexes in all chunks.
+  const chunks = mergeColumn(field.dictionary, originals.flat(), column);
+  if (chunks.length <= 1 && originals.length <= 1) return arrays.map(array => ({ ...array, dictionary: chunks }));
   const fail = (reason: string) => cannotMerge(column, reason);
-  if (lengthOf(parts) > MAX_MERGED_VALUES) fail(`they have more than ${MAX_MERGED_VALUES} values`);
+  if (lengthOf(chunks) > MAX_MERGED_VALUES) fail(`they have more than ${MAX_MERGED_VALUES} values`);
   validate(field, arrays, column);
 
-  const builder = new ArrayBuilder(field.dictionary, parts, fail);
-  const indexes = new Int32Array(lengthOf(parts));
+  const builder = new ArrayBuilder(field.dictionary, chunks, fail);
+  const indexes = new Int32Array(lengthOf(chunks));
   let end = 0;
-  for (const part of parts) for (let i = 0; i < part.length; i++) indexes[end++] = builder.intern(part, i);
+  for (const chunk of chunks) for (let i = 0; i < chunk.length; i++) indexes[end++] = builder.intern(chunk, i);
   const dictionary = [builder.finish()];
 
   /** The new index of each value, for the dictionaries in which any has changed. */
@@ -130,7 +130,7 @@ function reindex(
   return { ...array, buffers: [array.buffers[0]!, integersOf(indexes, bitWidth / 8)] };
 }
 
-const lengthOf = (parts: readonly StoredArray[]) => parts.reduce((sum, { length }) => sum + length, 0);
+const lengthOf = (chunks: readonly StoredArray[]) => chunks.reduce((sum, { length }) => sum + length, 0);
 
 function cannotMerge(column: string, reason: string): never {
   throw new InvalidArgumentError(

@@ -77,10 +77,10 @@ export class IpcReader {
       if (body.message.kind === Kind.DICTIONARY) this.#dictionary(body, valueFields);
       else batches.push({ length: body.length, columns: this.schema.fields.map(field => this.#array(field, body)) });
     }
-    for (const [id, parts] of this.#dictionaries) {
-      if (parts.length > 0) continue;
-      check(!this.#awaited.has(parts));
-      parts.push(emptyArray(valueFields.get(id)!));
+    for (const [id, chunks] of this.#dictionaries) {
+      if (chunks.length > 0) continue;
+      check(!this.#awaited.has(chunks));
+      chunks.push(emptyArray(valueFields.get(id)!));
     }
     return batches;
   }
@@ -89,14 +89,14 @@ export class IpcReader {
     const { header } = body.message;
     const id = header.bigint(0);
     const isDelta = header.number(2, 1) !== 0;
-    const parts = this.#dictionaries.get(id);
-    check(parts !== undefined && (parts.length > 0 ? isDelta || !this.#isFile : !isDelta));
-    const part = this.#array(valueFields.get(id)!, body);
+    const chunks = this.#dictionaries.get(id);
+    check(chunks !== undefined && (chunks.length > 0 ? isDelta || !this.#isFile : !isDelta));
+    const chunk = this.#array(valueFields.get(id)!, body);
     // A delta is appended in place, so all batches share one dictionary. The indexes of earlier batches stay valid.
-    const current = isDelta || parts.length === 0 ? parts : [];
-    current.push(part);
+    const current = isDelta || chunks.length === 0 ? chunks : [];
+    current.push(chunk);
     this.#dictionaries.set(id, current);
-    this.#dictionaryLengths.set(current, (this.#dictionaryLengths.get(current) ?? 0) + part.length);
+    this.#dictionaryLengths.set(current, (this.#dictionaryLengths.get(current) ?? 0) + chunk.length);
   }
 
   #array(field: StoredField, body: Body): IpcArray {

@@ -30,9 +30,9 @@ export function validateRows({ fields }: StoredSchema, batches: readonly StoredB
     for (const [i, child] of children?.entries() ?? []) visit(field.children![i]!, child, column, isExactBelow);
     const total =
       dictionary &&
-      getOrInsertComputed(dictionaryLengths, dictionary, parts => {
-        for (const part of parts) visit(field.dictionary!, part, column);
-        return parts.reduce((sum, { length }) => sum + length, 0);
+      getOrInsertComputed(dictionaryLengths, dictionary, chunks => {
+        for (const chunk of chunks) visit(field.dictionary!, chunk, column);
+        return chunks.reduce((sum, { length }) => sum + length, 0);
       });
     const fault = nullsFault(array, hasExactNulls) ?? faultOf(field, array, array.dictionaryLength ?? total);
     if (fault !== undefined) throw damaged(column, fault);

@@ -90,12 +90,12 @@ class Writer {
     return [header, body];
   }
 
-  #dictionary(field: StoredField, parts: readonly StoredArray[], ids: ReadonlyMap<StoredField, number>): void {
-    if (this.#sent.get(field) === parts) return;
-    this.#sent.set(field, parts);
+  #dictionary(field: StoredField, chunks: readonly StoredArray[], ids: ReadonlyMap<StoredField, number>): void {
+    if (this.#sent.get(field) === chunks) return;
+    this.#sent.set(field, chunks);
     const values = field.dictionary!;
-    for (const [i, part] of (parts.length > 0 ? joinDeltas(values, parts) : [emptyArray(values)]).entries()) {
-      const [data, body] = this.batch(part.length, [values], [part], ids);
+    for (const [i, chunk] of (chunks.length > 0 ? joinDeltas(values, chunks) : [emptyArray(values)]).entries()) {
+      const [data, body] = this.batch(chunk.length, [values], [chunk], ids);
       this.message(Kind.DICTIONARY, [ids.get(field), { table: data }, i > 0], body);
     }
   }

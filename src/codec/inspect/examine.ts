@@ -24,7 +24,7 @@ interface Level {
   readonly examined: Examined;
   readonly contents: readonly Contents[];
   readonly step: string;
-  part: number;
+  contentsIndex: number;
   next: number;
 }
 
@@ -69,11 +69,11 @@ class Examiner {
   advance(): boolean {
     const top = this.stack.at(-1);
     if (top === undefined) return false;
-    const contents = top.contents[top.part];
+    const contents = top.contents[top.contentsIndex];
     if (contents === undefined || this.failures.length >= MAX_FAILURES) {
       this.leave(this.stack.pop() as Level);
     } else if (!(top.next < contents.children.length)) {
-      top.part++;
+      top.contentsIndex++;
       top.next = 0;
     } else {
       const index = top.next++;
@@ -91,7 +91,7 @@ class Examiner {
     const shown = Thrown.is(value) ? undefined : value;
     const failure = reason === null ? null : this.fail(shown, name, step, reason);
     const examined: Examined = { name, value: shown, failure, failing: [], passing: [], passingCount: 0 };
-    this.stack.push({ examined, contents, step, part: 0, next: 0 });
+    this.stack.push({ examined, contents, step, contentsIndex: 0, next: 0 });
     return examined;
   }
 

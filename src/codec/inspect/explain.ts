@@ -4,7 +4,7 @@ import type { Size } from "../../base/units/size.ts";
 import { Encoder } from "../encoder.ts";
 import { DEFAULT_BUFFER_THRESHOLD } from "../wire/constants.ts";
 import type { How } from "./item.ts";
-import { grouped, partText } from "./print-tree.ts";
+import { grouped, nodeText } from "./print-tree.ts";
 import type { TreeNode } from "./tree.ts";
 
 /** The options of `explain`. */
@@ -86,25 +86,25 @@ export function explain(value: unknown, options: ExplainOptions = {}): Explanati
 }
 
 function collect(
-  part: TreeNode,
+  node: TreeNode,
   path: string,
   name: string,
   level: number,
   parts: ExplainedPart[],
   lines: string[],
 ): void {
-  const inner = wrappedChild(part);
+  const inner = wrappedChild(node);
   // A view of a shared buffer is reported as shared.
-  const how = inner?.how === "shared" ? "shared" : part.how;
-  parts.push({ path, type: part.type, how, bytes: part.bytes, shared: part.shared });
-  lines.push(`${"  ".repeat(level)}${name} ${partText({ ...part, how })}`);
+  const how = inner?.how === "shared" ? "shared" : node.how;
+  parts.push({ path, type: node.type, how, bytes: node.bytes, shared: node.shared });
+  lines.push(`${"  ".repeat(level)}${name} ${nodeText({ ...node, how })}`);
   if (inner?.how === "shared") return;
-  for (const child of part.parts)
+  for (const child of node.parts)
     collect(child, path + child.step, child.step === "" ? "·" : child.step, level + 1, parts, lines);
-  if (part.hidden > 0) lines.push(`${"  ".repeat(level + 1)}… ${grouped(part.hidden)} more`);
+  if (node.hidden > 0) lines.push(`${"  ".repeat(level + 1)}… ${grouped(node.hidden)} more`);
 }
 
-/** Returns a part's only child if the part merely wraps it, as a view wraps its buffer. */
+/** Returns a node's only child if the node merely wraps it, as a view wraps its buffer. */
 function wrappedChild({ parts, hidden }: TreeNode): TreeNode | null {
   return parts.length === 1 && hidden === 0 && parts[0]!.step === "" ? parts[0]! : null;
 }

@@ -1,20 +1,20 @@
 import type { MessageTree, TreeNode } from "./tree.ts";
 
-/** Formats a message tree, one line per part. */
+/** Formats a message tree, one line per node. */
 export function* treeLines({ isGraph, root }: MessageTree): Generator<string> {
   if (isGraph) yield "a graph: objects in it are referred to more than once";
-  yield* partLines(root, "$", 0);
+  yield* nodeLines(root, "$", 0);
 }
 
-function* partLines(part: TreeNode, name: string, level: number): Generator<string> {
+function* nodeLines(node: TreeNode, name: string, level: number): Generator<string> {
   const indent = "  ".repeat(level);
-  yield `${indent}${name} ${partText(part)}`;
-  for (const inner of part.parts) yield* partLines(inner, inner.step === "" ? "·" : inner.step, level + 1);
-  if (part.hidden > 0) yield `${indent}  … ${grouped(part.hidden)} more`;
+  yield `${indent}${name} ${nodeText(node)}`;
+  for (const inner of node.parts) yield* nodeLines(inner, inner.step === "" ? "·" : inner.step, level + 1);
+  if (node.hidden > 0) yield `${indent}  … ${grouped(node.hidden)} more`;
 }
 
-/** Describes a part: its type, its encoding and its size. */
-export function partText({ type, preview, how, bytes, shared }: TreeNode): string {
+/** Describes a node: its type, its encoding and its size. */
+export function nodeText({ type, preview, how, bytes, shared }: TreeNode): string {
   const label = preview === null ? type : `${type} ${preview}`;
   const encoding = how === "copied" || how === "again" ? "" : `, ${how}`;
   const outOfBand = Number.isNaN(shared) ? ", more out of band" : shared > 0 ? `, ${grouped(shared)} shared` : "";

@@ -106,10 +106,10 @@ function printChildren(parent: Examined, level: number, depth: number, lines: st
   const more = parent.passingCount - parent.passing.length;
   if (more > 0) lines.push(`${indent}... and ${more} more that can be serialized`);
   for (const child of parent.failing.slice(0, SHOWN_FAILURES)) {
-    const isPart = child.name === "(part)";
-    if (!isPart) lines.push(`${indent}Serializing '${child.name}' ${show(child.value)}...`);
+    const isUnnamed = child.name === "(part)";
+    if (!isUnnamed) lines.push(`${indent}Serializing '${child.name}' ${show(child.value)}...`);
     if (child.failure !== null) lines.push(`${indent}!!! FAIL serialization: ${child.failure.reason}`);
-    printChildren(child, isPart ? level : level + 1, depth, lines);
+    printChildren(child, isUnnamed ? level : level + 1, depth, lines);
   }
   const left = parent.failing.length - SHOWN_FAILURES;
   if (left > 0) lines.push(`${indent}... and ${left} more that can't be serialized`);

@@ -31,9 +31,9 @@ export interface MessageTree {
 }
 
 export interface TreeOptions {
-  /** Maximum depth to keep. Deeper parts only count towards their ancestors' sizes. */
+  /** Maximum depth to keep. Deeper nodes only count towards their ancestors' sizes. */
   depth: number;
-  /** Maximum number of children to keep per part. */
+  /** Maximum number of children to keep per node. */
   items: number;
   /** The out-of-band buffers, used only for their sizes. */
   buffers?: ArrayLike<{ readonly byteLength: number }>;
@@ -44,7 +44,7 @@ const MAX_DEPTH = 1000;
 
 interface Level {
   readonly item: Item;
-  readonly part: TreeNode;
+  readonly node: TreeNode;
   readonly start: number;
   next: number;
   /** The values of the previous child (`key`) and the current one (`last`). In a map, `key` names the current value. */
@@ -107,15 +107,15 @@ function openGraph(bytes: Bytes): boolean {
 
 function advance(bytes: Bytes, stack: Level[], reading: Reading): void {
   const level = stack.at(-1)!;
-  const { item, part } = level;
+  const { item, node } = level;
   if (level.next === item.count) {
     if (item.end >= 0 && bytes.p !== item.end)
       bytes.fail("extension contents don't match the declared size", level.start);
-    part.bytes = bytes.p - level.start;
+    node.bytes = bytes.p - level.start;
     if (level.keys !== null) reading.tables?.addShape({ type: item.type, keys: level.keys });
     stack.pop();
     const parent = stack.at(-1);
-    if (parent !== undefined) parent.part.shared += part.shared;
+    if (parent !== undefined) parent.node.shared += node.shared;
     return;
   }
   const index = level.next++;
@@ -132,16 +132,16 @@ function enter(bytes: Bytes, stack: Level[], step: string, reading: Reading): Tr
   if (tables !== null) number(item, parent, tables);
   const { type, preview, how } = item;
   const shared = item.buffer < 0 ? 0 : (reading.buffers?.[item.buffer]?.byteLength ?? Number.NaN);
-  const part: TreeNode = { step, type, preview, how, bytes: bytes.p - start, shared, parts: [], hidden: 0 };
+  const node: TreeNode = { step, type, preview, how, bytes: bytes.p - start, shared, parts: [], hidden: 0 };
   if (parent !== undefined) {
     parent.last = item.value;
-    keep(part, item, parent, stack.length, reading);
+    keep(node, item, parent, stack.length, reading);
   }
   if (item.count > 0) {
     const keys = tables !== null && definesShape((item.count - (item.firstKey ?? item.count)) / 2) ? [] : null;
-    stack.push({ item, part, start, next: 0, key: undefined, last: undefined, keys });
-  } else if (parent !== undefined) parent.part.shared += shared;
-  return part;
+    stack.push({ item, node, start, next: 0, key: undefined, last: undefined, keys });
+  } else if (parent !== undefined) parent.node.shared += shared;
+  return node;
 }
 
 /** Adds an item to the table of strings, and to the shape that its parent defines. */
@@ -154,10 +154,10 @@ function number({ value, how }: Item, parent: Level | undefined, tables: Tables)
   if (typeof value === "string" && how !== "again" && !isPlainKey) tables.addString(value);
 }
 
-/** Adds a part to its parent, within the limits. Keys are skipped, because they appear in their values' paths. */
-function keep(part: TreeNode, item: Item, parent: Level, depth: number, options: TreeOptions): void {
-  const isKey = part.step === "" && item.count === 0 && item.buffer < 0;
+/** Adds a node to its parent, within the limits. Keys are skipped, because they appear in their values' paths. */
+function keep(node: TreeNode, item: Item, parent: Level, depth: number, options: TreeOptions): void {
+  const isKey = node.step === "" && item.count === 0 && item.buffer < 0;
   if (isKey) return;
-  if (depth <= options.depth && parent.part.parts.length < options.items) parent.part.parts.push(part);
-  else parent.part.hidden++;
+  if (depth <= options.depth && parent.node.parts.length < options.items) parent.node.parts.push(node);
+  else parent.node.hidden++;
 }

@@ -41,10 +41,10 @@ export const blob: Composite<Blob> = {
 
   create([type, name, lastModified, bytes]) {
     if (typeof type !== "string" || !(bytes instanceof Uint8Array)) return null;
-    const part = bytes as Uint8Array<ArrayBuffer>;
-    if (name === null && lastModified === null) return new (currentClass(EngineBlob, "arrayBuffer"))([part], { type });
+    const data = bytes as Uint8Array<ArrayBuffer>;
+    if (name === null && lastModified === null) return new (currentClass(EngineBlob, "arrayBuffer"))([data], { type });
     if (typeof name !== "string" || typeof lastModified !== "number") return null;
-    return new (currentClass(EngineFile, "arrayBuffer"))([part], name, { type, lastModified });
+    return new (currentClass(EngineFile, "arrayBuffer"))([data], name, { type, lastModified });
   },
 
   fill: (_, fields) => fields.length === 4,

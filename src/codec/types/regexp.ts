@@ -21,9 +21,9 @@ const MAX_FREE_NAMES = 50;
 /** Estimated compile time per pair of named groups, since JavaScriptCore compares every name with every other. */
 const MS_PER_PAIR = 80e-6;
 
-function countOf(text: string, part: string): number {
+function countOf(text: string, needle: string): number {
   let count = 0;
-  for (let at = text.indexOf(part); at >= 0; at = text.indexOf(part, at + part.length)) count++;
+  for (let at = text.indexOf(needle); at >= 0; at = text.indexOf(needle, at + needle.length)) count++;
   return count;
 }
 

@@ -69,10 +69,10 @@ export class StoredKind implements Kind {
   }
 
   #opaque(record: Record<string, unknown>, classes: Classes): object {
-    const parts = [null, new OpaqueName(this.className!.name, this.className!.module), ...membersOf(record)];
+    const fields = [null, new OpaqueName(this.className!.name, this.className!.module), ...membersOf(record)];
     return classes.withDecoder(decoder => {
-      const value = instance.create(parts, decoder)!;
-      instance.fill(value, parts, decoder);
+      const value = instance.create(fields, decoder)!;
+      instance.fill(value, fields, decoder);
       if (isFrozen(this)) withExtras.fill(value, [value, null, FROZEN, ""], decoder);
       return value;
     });

@@ -262,15 +262,15 @@ export class ValueWriter extends ByteWriter {
   }
 
   /** Embeds an object as a message, and checks that it shares no object with the rest of the value. */
-  #writeEmbedded(part: object, p: number): number {
+  #writeEmbedded(nested: object, p: number): number {
     // The encoder's fast path for a lone Uint8Array does not report its buffer.
-    const objects = new Set<object>(types.isUint8Array(part) ? [part.buffer] : []);
-    const end = this.writeMessage(part, p, objects);
+    const objects = new Set<object>(types.isUint8Array(nested) ? [nested.buffer] : []);
+    const end = this.writeMessage(nested, p, objects);
     for (const object of objects) {
       // It may belong to a URL elsewhere in the value, and that link survives only within one message.
       if (object instanceof URLSearchParams) throw INSEPARABLE;
-      // Classes and functions are written by name, so all parts can refer to the same one.
-      if (object !== part && typeof object !== "function" && this.#seen.add(object) >= 0) throw INSEPARABLE;
+      // Classes and functions are written by name, so all messages can refer to the same one.
+      if (object !== nested && typeof object !== "function" && this.#seen.add(object) >= 0) throw INSEPARABLE;
     }
     return end;
   }

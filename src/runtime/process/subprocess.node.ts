@@ -46,7 +46,7 @@ export function parentChannel(): ((message: object) => unknown) | undefined {
   return send && (message => send(message, ignore));
 }
 
-export function readToEnd(fd: number, onData: (part: Uint8Array) => void, onClose: () => void): DescriptorReader {
+export function readToEnd(fd: number, onData: (chunk: Uint8Array) => void, onClose: () => void): DescriptorReader {
   const { Socket } = process.getBuiltinModule("node:net");
   const socket = new Socket({ fd, writable: false, allowHalfOpen: true });
   const ended = new Promise<void>(resolve => socket.on("close", () => resolve()));

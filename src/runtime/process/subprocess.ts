@@ -47,11 +47,11 @@ export interface DescriptorReader {
  * Reads a socket until it ends, then closes it. `onClose` is called before the descriptor can be reused. While the writer
  * keeps the socket full, Bun does not return to the event loop, unless `onData` returns a promise that does.
  */
-export function readToEnd(fd: number, onData: (part: Uint8Array) => unknown, onClose: () => void): DescriptorReader {
+export function readToEnd(fd: number, onData: (chunk: Uint8Array) => unknown, onClose: () => void): DescriptorReader {
   const reader = Bun.file(fd).stream().getReader();
   const copy = async () => {
     try {
-      for (let part = await reader.read(); !part.done; part = await reader.read()) await onData(part.value);
+      for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) await onData(chunk.value);
     } finally {
       onClose();
       closeSync(fd);

@@ -1,6 +1,6 @@
 const { toString: sourceOf } = Function.prototype;
 
-/** Base classes that Node.js does not mark with a symbol, and a part of their source. */
+/** Base classes that Node.js does not mark with a symbol, and a snippet of their source. */
 const UNMARKED: ReadonlyMap<unknown, string> = new Map([
   ["AbortError", "codes.ERR_INVALID"],
   ["SystemError", "kIsNodeError"],
@@ -14,8 +14,8 @@ export function isPrototypeOfErrorCode(prototype: object, isStandard: (parent: o
   if (!isStandard(parent))
     return (get !== undefined || type?.name === "NodeError") && isPrototypeOfErrorCode(parent, isStandard);
   if (Object.getOwnPropertySymbols(prototype).some(key => key.description === "kIsNodeError")) return true;
-  const part = typeof type === "function" ? UNMARKED.get(type.name) : undefined;
-  return part !== undefined && sourceOf.call(type).includes(part);
+  const snippet = typeof type === "function" ? UNMARKED.get(type.name) : undefined;
+  return snippet !== undefined && sourceOf.call(type).includes(snippet);
 }
 
 export const ORIGIN: ReadonlySet<string | symbol> = new Set();

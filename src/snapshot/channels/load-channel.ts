@@ -158,8 +158,8 @@ class Target {
     object: ObjectRef | undefined,
     held: DisposableStack,
   ): Promise<Uint32Array> {
-    const put = async (parts: Uint8Array[]) => {
-      const message = { inband: bundleOf(parts), buffers: [], references: [] };
+    const put = async (payloads: Uint8Array[]) => {
+      const message = { inband: bundleOf(payloads), buffers: [], references: [] };
       const wait = { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#signal };
       return held.use((await valuesOf(this.#store).writer.putTransient(message, wait)).ref);
     };

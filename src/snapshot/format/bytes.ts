@@ -68,15 +68,15 @@ export class ByteReader {
 
   /** Reads `bytes` bytes, or fewer at end of file. Allocates in steps, so a corrupt length can't exhaust memory. */
   async take(bytes: number): Promise<Uint8Array> {
-    const parts: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     for (let left = bytes; left > 0; ) {
-      const part = new Uint8Array(Math.min(MAX_IO_BYTES, left));
-      const length = await this.fill(part);
-      parts.push(part.subarray(0, length));
-      if (length < part.length) break;
+      const chunk = new Uint8Array(Math.min(MAX_IO_BYTES, left));
+      const length = await this.fill(chunk);
+      chunks.push(chunk.subarray(0, length));
+      if (length < chunk.length) break;
       left -= length;
     }
-    return parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+    return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
   }
 
   #takeBuffered(target: Uint8Array, at: number): number {

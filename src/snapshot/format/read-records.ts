@@ -48,12 +48,12 @@ export class RecordReader {
     return this.#from.trySkip(end + 4 - taken);
   }
 
-  async part(length: number, pace: Pace): Promise<Uint8Array> {
+  async readBytes(length: number, pace: Pace): Promise<Uint8Array> {
     if (length <= PIECE_BYTES) return this.#buffered(length) ?? (await this.#take(length));
     // The memory is not touched until it is filled, so a damaged length costs no more than the file's size.
-    const part = this.#allocate(length);
-    await this.fill(part, pace);
-    return part;
+    const bytes = this.#allocate(length);
+    await this.fill(bytes, pace);
+    return bytes;
   }
 
   async fill(target: Uint8Array, pace: Pace): Promise<void> {

@@ -176,13 +176,13 @@ export class ObjectLoader implements Disposable {
     if (references === undefined || hasRoom === false)
       return records.skipToEnd(messageBytes(header), this.#pace).then(() => null);
     const end = records.position + messageBytes(header);
-    const inband = await records.part(header.inband, this.#pace);
+    const inband = await records.readBytes(header.inband, this.#pace);
     const bytes = header.buffers.reduce((end, length) => bufferStart(end) + length, 0);
     // An object that is too large for one view is read into private memory first.
     const inPlace = bytes > 0 && bytes <= MAX_VIEW_BYTES;
     const buffers: Uint8Array[] = [];
     if (!inPlace) {
-      for (const length of header.buffers) buffers.push(await records.part(length, this.#pace));
+      for (const length of header.buffers) buffers.push(await records.readBytes(length, this.#pace));
       await records.end();
     }
     const dead = header.isContained && header.name === undefined && !inPlace ? deadRefIn(inband) : undefined;
@@ -238,13 +238,13 @@ export class ObjectLoader implements Disposable {
   }
 
   #isSame(first: ObjectRef, second: ObjectRef): boolean {
-    const partsOf = (message: unknown) => {
+    const contentsOf = (message: unknown) => {
       const { inband, buffers, references } = message as EncodedValue;
       return [inband, buffers, references.map(String)];
     };
     const store = this.#store;
     return store
       .lease(first)
-      .useInternally(a => store.lease(second).useInternally(b => deepEquals(partsOf(a), partsOf(b))));
+      .useInternally(a => store.lease(second).useInternally(b => deepEquals(contentsOf(a), contentsOf(b))));
   }
 }

@@ -206,18 +206,18 @@ class Saver {
     const to = this.#to;
     const bytes = encodeHeader(this.#encoder, header, message && formatOf(message.inband));
     let sum = 0;
-    for (const part of [wordOf(bytes.length), bytes, ...(message ? [message.inband, ...message.buffers] : [])]) {
-      if (to.tryWrite(part)) sum = crc32(part, sum);
-      else sum = await this.#writeInPieces(part, sum);
+    for (const chunk of [wordOf(bytes.length), bytes, ...(message ? [message.inband, ...message.buffers] : [])]) {
+      if (to.tryWrite(chunk)) sum = crc32(chunk, sum);
+      else sum = await this.#writeInPieces(chunk, sum);
     }
     const word = wordOf(sum);
     if (!to.tryWrite(word)) await to.write(word);
   }
 
-  /** Returns the checksum `sum`, continued over `part`. */
-  async #writeInPieces(part: Uint8Array, sum: number): Promise<number> {
-    for (let at = 0; at < part.length; at += PIECE_BYTES) {
-      const piece = part.subarray(at, at + PIECE_BYTES);
+  /** Returns the checksum `sum`, continued over `chunk`. */
+  async #writeInPieces(chunk: Uint8Array, sum: number): Promise<number> {
+    for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
+      const piece = chunk.subarray(at, at + PIECE_BYTES);
       sum = crc32(piece, sum);
       await this.#to.write(piece);
       if (this.#pace.isDue()) await this.#pace.pause();

@@ -2,30 +2,30 @@ import { HeapPart, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { statsOf } from "./stats.ts";
 
-/** Heap occupancy, with the heap divided into equal parts in address order. */
+/** Heap occupancy, with the heap divided into equal cells in address order. */
 export interface HeapMap {
-  /** Size of a part. The last one may be smaller. */
+  /** Size of a cell. The last one may be smaller. */
   partBytes: number;
-  /** Bytes of referenced objects in each part. */
+  /** Bytes of referenced objects in each cell. */
   kept: number[];
-  /** Bytes of evictable objects in each part. */
+  /** Bytes of evictable objects in each cell. */
   cache: number[];
 }
 
 const ALIGNMENT = 64;
 
 /** Builds the map in small steps, so that other work can run in between. */
-export function* heapMapOf(segment: Segment, parts: number): Generator<void, HeapMap> {
+export function* heapMapOf(segment: Segment, cells: number): Generator<void, HeapMap> {
   const { capacity } = statsOf(segment);
-  const words = new Uint32Array((parts * HeapPart.size) / 4);
+  const words = new Uint32Array((cells * HeapPart.size) / 4);
   const next = new Uint32Array([1]);
   do {
-    segment.check(segment.core.plasmid_heap_map(segment.at, next[0]!, words, parts, next));
+    segment.check(segment.core.plasmid_heap_map(segment.at, next[0]!, words, cells, next));
     yield;
   } while (next[0] !== 0);
-  const column = (field: number) => Array.from({ length: parts }, (_, i) => u64(words, i * HeapPart.size + field));
+  const column = (field: number) => Array.from({ length: cells }, (_, i) => u64(words, i * HeapPart.size + field));
   return {
-    partBytes: Math.ceil(capacity / ALIGNMENT / parts) * ALIGNMENT,
+    partBytes: Math.ceil(capacity / ALIGNMENT / cells) * ALIGNMENT,
     kept: column(HeapPart.kept),
     cache: column(HeapPart.cache),
   };

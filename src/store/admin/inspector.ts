@@ -158,8 +158,8 @@ export class Inspector {
     return { directories, limit: u64(sizes, 0), fileBytes: u64(sizes, 8) };
   }
 
-  heapMapSteps(parts: number): Generator<void, HeapMap> {
-    return heapMapOf(this.#segment, parts);
+  heapMapSteps(cells: number): Generator<void, HeapMap> {
+    return heapMapOf(this.#segment, cells);
   }
 
   forcedCollections(): ForcedCollections[] {

@@ -51,20 +51,20 @@ export function layOut(layout: DraftLayout): LaidOut {
   const add = (from: DraftLayout, to: Placements, path: string, depth: number) => {
     if (!isPlainObject(from) || depth > MAX_DEPTH) throw invalid(path, from);
     text += "{";
-    for (const [name, part] of Object.entries(from)) {
+    for (const [name, field] of Object.entries(from)) {
       const at = path === "" ? name : `${path}.${name}`;
       text += JSON.stringify(name);
-      if (!Array.isArray(part)) {
+      if (!Array.isArray(field)) {
         const nested: Placements = [];
-        add(part as DraftLayout, nested, at, depth + 1);
+        add(field as DraftLayout, nested, at, depth + 1);
         to.push([name, nested]);
         continue;
       }
-      const [type, count] = part as [ViewConstructor, number];
+      const [type, count] = field as [ViewConstructor, number];
       const kind = typeof type === "function" ? kindOfPrototype(type.prototype as object) : -1;
-      if (TYPED_ARRAYS[kind] === undefined || !Number.isSafeInteger(count) || count < 0) throw invalid(at, part);
+      if (TYPED_ARRAYS[kind] === undefined || !Number.isSafeInteger(count) || count < 0) throw invalid(at, field);
       // Reject types with a custom serializer: it would read the elements, which are not written yet.
-      if (isSerialized(type.prototype as object)) throw invalid(at, part);
+      if (isSerialized(type.prototype as object)) throw invalid(at, field);
       // An empty array occupies no bytes, so any offset will do.
       const offset = count === 0 ? 0 : Math.ceil(length / ALIGNMENT) * ALIGNMENT;
       if (count > 0) length = offset + count * type.BYTES_PER_ELEMENT;
