@@ -94,7 +94,7 @@ test("errors change nothing", () => {
   expect(cache.get("key")).toBe(1);
 });
 
-test("a value may take the space of the old one, and one that does not fit leaves none", () => {
+test("the new value may reuse the old one's space, and if it still does not fit, the key is deleted", () => {
   const cache = freshCache<string>({ capacity: "2MiB" });
   cache.set("key", "a".repeat(1_200_000));
   cache.update("key", text => text!.toUpperCase());

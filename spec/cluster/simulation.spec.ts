@@ -236,7 +236,7 @@ describe("placement", () => {
     ["an owner without the resource", {}, {}, true],
     ["an owner with the resource", GPU, {}, true],
     ["a node that has too little", {}, { resources: { gpu: 0.5 } }, false],
-  ])("more nodes than a group has offers all get tasks, beside %s", (_, owner, other, isShared) => {
+  ])("all nodes get tasks even if they outnumber a group's offers, beside %s", (_, owner, other, isShared) => {
     const nodes = [node(owner), node(other), ...Array.from({ length: 33 }, () => node(GPU))];
     const { places, seen, starts } = run(nodes, times(33, { options: GPU, ms: 250, bytes: 0 }));
     expect([new Set(places).size, seen.has("stream resource")]).toEqual([33, isShared]);
@@ -258,7 +258,7 @@ describe("order", () => {
     expect(run(THREE, [...CONTACTS, ...sketches]).order.slice(2)).toEqual([3, 6, 4, 7, 5, 8]);
   });
 
-  test.each([0, 2])("a node takes the tasks of all owners by priority, first one of %d", first => {
+  test.each([0, 2])("a node runs the tasks of all owners by priority (node %d owns the highest)", first => {
     const sketches = [0, 1, 2, 3].map(priority => ({
       near: 1,
       owner: priority % 2 === 1 ? first : 2 - first,
@@ -332,7 +332,7 @@ describe("cost", () => {
     if (ms > 0) expect(maxGuests[1]).toBeLessThanOrEqual(4);
   });
 
-  test("a node that runs another's tasks takes the next one without a pause", () => {
+  test("a node that runs tasks for another node starts the next one without a pause", () => {
     expect(countOf(run(TWO, times(24, { ms: 10, bytes: 0 }), [], { latencyMs: 0.1 }).places, "B")).toBeGreaterThan(9);
   });
 
@@ -347,7 +347,7 @@ describe("cost", () => {
     expect(run([node(GPU), node(GPU)], sketches).maxOffers).toBe(16);
   });
 
-  test("much output is split into batches", () => {
+  test("a task's large console output is split into batches", () => {
     expect(run(TWO, [{ near: 1, prints: 2100 }]).results).toEqual([1]);
   });
 
@@ -402,7 +402,7 @@ describe("a broken node", () => {
     [1, 1, "AB"],
     [2, 1, "AAB"],
     [2, 2, "AAB"],
-  ])("is avoided beyond 10 s only if no retry is to spare: %d, with %d cpus", (retries, cpus, places) => {
+  ])("is avoided beyond 10 s only without a spare retry (retries: %d, cpus: %d)", (retries, cpus, places) => {
     const sketches = [
       { owner: 1, near: 1, ms: 11_500, options: { cpus } },
       { options: { idempotent: true, retries, cpus } },
@@ -684,7 +684,7 @@ describe("schedules that are rare among the random ones", () => {
     expect(simulate(1, { change: { ...change, lineageBytes: 1 }, seen: covered }).seen).toContain("loss dropped");
   });
 
-  test("a task goes on when its owner restarts, unless its client submits it again or it runs there", () => {
+  test("a task survives its owner's restart, unless its client resubmits it or it was running on the owner", () => {
     const sketches = [{ near: 1 }, { near: 1, options: IDEMPOTENT }, { near: 0 }].map(one => ({ ...one, ms: 6000 }));
     expect(run([node(), node({ slots: 2 })], sketches, [incident(200, "restart", 0, 50)]).results).toEqual([
       1,
@@ -867,7 +867,7 @@ describe("an actor", () => {
   describe("does not keep waiting", () => {
     const LONG = { until: 3000 };
 
-    test.each([0, 1])("a task whose option `near` names its node %d, if it holds what that needs", near => {
+    test.each([0, 1])("a task that is `near` the actor's node %d and needs the resource that the actor holds", near => {
       const nodes = [0, 1, 2].map(index => node(index === near || index === 2 ? GPU : {}));
       const { runs } = runActors(nodes, [{ ...LONG, place: { ...GPU, near } }], [{ near, options: GPU, at: 200 }]);
       expect(runs[0]!.node).toBe("C");

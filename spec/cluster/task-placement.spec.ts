@@ -126,7 +126,7 @@ describe("every node runs as many as it has room for", () => {
   });
 });
 
-test("a node that is busy with its own tasks takes none of another node's excess", () => {
+test("a node that is busy with its own tasks takes no tasks from an overloaded node", () => {
   const net = netOf(withGpu(1), withGpu(1, 1));
   submit(net.other, 1);
   submit(net.home, 3, gpu(1));

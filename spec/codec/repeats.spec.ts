@@ -234,7 +234,7 @@ describe("repeated strings", () => {
     expect(occurrences(roundTrip(keyed(5000, url)), "example.com")).toBeLessThan(600);
   });
 
-  test("each of a record's first strings is found again, however many there are", () => {
+  test("a repeat of a record's first or last string is deduplicated, for 1 to 19 strings", () => {
     const textOf = (i: number) => `${i}`.padStart(200, "é");
     for (let count = 1; count < 20; count++) {
       const once = keyed(count, textOf);

@@ -262,7 +262,7 @@ describe("shape profiles", () => {
   });
 });
 
-test("a page of records has the same bytes once it has been encoded often", () => {
+test("a page of records encodes to the same bytes however often it is encoded", () => {
   const page = Array.from({ length: 50 }, (_, i) => ({ pageId: i, label: `row ${i % 7}`, inner: { list: [i, null] } }));
   const first = encode(page).toHex();
   for (let i = 0; i < 100; i++) expect(encode(page).toHex()).toBe(first);

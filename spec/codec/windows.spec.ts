@@ -49,7 +49,7 @@ test("a character beyond ASCII is noticed at every position of a string", () => 
   for (const text of texts) expect(decode(encode([text, "x".repeat(1024)]))).toEqual([text, "x".repeat(1024)]);
 });
 
-test("short strings are right in a window, also in small messages that overwrite each other", () => {
+test("short strings are decoded correctly from a window, also if small messages reuse one buffer", () => {
   const decoder = new Decoder();
   const all = new Uint8Array(200);
   for (let size = 2; size <= 9; size++) {

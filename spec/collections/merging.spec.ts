@@ -26,7 +26,7 @@ function startOf(layerBytes: number[], { hiddenByEach = 0, hidden = 0, min = 0, 
   return mergeStart({ base, tables: [base, ...layers] } as unknown as Stack, min);
 }
 
-test("layers are merged from the first that is not much larger than the later ones together", () => {
+test("a merge starts at the first layer that is not much larger than all later layers combined", () => {
   const stacks = [[100], [400, 100], [200, 100], [700, 150, 60], [600, 150, 60]];
   expect(stacks.map(layerBytes => startOf(layerBytes))).toEqual([1, 2, 1, 2, 1]);
   expect(startOf([600, 150, 60], { min: 2 })).toBe(2);

@@ -164,7 +164,7 @@ test(
   scaled(60_000, 600_000),
 );
 
-test("a current value that is freed unread is still there if its parts are spilled and the store is full", async () => {
+test("a current value can be first read after it is freed, even with spilled parts and a full store", async () => {
   const store = freshStore({ capacity: "8MiB", spill: spillFolder(), fullTimeoutMs: 0 });
   const current = store.current<SharedMap<string>>("catalog");
   const publish = () =>

@@ -49,7 +49,7 @@ test.each([
   ["update", false],
   ["updateAsync", true],
   ["putAsync", false],
-] as const)("%s goes on for ever in a store with no range for a second copy (sorted: %p)", async (method, sorted) => {
+] as const)("%s keeps working if no free range fits a second copy (sorted: %p)", async (method, sorted) => {
   const { store, model, bytes } = tightStore(2.9, { sorted, gap: 0.95 });
   let slices = 0;
   for (let n = 0; n < scaled(90, 1500); n++) {
@@ -176,7 +176,7 @@ test("a base that cannot fit evicts nothing for its slices", () => {
 });
 
 test.each(["update", "updateAsync"] as const)(
-  "%s goes without a merge that leaves no room for the rest",
+  "%s skips a merge that would leave no room for the rest of the value",
   async method => {
     const store = freshStore({ capacity: "8MiB", privateViews: 0 });
     const rows = (from: number, length: number) =>

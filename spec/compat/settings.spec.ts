@@ -32,7 +32,7 @@ describe.skipIf(!release.runs)("0.3 and adopted settings", () => {
     return code => child.ask(code);
   }
 
-  test("a store that it created adopts nothing", async () => {
+  test("a store that 0.3 created does not adopt settings", async () => {
     const name = freshName();
     await startOld(name)("open().name");
     const [store, warnings] = await notAdopted(() => freshStore({ capacity: undefined, maxObjects: 100 }, name));
@@ -41,7 +41,7 @@ describe.skipIf(!release.runs)("0.3 and adopted settings", () => {
     expect(() => sameStore(store, { spill: spillFolder() })).toThrow(SpillOptionsError);
   });
 
-  test("it shares a store that has adopted a capacity and an object limit", async () => {
+  test("0.3 can use a store that has adopted a capacity and an object limit", async () => {
     const store = freshStore({ capacity: undefined });
     sameStore(store, { capacity: "1MiB", maxObjects: 6000 }).putMany(new Array(5000).fill(0), { pin: true });
     const old = startOld(store.name);
@@ -52,7 +52,7 @@ describe.skipIf(!release.runs)("0.3 and adopted settings", () => {
     expect(store.stats()).toMatchObject({ objects: 7000, recoveredTotal: 0 });
   });
 
-  test("while it is attached, a store may grow, but neither shrinks nor starts to spill", async () => {
+  test("while 0.3 has a store open, the store can grow, but cannot shrink or start to spill", async () => {
     for (const [mib, unmet] of [
       [8, ": spill is off"],
       [2, `: capacity is ${4 * MIB} bytes, not ${2 * MIB}; spill is off`],
@@ -66,7 +66,7 @@ describe.skipIf(!release.runs)("0.3 and adopted settings", () => {
     }
   });
 
-  test("it cannot open a store that has adopted spilling", async () => {
+  test("0.3 cannot open a store that has adopted spilling", async () => {
     const store = freshStore();
     sameStore(store, { spill: spillFolder() });
     expect(await startOld(store.name)("open().name")).toBe("VersionError");

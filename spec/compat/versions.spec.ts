@@ -108,7 +108,7 @@ for (const release of LATER_RELEASES.filter(each => !each.isAtLeast("0.4"))) {
       expect([await reading, await run(child, `(store.check(), store.peek("count"))`)]).toEqual([true, last]);
     }, 60_000);
 
-    test("its process refuses one in a shared store, and reads one that was written with format 2", async () => {
+    test("its process refuses a derived collection in a shared store, unless it was written with format 2", async () => {
       using app = createApp(installed.path, { "app.js": APP });
       using stores = new TestFolder();
       using store = Store.open("main", { directory: stores.path, capacity: "16MiB" });

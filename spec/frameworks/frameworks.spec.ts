@@ -157,7 +157,7 @@ describe("esbuild", () => {
     },
   );
 
-  test.each(RUNTIMES)("a worker that runs the server names the recipe on %s", async (_, runtime) => {
+  test.each(RUNTIMES)("a worker that starts the server suggests --splitting on %s", async (_, runtime) => {
     write("esbuild", {
       "merged.js": `import { errorMonitor } from "node:events";
         import { createServer } from "node:http";

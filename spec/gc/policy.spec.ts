@@ -44,7 +44,7 @@ test.each([
   [64, 1024, true, true],
   [100, 65_536, false, false],
 ])(
-  "%d of %d MiB are worth a full collection of a large heap: %p, of a small one: %p",
+  "holding %d of %d MiB justifies a full collection (large heap: %p, small heap: %p)",
   (mib, capacity, ifLarge, ifSmall) => {
     const held = promoted(mib, capacity);
     for (const cause of ["collectable", "write"] as const)

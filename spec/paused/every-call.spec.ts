@@ -59,7 +59,7 @@ describe("objects", () => {
     });
   });
 
-  test.each([10, 100_000])("an update of %d bytes takes effect exactly if it returns", async bytes => {
+  test.each([10, 100_000])("an update of %d bytes takes effect if and only if it returns", async bytes => {
     const store = open();
     const change = (old?: { count: number }) => ({ count: (old?.count ?? 0) + 1, padding: new Uint8Array(bytes) });
     let count = 0;

@@ -50,13 +50,13 @@ test("?key returns one entry, and decodes no other", async () => {
   expect(store.objects().find(({ name }) => name === "catalog")!.leases).toBe(0);
 });
 
-test("several ?key are a path, with an ETag of its own", async () => {
+test("repeated ?key parameters select a nested entry, which has its own ETag", async () => {
   const [price, note] = [await get("/catalog?key=sku-17&key=price"), await get("/catalog?key=sku-17&key=note")];
   expect([await price.text(), await note.text()]).toEqual(["17", "null"]);
   expect(price.headers.get("etag")).not.toBe(note.headers.get("etag"));
 });
 
-test("?key spells an array in JSON, and a preview shows it", async () => {
+test("?key accepts an array key as JSON, and a preview shows it", async () => {
   const keys = [["DE", 1], ["DE", 1n], ["FR", 2n], [1n, 2], "[]", [], [2n ** 60n]];
   put("compound", SharedMap.from(keys.map((key, i) => [key, i])));
   const lookUp = (key: string) => get(`/compound?key=${encodeURIComponent(key)}`);
@@ -225,7 +225,7 @@ describe("a request that changes entries", () => {
     ]);
   });
 
-  test("loses no change beside others, unless If-Match asks for one version", async () => {
+  test("loses no concurrent change, and only one of several requests with the same If-Match succeeds", async () => {
     store.free("changed");
     await send("PUT", "as=set&merge&sorted&pin=name", "[]");
     const many = Array.from({ length: 20_000 }, (_, i) => -i - 1);

@@ -51,7 +51,7 @@ test.each([0, 1, 2])("a backup from %d boots ago that replaces the file is repor
 });
 
 test.each([true, false])(
-  "a store's own file is kept at its first load with once if it is a copy (%p)",
+  "after the first load with once, a save keeps the store's own file only if it is an older copy (%p)",
   async isCopy => {
     using path = snapshotPath();
     using warned = warnings();
@@ -121,7 +121,7 @@ test("a backup that arrives during a save is kept, and so is a damaged file", as
   expect(keptIn(path.folder).sort(Buffer.compare)).toEqual([damaged, backup]);
 });
 
-test("overlapping saves keep no files", async () => {
+test("overlapping saves leave no .kept files behind", async () => {
   using path = snapshotPath();
   const { store } = await afterMistake(path.file, 1);
   const saves = async () => {
@@ -131,7 +131,7 @@ test("overlapping saves keep no files", async () => {
   expect(keptIn(path.folder)).toEqual([]);
 });
 
-test("a saved counter is never lower than the numbers of the saved objects, whichever files are loaded", async () => {
+test("after each load, an ID counter is at least as high as the IDs of the loaded objects", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore()), freshStore({ maxObjects: 20_000 })];
   let isDone = false;

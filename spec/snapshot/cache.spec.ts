@@ -29,7 +29,7 @@ function freshCache(leadMs = 0, capacity = "16MiB"): Cache {
 }
 
 test.each([1000 * HOUR, -1000 * HOUR])(
-  "an open cache gets the values, tags and times of one %d ms ahead",
+  "an open cache loads the values, tags and expiry times of a cache whose clock is %d ms ahead",
   async lead => {
     using path = snapshotPath();
     const [from, to] = [freshCache(2000 * HOUR + lead), freshCache(2000 * HOUR)];

@@ -216,7 +216,7 @@ test("an aborted save leaves the previous file, and nothing else", async () => {
   expect([readdirSync(path.folder), statSync(path.file).size]).toEqual([["shop.save"], bytes]);
 });
 
-test("a store that has no room at all can be saved, and one that is too small reports it", async () => {
+test("a full store can be saved, and loading into a store that is too small throws StoreFullError", async () => {
   using path = snapshotPath();
   const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
   await load(store, path.file, { once: true });

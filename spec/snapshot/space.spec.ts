@@ -71,7 +71,7 @@ test("pinned data is loaded first, and evictable objects get the room that is le
   to.check();
 });
 
-test("a load of pinned and evictable objects is resumed exactly in either pass", async () => {
+test("a load that is repeatedly aborted and resumed loads each pinned or evictable object exactly once", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore({ maxObjects: 10_000 }), 1500), freshStore({ maxObjects: 10_000 })];
   const shared = from.find("n0");
@@ -117,7 +117,7 @@ test("a load that is resumed stores each shared object once, in a store that has
   ).toEqual([]);
 });
 
-test("after a read has found a pinned object lost, the last file that had it is kept, once", async () => {
+test("after a read has found a pinned object lost, only the next save keeps the previous file", async () => {
   using path = snapshotPath();
   using warned = warnings();
   const directories = join(path.folder, "spill");

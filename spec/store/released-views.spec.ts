@@ -235,7 +235,7 @@ if (!ON_BUN)
       expect([rows, store.peek(other)]).toEqual([filled(1), "other"]);
     });
 
-    test("a deserializer runs once for each version, and the library does not detach what it has seen", () => {
+    test("a deserializer runs once for each version, and the arrays that it has received are not detached", () => {
       const store = freshStore();
       publish(store, new Kept(filled(1)));
       const current = store.current("n", { retireAfter: 0 });

@@ -126,7 +126,7 @@ test.each(["return", "abort", "close"])("after %s, only the versions that were r
   expect((await follower.next()).done).toBe(true);
 });
 
-test("closing the store leaves the value of a Current valid, and a damaged version replaces one", () => {
+test("closing the store leaves the value of a Current valid, but a damaged successor retires it", () => {
   using timers = FAKE_TIMERS["replaced globals"]!();
   const store = freshStore();
   publish(store, 1);
@@ -173,7 +173,7 @@ test("a garbage collection still releases a version before its time", async () =
 let dropped = 0;
 const registry = new FinalizationRegistry(() => dropped++);
 
-test("a version retires although its Current or Follower was dropped, and those go with their last view", async () => {
+test("a version retires although its Current or Follower was dropped, and those are then collected", async () => {
   const store = freshStore();
   publish(store, 1);
   const read = async (retireAfter: number) => {

@@ -96,7 +96,7 @@ const FORMS: [string, (store: Store, change: () => number) => Promise<number>, n
 ];
 
 describe.each(FORMS)("%s", (form, update, limitMs) => {
-  test("checks for another's turn once before its function and once after it, without taking a ticket", async () => {
+  test("checks for another update's turn before and after its function, without taking a ticket", async () => {
     using script = new Script();
     expect(await script.settle(update(script.store, () => script.polls.length))).toBe(1);
     // With -1, the core also lets it wait for the turns of its own thread.
@@ -124,7 +124,7 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
     expect(new Set(times.slice(1).map((atMs, i) => Math.round(atMs - times[i]!)))).toEqual(new Set([TURN_MS.poll]));
   });
 
-  test("discards its result if another's turn has begun meanwhile", async () => {
+  test("discards its result if another update's turn has begun meanwhile", async () => {
     using script = new Script();
     script.isNext = () => script.polls.length !== 2;
     let calls = 0;

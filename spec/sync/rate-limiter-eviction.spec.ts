@@ -89,7 +89,7 @@ test.each([false, true])("later uses renew the pin (the object table is full: %p
   store.check();
 });
 
-test("a limiter keeps its shards after the limiter whose keys it conflicted with has gone", async () => {
+test("a limiter keeps its shards after a limiter with the same name but another `keys` is evicted", async () => {
   const store = freshStore({ capacity: "8MiB" });
   const options = { ...DAILY, keys: 100_000 };
   const open = () => void new RateLimiter(store, "api", { ...DAILY, keys: 500 });

@@ -91,7 +91,7 @@ test("keys that cannot fit in the store cause a warning at once", () => {
   expect(warnings()).toEqual([expect.stringContaining("for 10000000 keys, but the capacity is 16")]);
 });
 
-test("a limiter that runs out of room leaves half of it to others, and still limits", () => {
+test("a limiter in a small store leaves room for other objects, and still enforces its limit", () => {
   const store = freshStore({ capacity: "8MiB" });
   const limiter = new RateLimiter(store, "api", OPTIONS);
   store.put(new Uint8Array(4.5 * MIB), { name: "pinned", pin: true });
@@ -138,7 +138,7 @@ test("memory is released when keys expire", () => {
   expect([store.stats().used, limiter.stats()]).toEqual([used, { bytes: TABLE_BYTES, overflows: 0, crowded: 0 }]);
 });
 
-test.each([16, 1000, 8192, 100_000])("a limiter without keys shares the counts of one with %d, in any order", keys => {
+test.each([16, 1000, 8192, 100_000])("a limiter without `keys` shares counts with `keys: %d`, in any order", keys => {
   for (const order of [
     [undefined, keys],
     [keys, undefined],
@@ -164,7 +164,7 @@ test("after the default table did not fit, a smaller one does", () => {
   expect(new RateLimiter(store, "api", { ...OPTIONS, keys: 100 }).take("ada").ok).toBe(true);
 });
 
-test("no key exceeds its limit after someone has freed what the limiter added", () => {
+test("no key exceeds its limit after the limiter's shards have been freed", () => {
   const store = freshStore();
   const limiter = new RateLimiter(store, "api", { limit: 1, window: HOUR });
   takeAll(limiter, 30_000);

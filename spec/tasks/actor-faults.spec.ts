@@ -342,7 +342,7 @@ test("the limits on an actor's calls grow with the store", async () => {
   expect(await params.get()).toHaveLength(refs.length - 1);
 });
 
-test("a task whose calls an actor never takes returns in the end, and the unsent calls fail", async () => {
+test("a task eventually returns even if an actor never accepts its calls, and the unsent calls fail", async () => {
   await using pool = await open({ workers: 0 });
   await using params = await Params.create();
   const gate = newFile();
@@ -379,7 +379,7 @@ test.each(["actor call", "map"])("the store keeps no space free for a cancelled 
   expect(store.peek(store.put(new Uint8Array(1_000_000)))).toHaveLength(1_000_000);
 });
 
-test("closing a pool fails pending calls with the end of their actor, not of the store", async () => {
+test("closing a pool rejects pending actor calls with ActorDiedError, not with an error of the store", async () => {
   const pool = await open({ workers: 0 });
   const actors = await Promise.all(range(3).map(() => Params.create()));
   const errors = actors.map(params => errorOf(params.wait(newFile())));

@@ -90,7 +90,7 @@ describe("the window of calls", () => {
   });
 });
 
-test("a cancelled call may have been dropped, so the next one may have started when the process died", () => {
+test("a crash also fails the call after a cancelled one, because it may already have started", () => {
   const state = actorWith(3);
   state.open("process", 0);
   send(state)[0]!.isCancelled = true;

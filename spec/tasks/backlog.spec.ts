@@ -78,7 +78,7 @@ test("each of thousands of waiting tasks can be cancelled, and the others still 
   expect(await pool.get(add.submit(1, 2))).toBe(3);
 }, 60_000);
 
-test("tasks that need the results of thousands of waiting ones do not each wait in the store", async () => {
+test("tasks that depend on thousands of queued tasks do not each call store.wait", async () => {
   await using pool = await open("dependents");
   using wait = spyOn(pool.store, "wait");
   const first = Array.from({ length: COUNT }, (_, i) => add.submit(i, 1));

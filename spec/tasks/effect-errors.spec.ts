@@ -43,7 +43,7 @@ test("a task that cannot be aborted ends with its worker", async () => {
   await expect(pool.get(ref)).rejects.toThrow("cancelled");
 });
 
-test("closing a pool cancels all tasks, although the end of each one throws", async () => {
+test("closing a pool cancels all tasks, even if the cleanup of each one throws", async () => {
   await using pool = await open();
   using _warnings = silenceWarnings();
   const refs = [1, 2, 3].map(() => stubborn.submit());

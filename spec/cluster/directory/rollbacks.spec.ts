@@ -110,7 +110,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await s.expectName(undefined, s.a, await s.join("b", { names: s.b.publishedNames, history: s.b.nameHistory }));
   });
 
-  test.concurrent.each(["v1", "v3"])("loses to a later replace by %s, whose node has missed any number", async ref => {
+  test.concurrent.each(["v1", "v3"])("loses to a later replace by %s, whose node missed 100 writes", async ref => {
     await using s = await scene();
     for (let i = 0; i < 100; i++) await s.b.publish("name", `v2.${i}`, { replace: true });
     await s.failOver(s.b);

@@ -22,7 +22,7 @@ describe("cancellation", () => {
   });
 
   test.each([{}, { timeoutMs: 200 }, { timeoutMs: 5000 }])(
-    "a subtask with %j that ignores its own cancellation ends with its parent's, or sooner",
+    "a subtask with %j that ignores its cancellation is stopped when its parent times out, at the latest",
     options => {
       const parent = task([children(task([spin], options))], { timeoutMs: 600 }, { obeys: true });
       expect(outcomesOf(run([parent], { incidents: [incident(100, "cancel", 1)] }))).toEqual(["timeout"]);
@@ -73,20 +73,20 @@ describe("a task that is killed in a shared worker", () => {
     ["a slot", {}, 0],
     ["`cpus: 0`", LIGHT, 0],
     ["`cpus: 0`, from later on", LIGHT, 3000],
-  ])("with %s, and blocks the thread, takes the others with it after 10 s", (_, options, fromMs) => {
+  ])("with %s, and blocks the thread, ends the worker's other tasks after 10 s", (_, options, fromMs) => {
     const world = run([task([sleep(5000)], LIGHT), task([sleep(fromMs), spin], options)], kill(1));
     expect(outcomesOf(world)).toEqual(["stuck", "request"]);
     expect(world.topLevel[0]!.endedAt).toBeLessThan(fromMs + STUCK_WORKER_MS + 1500);
   });
 
-  test.each([{}, LIGHT])("with %j does so next to a blocked task too", options => {
+  test.each([{}, LIGHT])("with %j, and blocks the thread, also ends a task that waits for a result", options => {
     const maker = task([sleep(5000)], LIGHT, { file: "v1" });
     const world = run([maker, task([waitFor(0)]), task([spin], options, { at: 100 })], kill(2));
     expect(outcomesOf(world)).toEqual(["done", "stuck", "request"]);
     expect(world.topLevel[1]!.endedAt).toBeLessThan(STUCK_WORKER_MS + 1500);
   });
 
-  test("but only after 10 minutes if one of the others may be the one that computes", () => {
+  test("ends the other tasks only after 10 minutes if one of them may be what blocks the thread", () => {
     const maker = task([sleep(5000)], LIGHT, { file: "v1" });
     const world = run([maker, task([waitFor(0)]), task([sleep(3000), spin], LIGHT, { at: 100 })], kill(2));
     expect(outcomesOf(world)).toEqual(["done", "stuck", "request"]);
@@ -96,7 +96,7 @@ describe("a task that is killed in a shared worker", () => {
   test.each([
     ["`cpus: 0`", task([sleep(Infinity)], LIGHT)],
     ["a slot", task([children(task([sleep(1000)], LIGHT, { file: "v1" }))])],
-  ])("with %s spares a long computation, which is no stall", (_, waiting) => {
+  ])("with %s lets another task finish a long computation, and no stall is reported", (_, waiting) => {
     const world = run([waiting, task([compute(45_000)], {}, { at: 100 }), task([], {}, { at: 100 })], kill(0));
     expect([outcomesOf(world), world.stalls]).toEqual([["request", "done", "done"], []]);
     expect(world.topLevel[1]!.worker).toBe(world.topLevel[0]!.worker);
@@ -111,7 +111,7 @@ describe("a task that is killed in a shared worker", () => {
     [10, "done"],
     [11, "done"],
     [12, "stuck"],
-  ])("costs a neighbour with one retry none of it, up to 10 times: after %d, it is %s", (count, outcome) => {
+  ])("does not use up another task's retry, up to 10 times (%d kills: %s)", (count, outcome) => {
     const victim = task([sleep(5000)], { cpus: 0, idempotent: true, retries: 1, retryDelayMs: 0 });
     const rogues = times(count, i => task([spin], LIGHT, { at: 100 + 11_000 * i }));
     const incidents = times(count, i => incident(200 + 11_000 * i, "kill", 1));

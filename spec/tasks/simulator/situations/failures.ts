@@ -11,16 +11,16 @@ describe("a crash", () => {
     expect(outcomesOf(run(programs))).toEqual(["done", "done", "done"]);
   });
 
-  test("in a shared worker fails only its cause, if the others can be retried", () => {
+  test("in a shared worker fails only the task that caused it, if the others can be retried", () => {
     const programs = [[sleep(500)], [sleep(50), crash]].map(steps => task(steps, { ...RETRIED, cpus: 0 }));
     expect(outcomesOf(run(programs))).toEqual(["done", "died"]);
   });
 
-  test("before the task starts fails it only the eleventh time", () => {
+  test("before the task starts is tolerated ten times, and the eleventh fails the task", () => {
     expect([10, 11].flatMap(poisons => outcomesOf(run([task([], {}, { poisons })])))).toEqual(["done", "died"]);
   });
 
-  test("during an import fails the tasks of that module together, the second time", () => {
+  test("during an import is tolerated once, and the second one fails all tasks of that module", () => {
     const programs = [...times(5, () => task([])), task([], {}, { module: "b" })];
     const world = run(programs, { badImports: { a: { times: Infinity } } });
     expect(outcomesOf(world)).toEqual([...times(5, () => "diedImporting"), "done"]);

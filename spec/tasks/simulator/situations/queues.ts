@@ -29,7 +29,7 @@ describe("short tasks", () => {
     expect(rest.filter(({ sentAt }) => sentAt < first!.endedAt)).toHaveLength(rest.length);
   });
 
-  test("of a few milliseconds are sent one ahead", () => {
+  test("that take a few milliseconds are sent while the previous one is still running", () => {
     const { topLevel } = run(times(6, () => task([sleep(3)])));
     expect(topLevel[5]!.sentAt).toBeLessThan(topLevel[4]!.endedAt);
   });
@@ -112,7 +112,7 @@ describe("in a full store", () => {
   });
 
   test.each([Infinity, 12])(
-    "a worker whose results all wait is sent consumers, within its %d tasks",
+    "a worker whose results all wait for space is sent their consumers, up to its limit of %d tasks",
     maxTasksPerWorker => {
       const producers = times(20, () => task([compute(1)], {}, { bytes: 10 }));
       const consumers = times(20, i => task([sleep(30)], {}, { needs: [i] }));

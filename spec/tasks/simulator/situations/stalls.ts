@@ -54,11 +54,11 @@ describe("the pool warns of a stall", () => {
     expect(stalls(programs)).toEqual([{ seconds: 11, holders: "slow", queued: "child" }]);
   });
 
-  test("when a task that has computed for long only waits", () => {
+  test("when a task starts to wait after a long computation", () => {
     expect(stalls([named("slow", [compute(40_000), sleep(60_000)]), named("next", [])])).toHaveLength(1);
   });
 
-  test("when jobs wait for the bytes of one that only waits", () => {
+  test("when queued jobs need the byte budget that a waiting job holds", () => {
     const programs = [named("slow", [sleep(40_000)], {}, { inputs: [4] }), named("next", [], {}, { inputs: [0] })];
     expect(stalls(programs, { slots: 2 })).toMatchObject([{ holders: "slow", queued: "next" }]);
   });

@@ -64,7 +64,7 @@ describe("workers", () => {
     expect(effectsOf(run(parents, { idleMs: 10_000, limitMs: 60_000 }), "spawn")).toHaveLength(2);
   });
 
-  test.each([1, 2])("are shared by blocked calls of a task only beyond %d and 16 extra ones", slots => {
+  test.each([1, 2])("are shared by blocked calls of a task only once %d regular and 16 extra ones exist", slots => {
     const world = run([task([sleep(2000)], { cpus: 0 }, { name: "maker" }), ...times(30, () => task([waitFor(0)]))], {
       slots,
     });
@@ -96,7 +96,7 @@ describe("workers", () => {
   test.each([
     [8, 8],
     [9, 1],
-  ])("for %d tasks with `cpus: 0` and a timeout are %d, and start together", (count, workers) => {
+  ])("start together for tasks with `cpus: 0` and a timeout (%d tasks, %d workers)", (count, workers) => {
     const world = run(
       times(count, () => task([sleep(50)], { cpus: 0, timeoutMs: 100 })),
       { minWorkers: 0 },
@@ -104,7 +104,7 @@ describe("workers", () => {
     expect(effectsOf(world, "spawn").map(({ at }) => at)).toEqual(times(workers, () => 0));
   });
 
-  test("are shared by tasks with `cpus: 0` and a timeout from the ninth on", () => {
+  test("run up to eight tasks with `cpus: 0` and a timeout separately, and are shared if there are more", () => {
     const world = run(times(10, i => task([sleep(900)], { cpus: 0, timeoutMs: 1000 }, { at: 40 * i })));
     expect(loadsOf(world)).toHaveLength(LIMITS.solitaryJobs);
   });
@@ -124,7 +124,7 @@ describe("workers", () => {
     expect(outcomesOf(world)).toEqual(times(12, () => "done"));
   });
 
-  test("that are idle stop, the newest first, since the oldest have loaded the most", () => {
+  test("that are idle stop newest first, because the oldest have loaded the most code", () => {
     const world = run(
       times(3, () => task([sleep(100)])),
       { slots: 3, minWorkers: 1, idleMs: 1000 },
