@@ -53,8 +53,8 @@ int32_t pm_enter_call_within(plasmid_store *store);
 #define pm_enter_briefly(store) PM_UNWIND_POINT((store)->client, pm_enter_briefly_within(store))
 int32_t pm_enter_briefly_within(plasmid_store *store);
 
-/* The whole of a public call that is a release: like pm_run_or_postpone. The arguments may point to the store, because
- * closing it takes the lock first. */
+/* Implements a public release call, like pm_run_or_postpone. The arguments may point to the store, because closing it
+ * takes the lock first, which runs the postponed releases. */
 int32_t pm_release_call(plasmid_store *store, pm_release_function *release, const void *arguments, size_t bytes);
 
 #ifdef PLASMID_DEBUG_CHECK

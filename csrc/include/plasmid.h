@@ -138,7 +138,7 @@ enum plasmid_open_flag {
 	PLASMID_OPEN_WARN = 64,      /* plasmid_open may return the warnings below instead of 0 */
 	PLASMID_OPEN_EXPLICIT = 128, /* chooses the default lifetime, so that LAST_CLOSE cannot be adopted later */
 	PLASMID_OPEN_SIEVE = 256,    /* likewise for the default eviction policy */
-	/* Nobody chose this option: it is only used to create the store, and yields to an open that states another value. */
+	/* This option is only a default: it is used to create the store, and a later open may set another value. */
 	PLASMID_OPEN_DEFAULT_CAPACITY = 512,
 	PLASMID_OPEN_DEFAULT_OBJECTS = 1024,
 	PLASMID_OPEN_DEFAULT_CLIENTS = 2048,
@@ -1357,7 +1357,7 @@ typedef struct plasmid_limited {
 typedef struct plasmid_limit_overflow {
 	uint32_t version;
 	uint32_t groups, stated; /* for the caller; see docs/internals/format.md */
-	uint32_t checked_ms;     /* time of the last search for expired parts */
+	uint32_t checked_ms;     /* time of the last search for expired shards */
 	uint32_t refused_ms;     /* time at which the store last had no room */
 	uint32_t reserved;
 	uint64_t crowded; /* number of uses with plasmid_limited.crowded */
@@ -1526,7 +1526,7 @@ PLASMID_API int32_t plasmid_channel_limit_lease(plasmid_store *store, uint32_t s
 PLASMID_API int32_t plasmid_channel_reject(plasmid_store *store, uint32_t structure, uint32_t receiver, uint32_t row,
                                            uint32_t target);
 
-/* The rows that the first part of a channel's failure table covers: see object/structures/channel_failures.h. */
+/* The rows that the first section of a channel's failure table covers: see object/structures/channel_failures.h. */
 #define PLASMID_CHANNEL_FAILURE_ROWS 1024u
 
 /* Like plasmid_channel_reject, and attaches the object `failure` (slot 0: none) to the message, wherever it ends up. With

@@ -65,7 +65,7 @@ void pm_export_names(napi_env env, napi_value exports) {
 		return;
 	napi_set_element(env, array, 0, array);
 	napi_set_named_property(env, array, "name", array);
-	/* The other name is "length". */
+	/* Expect two properties: "name" and "length". */
 	if (count(env, array) == 2)
 		pm_export_function(env, exports, "countNames", count_names);
 	if (can_read_maps(env, array))

@@ -1,4 +1,4 @@
-/* values.h - converts arguments and results as bun:ffi does. The names end in its names for the types. */
+/* values.h - converts arguments and results as bun:ffi does. Each function's suffix is a type name of bun:ffi. */
 #ifndef PM_NODE_VALUES_H
 #define PM_NODE_VALUES_H
 

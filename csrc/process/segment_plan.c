@@ -52,7 +52,7 @@ static uint32_t granule_shift(uint64_t capacity) {
 	return shift;
 }
 
-/* `reach` is a capacity that should be possible too. */
+/* Returns the maximum capacity to which the store can grow. It is at least `reach`, if the address range allows. */
 static uint64_t capacity_limit(const pm_plan *plan, uint64_t reach) {
 	if (sizeof(void *) < 8)
 		return plan->capacity; /* too little address space to reserve any for growth */

@@ -13,9 +13,9 @@
  * LOCK_TIMEOUT. */
 int32_t pm_reap(pm_client *client, uint32_t record, uint32_t epoch);
 
-/* Records which sections of the table this client still holds objects in, so that reaping it can skip the others. That
- * is how a process ends that exits with views. Call without the lock, once all its stores are closed and nothing is
- * postponed. Opening a store must reset `held_check`. */
+/* Records which sections of the table this client still holds objects in, so that reaping it can skip the others. A
+ * process that exits with live views is cleaned up by reaping. Call without the lock, once all its stores are closed
+ * and nothing is postponed. Opening a store must reset `held_check`. */
 void pm_reap_prepare(pm_client *client);
 
 /* Cleans up after all dead clients. Call without the lock. Returns the number of dead clients, or LOCK_TIMEOUT. */

@@ -26,8 +26,8 @@ static uint64_t interval_ns(const pm_client *client, uint64_t now) {
 	return pm_load_relaxed(&client->records[client->slot].serves) != 0 ? SERVER_INTERVAL_NS : INTERVAL_NS;
 }
 
-/* Returns how long `scan` still spares this client a scan of its own. A time in the future, as after a reboot, counts as
- * long past. */
+/* Returns how long this client can rely on `scan` before it must scan itself. A timestamp in the future, as after a
+ * reboot, counts as expired. */
 static uint64_t valid_ns(const pm_client *client, uint64_t scan, uint64_t now) {
 	uint64_t age = now - (scan & TIME), interval = interval_ns(client, now);
 	if ((scan & SCANNER) == client->slot + 1)

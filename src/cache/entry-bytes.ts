@@ -3,7 +3,7 @@ import { formatOf, versionOffset } from "../codec/wire/header.ts";
 import { skipValue } from "../codec/wire/skip.ts";
 import { type Entry, unpackEntry } from "./entry.ts";
 
-/** The number of elements that follow the value in every entry, and the maximum bytes by which they can grow. */
+/** How many numeric fields follow an entry's value, and how many bytes rewriting them can add. */
 const NUMBERS = 4;
 const MAX_GROWTH = 8 * NUMBERS;
 

@@ -38,7 +38,7 @@ export class EntryNames {
     return isShort && key.isWellFormed() ? name : hashed(name);
   }
 
-  /** Returns what the names of the keys with this prefix may start with. A hashed name can belong to any key. */
+  /** Returns the name prefixes to scan for keys with this prefix. Includes all hashed names, which hide their keys. */
   startsOf(keyPrefix: string): string[] {
     return [this.#begin + keyPrefix, HASHED];
   }

@@ -10,7 +10,7 @@ export interface SetLike<T> {
   keys(): Iterator<T>;
 }
 
-/** A SharedSet. */
+/** The members of SharedSet that these operations use. */
 interface Members<K extends Key> {
   readonly size: number;
   has(member: unknown): boolean;

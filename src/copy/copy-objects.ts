@@ -23,7 +23,6 @@ export interface CopiedObject<K> {
 /** How many of the objects that are copied later may contain an object. */
 export type Containers = "none" | "one" | "many";
 
-/** Where the copies go. */
 export interface CopyTarget<K> {
   copy(object: CopiedObject<K>): Promise<K>;
   /** Returns what a container gets in place of an object that cannot be read. */
@@ -49,7 +48,7 @@ export interface CopyForm {
 interface OpenObject<K> {
   readonly ref: ObjectRef;
   readonly containers: Containers;
-  /** The copies of the first references. */
+  /** The copies of the references that have been processed so far. */
   readonly contained: K[];
   /** Known after the first read. A conversion can change the references, so it comes first. */
   references?: readonly ObjectRef[];

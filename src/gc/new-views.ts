@@ -1,6 +1,6 @@
 import type { Segment } from "../native/segment.ts";
 
-/** A batch is this share of the store. Garbage views keep their objects from being evicted or spilled. */
+/** The share of the store at which new views warrant a collection. Garbage views block eviction and spilling. */
 const BATCH_SHARE = 1 / 8;
 /** Smaller views are mostly the library's own, which it releases itself. */
 const MIN_COUNTED_BYTES = 1 << 15;
@@ -22,7 +22,7 @@ export class NewViews {
     };
   }
 
-  /** Whether they amount to a batch, without the versions that `retireAfter` is still waiting for. */
+  /** Whether the new views exceed `BATCH_SHARE`, excluding the versions that `retireAfter` is going to release. */
   get isBatch(): boolean {
     return this.#bytesLeft < 0 && this.#bytesLeft + this.#segment.retiringBytes < 0;
   }

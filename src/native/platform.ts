@@ -30,7 +30,6 @@ export function hostTarget(os: string = process.platform, arch: string = process
   return { os, arch, libc: isMusl() ? "musl" : "glibc" };
 }
 
-/** @throws PlatformError if there is an obstacle. */
 export function checkRuntime(obstacle: Obstacle | undefined): void {
   if (obstacle !== undefined) throw new PlatformError(obstacle.what, {}, obstacle.advice);
 }

@@ -216,7 +216,7 @@ export type Symbols = ReturnType<typeof open>;
 
 let loaded: Symbols | undefined;
 
-/** Global key of the in-process core, so that its stores survive a module reload (`bun --hot`). 0.4 has another. */
+/** Global key of the in-process core, so that its stores survive `bun --hot`. Release 0.4 uses a different key. */
 const IN_PROCESS = Symbol.for("plasmid.in-process.2");
 const shared = globalThis as { [IN_PROCESS]?: Symbols };
 

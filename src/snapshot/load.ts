@@ -110,7 +110,7 @@ function ignore(store: Store, path: string): LoadResult {
   return { ...NOTHING };
 }
 
-/** Loads a file, with `once` unless the store has done so, and records each step for a successor and for `save`. */
+/** Loads a file, unless `once` is set and it is loaded already. Records progress for a later loader and for `save`. */
 async function loadMarked(store: Store, path: string, settings: LoadSettings): Promise<LoadResult> {
   using _ = await takeTurn(store, settings.signal);
   using mark = Mark.ofPath(store, path);

@@ -96,12 +96,12 @@ export class Mark implements Disposable {
     this.noteLoaded();
   }
 
-  /** Without a file, forgets the one that was loaded. */
+  /** Records the fingerprint of the loaded file, or clears it if `file` is omitted. */
   noteLoaded(file?: SnapshotFile): void {
     Atomics.store(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT, file?.fingerprint() ?? 1n);
   }
 
-  /** Of the file that was loaded, until the next save. It is 0 if only release 0.4 has used the mark. */
+  /** The loaded file's fingerprint. It is 1 once cleared, as by a save, and 0 if never set, as with release 0.4. */
   get fingerprint(): bigint {
     return Atomics.load(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT);
   }

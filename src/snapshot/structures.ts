@@ -87,7 +87,7 @@ export class StructureLoader implements Restorer, Disposable {
     this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
     const mark = this.#held.use(Mark.ofOrigin(store, origin));
     const isOwn = origin === inspectorOf(store).id;
-    // A backup from an earlier life has another origin, but the store has inherited its counts and messages.
+    // A backup from before the store was recreated has another origin, but its counts and messages were inherited.
     using lives = isOwn ? undefined : Mark.ofOrigin(store, `store ${name}`);
     this.#isFirstFile = lives !== undefined && (lives.isFirstSave(save) || !this.#replace) && mark.isFirstSave(save);
     this.#raisesCounters = this.#replace || !(isOwn || this.#isFirstFile);

@@ -1,4 +1,4 @@
-/* adopt.c - a setting that nobody chose yields to the first process that states it.
+/* adopt.c - if a store was created with a default, the first process that passes that option sets it.
  *
  * Everything happens in one critical section, which ends by publishing the record of settings. If the process dies
  * before that, it may leave an empty spill directory, or a store that looks as if it had been resized. */
@@ -48,7 +48,7 @@ static int32_t check_conflicts(const pm_client *client, const plasmid_options *o
 	return spill_yields(client, options) ? 0 : pm_directories_match(client, options);
 }
 
-/* Returns the store's settings, completed by the stated ones that need no more than a record. */
+/* Returns the store's settings, with defaults replaced by the stated lifetime, eviction policy and limits. */
 static pm_settings merged(const pm_settings *own, const pm_settings *stated) {
 	pm_settings next = *own;
 	if (own->flags == 0)
@@ -72,14 +72,15 @@ static bool has_work(const pm_client *client, const plasmid_options *options, co
 
 /* ---- adopting --------------------------------------------------------------------------------------- */
 
-/* The tables for spilling take the place of rows that must not be needed, and a client of 0.3 would not find them. */
+/* The spill tables overlay the end of the heap's node table, so those rows must be unused. No client of 0.3 may be
+ * attached, because it would not find the tables. */
 static bool can_spill(const pm_client *client) {
 	const uint32_t slots = pm_plan_slots_with_spill(&client->plan);
 	return client->super->entries_reserved <= slots && client->super->nodes_reserved <= pm_max_nodes(slots) &&
 	       client->settings.objects <= slots && !pm_has_live_old_clients(client);
 }
 
-/* Prepares the tables and directories in `draft`, a client that no other thread knows, because that may fail. */
+/* Creates the spill tables and directories. That may fail, so it uses `draft`, a private copy of the client. */
 static int32_t prepare_spill(pm_client *client, const plasmid_options *options, pm_client *draft, pm_settings *next) {
 	draft->base = client->base;
 	draft->super = client->super;

@@ -253,7 +253,7 @@ static int32_t attach_client(pm_client *client, const plasmid_options *options, 
 			options->quota > pm_to_bytes(client, UINT32_MAX) ? UINT32_MAX : pm_granules_for(client, options->quota);
 	int32_t r = pm_attach(client);
 	bool attached = r == 0;
-	/* Only now, because pm_attach may destroy an abandoned store, whose options need not match. */
+	/* This must follow pm_attach, which may destroy an abandoned store whose options need not match. */
 	if (r == 0)
 		r = pm_adopt_options(client, options, unmet);
 	if (r == 0)

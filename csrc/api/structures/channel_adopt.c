@@ -1,4 +1,4 @@
-/* channel_adopt.c - a channel's option that nobody chose yields to the first process that states it.
+/* channel_adopt.c - if a channel was created with a default, the first process that passes that option sets it.
  *
  * The rows of a channel are part of its object, so a larger capacity needs a successor: a larger copy with the same row
  * numbers. The old object records its id first, and the move takes effect when the successor takes over the name.

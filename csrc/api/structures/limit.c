@@ -23,7 +23,8 @@ static int32_t find_structures(const plasmid_store *store, uint32_t table, uint3
 	return 0;
 }
 
-/* Keeps a limiter for one window, also if every process closes it. Its overflow structure retains the shards. */
+/* Pins a limiter for one window, so that its counts survive even if every process closes it. Its overflow structure
+ * retains the shards. */
 static int32_t pin_structures(pm_client *client, const pm_use_request *request, bool *locked) {
 	const int32_t r = pm_structure_pin_for(client, request->table, request->window_ms, locked);
 	return r != 0 || request->overflow == 0 ? r
@@ -55,7 +56,7 @@ PLASMID_API int32_t plasmid_limit_use(plasmid_store *store, uint32_t table, uint
 	r = find_structures(store, table, overflow, &request);
 	if (r == 0)
 		r = pm_limit_use(store->client, &request, &limited, &locked);
-	/* Not only after a take: the key's uses may be those of release 0.4, which pins nothing. */
+	/* Pin whenever the key has uses, not only after a take: release 0.4 records uses without pinning. */
 	if (r >= 0 && limited.remaining < limit) {
 		const int32_t pinned = pin_structures(store->client, &request, &locked);
 		r = pinned != 0 ? pinned : r;

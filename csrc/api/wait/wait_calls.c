@@ -468,7 +468,8 @@ PLASMID_API int32_t plasmid_collection_asked(plasmid_store *store) {
 	int32_t r = pm_usable(store);
 	if (r != 0 || !collection_asked(store))
 		return r;
-	/* A hint that is being made at this moment can be mistaken for a request, or hide one. Writers repeat theirs. */
+	/* The two counters are not read atomically, so a concurrent hint can be mistaken for a request, or hide one. That is
+	 * harmless, because writers repeat their requests. */
 	const pm_superblock *super = store->client->super;
 	const uint32_t requests = pm_load(&super->collect), hints = pm_load(&super->collect_hints);
 	store->was_hinted = requests - store->collected == hints - store->collect_hints;

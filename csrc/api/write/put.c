@@ -256,8 +256,8 @@ static int32_t write_all(pm_client *client, plasmid_item *items, uint32_t count)
 	return 0;
 }
 
-/* Does all that sealing needs of this process, so that any other can finish it: retains the objects that the drafts refer
- * to, and adds the handles. May release the lock. */
+/* Retains the objects that the drafts refer to, and adds the handles. After that, any process can finish sealing the
+ * batch if this one dies. May release the lock. */
 static int32_t prepare_all(pm_client *client, plasmid_item *items, uint32_t count, bool *locked) {
 	for (uint32_t i = 0; i < count; i++) {
 		uint32_t slot = items[i].ref.slot;
@@ -340,8 +340,8 @@ static bool is_update(const plasmid_store *store) {
 	return store->condition.given && store->condition.updates;
 }
 
-/* Call before an update allocates. Fails at once if it has lost already, so that it neither evicts nor copies in vain.
- * Otherwise retains the previous version, whose eviction would make the update start again from nothing. */
+/* Call before an update allocates. Fails at once if the name has already changed, to avoid needless evictions and
+ * copies. Otherwise retains the previous version, whose eviction would restart the update without a value. */
 static __attribute__((noinline)) int32_t begin_update(plasmid_store *store, const plasmid_item *item) {
 	pm_client *client = store->client;
 	const uint8_t *name = (const uint8_t *)(uintptr_t)item->name;

@@ -11,7 +11,8 @@
  * others. Requires the lock, and releases it regularly. Returns 0, or LOCK_TIMEOUT with *locked false. */
 int32_t pm_containers_evict(pm_client *client, pm_region_search *search, bool *locked);
 
-/* Counts the references from containers that can be evicted, and returns what `use` does with them. Locks likewise. */
+/* Counts each object's references from evictable containers, passes the counts to `use`, and returns its result.
+ * Locking is as for pm_containers_evict. */
 typedef int32_t pm_released_user(pm_client *client, pm_released released, void *context, bool *locked);
 int32_t pm_containers_count(pm_client *client, pm_released_user *use, void *context, bool *locked);
 

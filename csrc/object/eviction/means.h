@@ -17,7 +17,8 @@ enum pm_means {
 	PM_BY_UNPINNING = 256 /* it has a pin, which only the application can remove */
 };
 
-/* What an allocation tries before it fails, and all that its caller can do afterwards without other processes. */
+/* PM_BY_ALLOCATION is what an allocation tries before it fails. PM_BY_RECLAIMING adds what its caller can then try
+ * without help from other processes. */
 #define PM_BY_ALLOCATION (PM_BY_EVICTION | PM_BY_DROPPING_COPY | PM_BY_CONTAINERS)
 #define PM_BY_RECLAIMING (PM_BY_ALLOCATION | PM_BY_SPILLING | PM_BY_MOVING_VIEWS)
 

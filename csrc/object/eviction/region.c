@@ -11,7 +11,7 @@
 #define PACKING_DISCOUNT 3u                     /* log2; see try_packing */
 #define PACKING_STEPS (PM_REGION_STEPS * 3 / 4) /* it must end before the first yield */
 
-/* The cost of one granule. Recency adds up to PM_MAX_HEAT to the first two. */
+/* The cost of clearing one granule. Recent use adds up to PM_MAX_HEAT to the first two weights. */
 #define EVICTABLE_WEIGHT 4u
 #define RETAINED_WEIGHT 256u
 #define UNCERTAIN_WEIGHT 1024u /* it may turn out to be impossible to remove */
@@ -76,7 +76,7 @@ static uint32_t weight_of(walk *at, uint32_t slot) {
 	}
 }
 
-/* Returns 0 for a free extent, and only for that. */
+/* Returns the cost of clearing an extent, or BLOCKED. Only a free extent can cost 0. */
 static uint64_t cost_of(walk *at, uint32_t node) {
 	const pm_client *client = at->client;
 	const pm_extent *extent = &client->nodes[node];
@@ -230,9 +230,9 @@ static int32_t try_object(walk *at, uint32_t slot) {
 	return slide(at, first != node && cost_of(at, first) == 0 ? first : node, true);
 }
 
-/* Large objects that stay, each in a random place, would leave gaps too short for the next: a quarter of the heap, if they
- * have one size. So while the last one is retained, the window after it gets a discount. If that cannot be cleared, the first
- * one that follows any retained object does. */
+/* Packs long-lived large objects together. Placed at random, objects of equal size would waste a quarter of the heap in
+ * gaps too short for another. So while the last one placed is retained, the window after it gets a discount. If that
+ * window cannot be cleared, the discount goes to the first one that follows any retained object. */
 static int32_t try_packing(walk *at) {
 	const pm_client *client = at->client;
 	const pm_heap *heap = &client->super->heap;
@@ -313,7 +313,7 @@ static int32_t visit_table(pm_client *client, pm_zone zone, pm_region_visitor *v
 	return 1;
 }
 
-/* Replaces PM_OWNER_UNKNOWN. */
+/* Records the object as the owner of its extent, which may have had PM_OWNER_UNKNOWN. */
 static bool record_owner(pm_client *client, uint32_t slot, void *unused) {
 	(void)unused;
 	pm_extent *extent = &client->nodes[pm_entry_at(client, slot)->node];

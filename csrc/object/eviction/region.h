@@ -16,7 +16,7 @@
 #include "object/eviction/means.h"
 
 #define PM_REGION_STEPS 4096u
-#define PM_REGION_REMOVALS 256u /* take about as long */
+#define PM_REGION_REMOVALS 256u /* this many removals take about as long as PM_REGION_STEPS steps */
 
 /* The granules [from, to). */
 typedef struct pm_zone {

@@ -67,7 +67,7 @@ static inline void pm_token_released(pm_client *client, uint32_t token) {
  * token may hold several handles). Returns the number dropped. */
 uint32_t pm_drain_released(pm_client *client, uint32_t budget);
 
-/* Does for one token what draining does, given a pointer to its number. It is a pm_release_function. */
+/* A pm_release_function that drains a single token. `token` points to the token's number. */
 int32_t pm_token_release(pm_client *client, const void *token);
 
 /* For the lane, which ends released tokens itself: pm_released_first returns the next one, or 0, and

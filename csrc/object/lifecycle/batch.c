@@ -9,7 +9,7 @@
 #include "segment/lock/lock.h"
 #include "segment/lock/postponed.h"
 
-/* A draft has no use for these fields once it is written. */
+/* A batch reuses these fields, which a draft no longer needs once it is written. */
 #define NEXT(entry) ((entry)->cold)
 #define REPLACES(entry) ((entry)->list_prev)
 
@@ -36,7 +36,7 @@ static void seal(pm_client *client, uint32_t slot) {
 	pm_create_commit(client, slot, &lookup);
 }
 
-/* Postponing this makes sure that the lock has a next holder. Taking the lock is what completes an abandoned batch. */
+/* A no-op release. Postponing it ensures that some thread takes the lock later, which completes an abandoned batch. */
 static int32_t take_lock_only(pm_client *client, const void *unused) {
 	(void)client, (void)unused;
 	return 0;

@@ -108,7 +108,7 @@ static bool evict_one(pm_client *client, uint32_t slot, void *means) {
 	return pm_evict_by(client, slot, *(const uint32_t *)means);
 }
 
-/* Repeats a search that has failed, with each further means that an allocation has. */
+/* Retries a failed search, now also allowing the removal of remote copies, awaited objects and containers. */
 static int32_t search_harder(pm_client *client, pm_region_search *search, bool *locked) {
 	int32_t r = 0;
 	const bool has_copies = client->super->promise_lists[PM_PROMISE_COPIES - 1].first != 0;
@@ -119,8 +119,9 @@ static int32_t search_harder(pm_client *client, pm_region_search *search, bool *
 	return r == 0 && !pm_region_found(search) && search->has_containers ? pm_containers_evict(client, search, locked) : r;
 }
 
-/* Evicts the policy's next victims. Returns false if the next one is over the budget, or might go in vain: then *victim is
- * that one. The first goes whatever its size, or else the policy could be stuck at it forever. */
+/* Evicts the policy's next victims. Returns false if the next one exceeds the budget, or if the allocation is not yet
+ * known to be possible; only in the second case is *victim left nonzero. The budget does not apply to the first victim,
+ * or a large one could block the policy forever. */
 static bool evict_in_order(pm_client *client, pm_room *room, uint32_t *victim) {
 	for (uint32_t count = 1; (*victim = pm_evict_next(client)) != 0; count++) {
 		const pm_entry *entry = pm_entry_at(client, *victim);
@@ -160,7 +161,7 @@ int32_t pm_room_make(pm_client *client, pm_room *room, bool *locked) {
 	}
 	if (room->regions == MAX_REGIONS)
 		return 0;
-	/* Before an eviction in order, any region will do as a proof. */
+	/* If there is a victim, the search only has to prove that the allocation can fit, so any region will do. */
 	const uint32_t effort = MIN_EFFORT + room->granules / GRANULES_PER_STEP;
 	room_search it = search_for(client, room, victim != 0 ? 0 : effort < MAX_EFFORT ? effort : MAX_EFFORT);
 	int32_t r = pm_region_find(client, &it.search, locked);
@@ -191,7 +192,7 @@ void pm_room_end_slow(pm_client *client, const pm_room *room, uint32_t node) {
 
 /* ---- several objects ------------------------------------------------------------------------------- */
 
-/* What the runs of extents that can be cleared have room for. */
+/* The total capacity of the runs of extents that can be cleared. */
 typedef struct supply {
 	uint64_t granules, smallest, largest; /* the last two count objects of those sizes */
 } supply;
@@ -317,7 +318,7 @@ int32_t pm_room_batch_may_fit(pm_client *client, uint32_t means, bool *locked) {
 	const pm_demand demand = client->shortage.batch; /* a copy, because the lock may be released */
 	survey it = {.demand = &demand, .means = means};
 	int32_t r = demand.count == 0 ? PM_LACKS_NOTHING : lack_with(client, (pm_released){0}, &it, locked);
-	/* If in doubt, it may: these means can remove containers that no count of references includes. */
+	/* With containers, assume that the batch may fit: removing them can free objects that the survey did not count. */
 	return r < 0 ? r : r == PM_LACKS_NOTHING || it.has_containers;
 }
 

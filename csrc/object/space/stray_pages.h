@@ -24,7 +24,7 @@ uint64_t pm_stray_bytes(const pm_client *client);
 /* Releases the lock in order to reserve pages, which pm_stray_pages_return then leaves alone. */
 void pm_reserving_begin(pm_client *client);
 
-/* Takes the lock again, and sets *locked. Returns the error of that, or else `result`. */
+/* Reacquires the lock, and sets *locked. Returns the error if that fails, and otherwise `result`. */
 int32_t pm_reserving_end(pm_client *client, int32_t result, bool *locked);
 
 /* Punches one step of the unrecorded space. *cursor and *bytes are 0 for the first step. Adds the number of bytes to *bytes. Returns

@@ -71,7 +71,7 @@ static uint32_t shrunk(uint32_t reserved, uint32_t used) {
 	return reserved - needed > ROWS_PER_STEP ? reserved - ROWS_PER_STEP : (uint32_t)needed;
 }
 
-/* Saves what is still needed of the slots above `count`. */
+/* Prepares to drop the slots above `count`, recording their highest version and slot number in the superblock. */
 static void retire_slots(pm_client *client, uint32_t count) {
 	pm_superblock *super = client->super;
 	for (uint32_t slot = count + 1; slot <= super->entries_reserved; slot++) {

@@ -22,7 +22,7 @@ static inline bool pm_record_is_old(const pm_client_record *record) {
 /* Returns true if a client of 0.3 is attached. */
 bool pm_has_old_clients(const pm_client *client);
 
-/* The same, without those that have died and are not reaped yet. */
+/* Like the previous function, but ignores clients that have died and are not reaped yet. */
 bool pm_has_live_old_clients(const pm_client *client);
 
 /* Shrinks the object table to `slots`, or as far as its objects allow. */

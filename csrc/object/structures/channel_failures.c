@@ -7,9 +7,9 @@
 #include "object/table/name_index.h"
 #include "segment/layout/entry.h"
 
-#define SUFFIX_BYTES 6u /* a zero byte, and the part's last row in five digits */
+#define SUFFIX_BYTES 6u /* a zero byte, and the section's last row in five digits */
 
-/* Returns the slot of the part of the table that covers row `index`, or 0. Sets *position to the row's place in it. */
+/* Returns the slot of the table section that covers row `index`, or 0. Sets *position to the row's index in it. */
 static uint32_t find_table(const pm_client *client, uint32_t channel, uint32_t index, uint32_t *position) {
 	const pm_entry *entry = pm_entry_at(client, channel);
 	const uint32_t bytes = entry->name_bytes + SUFFIX_BYTES;

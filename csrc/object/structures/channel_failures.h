@@ -4,8 +4,8 @@
  * structure with the channel's name refers to it: the *failure table*, with one reference per row. Earlier releases
  * reuse rows without updating the table, so each reference is tagged with a hash of its message.
  *
- * A channel can grow, so the table has parts: the first covers PLASMID_CHANNEL_FAILURE_ROWS rows, and each later one
- * doubles the total. Callers create them. A row whose part is missing or on disk has no failure.
+ * A channel can grow, so the table has sections: the first covers PLASMID_CHANNEL_FAILURE_ROWS rows, and each later one
+ * doubles the total. Callers create them. A row whose section is missing or on disk has no failure.
  * All functions require the lock. */
 #ifndef PM_OBJECT_CHANNEL_FAILURES_H
 #define PM_OBJECT_CHANNEL_FAILURES_H

@@ -90,7 +90,7 @@ typedef struct pm_channel_header {
 	uint32_t waiting_receivers;
 	uint32_t checked_ms; /* monotonic time of the last search for dead receivers */
 	uint32_t reserved[5];
-	/* Primary again; see api/structures/channel_adopt.c. */
+	/* The next two fields are primary data, not derived; see api/structures/channel_adopt.c. */
 	uint32_t unchosen;     /* one bit per option that nobody has chosen */
 	plasmid_ref successor; /* the channel has moved there if this object has lost its name; slot 0: none */
 } pm_channel_header;

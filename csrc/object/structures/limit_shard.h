@@ -28,7 +28,7 @@ typedef struct pm_shard {
 	uint32_t size;
 } pm_shard;
 
-/* What a shard has of one key. Valid until another key is written. */
+/* The result of looking up a key in a shard: pointers to its cells. Valid until another key is written. */
 typedef struct pm_shard_key {
 	uint64_t key;
 	pm_limit_cell *cells[PM_LIMIT_STEPS]; /* by step; NULL if the step has no uses */

@@ -21,7 +21,7 @@
 #define LOAD_MAX_FOR_KNOWN_KEYS \
 	7u /* so that a flood of new keys does not displace them from a shard that cannot grow */
 
-#define NEEDS_ROOM 2 /* a result, beside 0 and 1 */
+#define NEEDS_ROOM 2 /* result of a request that needs more cells in its shard */
 
 /* The state of one request. All but the first three fields are valid for one critical section. */
 typedef struct call {
@@ -75,7 +75,7 @@ static bool is_recent(const call *it, uint32_t time_ms) {
 	return it->at.now_ms - time_ms < (it->at.step_ms < MAX_PAUSE_MS ? it->at.step_ms : MAX_PAUSE_MS);
 }
 
-/* The mark is part of the structure's id, so that it vouches only for that structure's shards. */
+/* The mark is taken from the overflow structure's id, so it is valid only for that structure's shards. */
 static uint64_t mark_of(const call *it) {
 	const uint32_t *id = pm_entry_at(it->client, it->request->overflow)->id;
 	return (uint64_t)id[1] << 32 | id[0];
@@ -303,7 +303,7 @@ static __attribute__((noinline)) int32_t make_room(call *it, bool *locked) {
 
 /* ---- requests -------------------------------------------------------------------------------------- */
 
-/* For a key without a row, in a group that does not overflow. */
+/* Handles a request for a key without a row, in a group that does not overflow. */
 static int32_t use_in_group(call *it, bool may_grow) {
 	const pm_limit_step *initial = it->group->rows[0];
 	it->limited->crowded = pm_row_has_uses(initial, &it->at);
@@ -321,7 +321,7 @@ static int32_t use_in_row(const call *it, const pm_limit_step *counts) {
 	return apply(it, replace_row(it, lightest_row(it, LAST_ROW - 1), counts));
 }
 
-/* For a key without a row, in a group that overflows. */
+/* Handles a request for a key without a row, in a group that overflows. */
 static int32_t use_in_shard(call *it, bool may_grow) {
 	const pm_shard *shard = &it->shard;
 	const pm_instant *at = &it->at;
@@ -340,7 +340,8 @@ static int32_t use_in_shard(call *it, bool may_grow) {
 			shard->memory->is_full = 1;
 	}
 	pm_shard_read(shard, it->request->key, at, &found, counts);
-	/* Such a key gets a row, because a crash between the writes of several cells would lose some of its counts. */
+	/* A new key that inherits counts from the floor gets a row. In the shard it could need several cells, and a crash
+	 * between those writes would lose some of its counts. */
 	if (!found.is_known && pm_row_has_uses(shard->memory->floor, at)) {
 		it->limited->crowded = 1;
 		if (action == PLASMID_LIMIT_RESET || (action == PLASMID_LIMIT_TAKE && decide(it, shard->memory->floor)))
@@ -366,7 +367,7 @@ static int32_t use_in_shard(call *it, bool may_grow) {
 	return true;
 }
 
-/* For a key without a row, and for any reset. */
+/* The slow path, which handles keys without a row, and all resets. */
 static __attribute__((noinline)) int32_t use_slowly(call *it, uint32_t row, bool may_grow) {
 	const uint32_t spilled = find_shard(it);
 	if (spilled != 0 && !it->request->is_final) {

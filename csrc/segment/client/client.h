@@ -251,7 +251,7 @@ typedef struct pm_client_registration {
 	uint32_t hidden; /* if set, registry lookups skip this client */
 } pm_client_registration;
 
-/* One thread's finding that the lock is stuck, which saves it from waiting again; see segment/lock/lock.h. */
+/* Records that a thread found the lock stuck, so that it need not wait again; see segment/lock/lock.h. */
 typedef struct pm_stuck_lock {
 	uint32_t owner;              /* lock word of the owner that was last found stuck */
 	uint64_t since_ns, until_ns; /* when the wait for that owner began, and how long the finding stays valid */

@@ -71,7 +71,8 @@ static uint64_t place_spill(pm_plan *plan, uint64_t at) {
 	return pm_align(plan->locations_at + ((uint64_t)plan->max_objects + 1) * sizeof(pm_disk_location), PM_PAGE);
 }
 
-/* The two heap nodes of a slot are as large as a disk location. This many of them hold the other tables for spilling. */
+/* A slot's two heap nodes are as large as one disk location. The nodes of this many slots hold the fixed-size spill
+ * tables. */
 #define SPILL_FIXED_SLOTS 2816u
 _Static_assert(2 * sizeof(pm_extent) == sizeof(pm_disk_location) &&
                    SPILL_FIXED_SLOTS * sizeof(pm_disk_location) >= PM_SPILL_FILES * sizeof(pm_spill_file) + 4 * PM_PAGE,

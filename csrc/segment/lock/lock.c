@@ -47,7 +47,7 @@
 
 __thread bool pm_waits_briefly;
 
-/* The finding of a thread that is not a server's event loop, and the client that it is about. */
+/* The stuck lock that this thread last found, and its client. A server's event loop uses client->stuck_lock instead. */
 static __thread pm_stuck_lock stuck_here;
 static __thread const pm_client *stuck_client;
 
@@ -362,7 +362,7 @@ static bool has_progressed(const pm_client *client, uint32_t *seen) {
 	return *seen != before;
 }
 
-/* Returns the length that a wait may reach if there is no progress after its first `waited_ns`. */
+/* Returns the total timeout of a wait that last saw progress at `waited_ns`, capped at `limit_ns`. */
 static uint64_t timeout_after(const pm_client *client, uint64_t waited_ns, uint64_t limit_ns) {
 	return waited_ns + client->lock_timeout_ns < limit_ns ? waited_ns + client->lock_timeout_ns : limit_ns;
 }

@@ -1,6 +1,6 @@
 /* settings.h - the record of which settings a process has chosen for the store.
  *
- * A setting that nobody chose yields to the first process that states it (api/open/adopt.c). The plan cannot change, so
+ * The first process that passes an option replaces its default (api/open/adopt.c). The plan cannot change, so
  * it leaves room for that, and this record says which values apply. Each value is written once, before the word
  * superblock.settings announces it; that word also holds a checksum of the record. A process keeps a copy, and
  * refreshes it when it takes the lock.
@@ -14,7 +14,7 @@
 /* Bits of pm_settings.flags. PLASMID_OPEN_LAST_CLOSE, _EXPLICIT, _LRU and _SIEVE are those of the chosen options. */
 #define PM_SETTINGS_RECORDED 1u
 #define PM_SETTINGS_RESIZED 4u  /* the store was given the chosen capacity after its creation */
-#define PM_SETTINGS_GROWN 4096u /* the current capacity is from plasmid_grow_default, so it still yields */
+#define PM_SETTINGS_GROWN 4096u /* the current capacity is from plasmid_grow_default, so it is still a default */
 #define PM_LIFETIME_FLAGS ((uint32_t)PLASMID_OPEN_LAST_CLOSE | PLASMID_OPEN_EXPLICIT)
 #define PM_EVICTION_FLAGS ((uint32_t)PLASMID_OPEN_LRU | PLASMID_OPEN_SIEVE)
 

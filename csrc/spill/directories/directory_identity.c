@@ -168,7 +168,8 @@ static bool may_replace(const pm_client *client, uint32_t index, const char *pat
                         enum purpose purpose, uint64_t *first_file) {
 	const bool is_deleted = (word & DELETED) != 0;
 	*first_file = FIRST_FILE(word);
-	/* Older releases record nothing. Only the creator of a store writes `.store`, but they recreate a directory without. */
+	/* Older releases record no identity, so recognize their directory by its contents: the `.store` file that the store's
+	 * creator wrote or, since a recreated directory lacks that, any spill files. */
 	if (HASH(word) == 0 && (pm_directory_is_original(path) || has_files(path)))
 		return true;
 	const bool is_in_place = (is_deleted && is_held) || sees_place(client, index), is_alone = !has_other_clients(client);
@@ -181,7 +182,8 @@ static bool may_replace(const pm_client *client, uint32_t index, const char *pat
 		return true; /* it was copied here */
 	if (purpose != REOPEN)
 		return purpose == WRITE && !is_needed;
-	/* If it is needed, it may only have been moved, unless no process is left that could know. */
+	/* A directory that holds objects may only have been moved, so replace it only if no process can still have it
+	 * open. */
 	return is_in_place && (!is_needed || (is_alone && !is_held));
 }
 

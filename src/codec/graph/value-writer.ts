@@ -34,7 +34,7 @@ const objectPrototype = Object.prototype;
  * faster, because it is always optimized and stays in the processor's cache.
  */
 const COMPILED_USES = 128;
-/** A shape also gets generated code after this many objects in that many messages, as with paginated records. */
+/** A shape is also compiled once `messages` messages have each used it `uses` times, as with paginated records. */
 const PAGES = { uses: 32, messages: 64 };
 
 /** JavaScriptCore caches the keys of objects up to this many. Those with more are dictionaries. */

@@ -182,7 +182,6 @@ export class FirstStrings {
     for (let i = 0; i < this.count; i++) table.add(this.strings[i]!, this.positions[i]!);
   }
 
-  /** Releases the strings. */
   clear(): void {
     while (this.count > 0) this.strings[--this.count] = "";
   }

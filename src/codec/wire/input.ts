@@ -7,7 +7,7 @@ import { latin1Slice, readText, textProblem } from "./text.ts";
 /** Short strings are sliced from one decoded run of this many bytes, the window. Each slice keeps it in memory. */
 const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
-/** A message this short has a window too if it is in the same memory as the last one, which spares it a new DataView. */
+/** Minimum message size for windows if the input array is the same as last time, and so needs no new DataView. */
 const MIN_REUSED_BYTES = 64;
 /** Strings up to this size start no window, because the string cache in `readText` is as fast if it has them. */
 const SHORT_BYTES = 8;

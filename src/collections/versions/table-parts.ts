@@ -45,7 +45,7 @@ function needsRewrite({ base, tables }: Stack): boolean {
   return !base.isPart && tables.length > 1 && !replaced.has(base) && base.layout.sorted !== true && base.isScattered();
 }
 
-/** Spares the encoder its checks of each array, for properties and for a shared buffer, which take most of its time. */
+/** Wraps each array in a `LoneView`, so the encoder skips its slow checks for extra properties and shared buffers. */
 function inPlace(layout: Layout): object {
   const lone = (view: ArrayBufferView) => new LoneView(view as ArrayBufferView<ArrayBuffer>);
   const area = ([offsets, chunkNumbers, chunks]: Area) => [lone(offsets), lone(chunkNumbers), chunks.map(lone)];

@@ -14,7 +14,7 @@ import { type Changes, LAYER_SLOTS_PER_ENTRY, newLayerBuilder } from "./merge.ts
 /** The item number that represents the builder's entry in a list of the tail's items. */
 const NEW = -1;
 
-/** By base: an empty builder that has the shapes of earlier changes. */
+/** A reusable empty builder for each base table, which retains the shapes of earlier changes. */
 const spares = new WeakMap<Table, Builder>();
 
 /** Returns the last table if it is a tail, which the next layer absorbs. */

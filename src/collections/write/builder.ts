@@ -18,7 +18,7 @@ import { ValueWriter } from "./value-writer.ts";
 const START = 1;
 /** Maximum shapes for `adoptTables`. It also copies unused shapes, so a larger table is rebuilt to drop those. */
 const MAX_ADOPTED_SHAPES = 64;
-/** Each tail has all the shapes of its builder, whether it uses them or not. */
+/** Maximum shapes in a builder that is reused, because each tail stores all of them, even the unused ones. */
 const MAX_REUSED_SHAPES = 16;
 
 /** The bytes of an item, with its size. */
@@ -50,7 +50,7 @@ export class Builder {
     return this.#entries.count;
   }
 
-  /** Whether the entries refer to no other table than that of the shapes. */
+  /** Whether the entries depend only on the shape table, and use no frequent strings, large buffers or refs. */
   get hasOnlyShapes(): boolean {
     return this.#isLayer && !this.#writer.hasBuffersOrRefs;
   }

@@ -36,7 +36,7 @@ export class Shapes {
     this.#isEager = isEager;
   }
 
-  /** Returns the number of a list of names, or -1 if it has none. The occurrence is counted only if `counts`. */
+  /** Returns the shape number for these property names, or -1. Only calls with `counts` can lead to a new shape. */
   numberOf(names: readonly string[], kind: Kind | null, counts: boolean): number {
     const count = names.length;
     if (count === 0 || count > MAX_NAMES) return -1;

@@ -7,7 +7,7 @@ type CreateBuffer = (at: number, bytes: number, context: number, deallocator: nu
 /** An opaque value of the addon. */
 export type External = { readonly external: unique symbol };
 
-/** The exports of csrc/node/addon.c. */
+/** The exports of csrc/node/addon.c. The optional ones are missing if V8 lacks their functions or fails a self-test. */
 export interface Addon {
   /** The functions of plasmid.h. */
   readonly core: Record<string, unknown>;
@@ -17,21 +17,21 @@ export interface Addon {
   readonly unmap: Pointer;
   /** The address of this thread's event loop. Null without libuv. */
   readonly eventLoop: Pointer | null;
-  /** Calls the deallocator when the memory is released. Missing if this V8 lacks the functions or fails their test. */
+  /** Calls the deallocator as soon as the memory is released. */
   readonly promptBuffer?: CreateBuffer;
   /** Calls the deallocator in a later turn of the event loop. */
   readonly deferredBuffer: CreateBuffer;
-  /** See ffi.ts. This and the next two are missing like `promptBuffer`. */
+  /** Returns a buffer over a range of another, which keeps those bytes valid. */
   readonly subBuffer?: (buffer: ArrayBuffer, offset: number, bytes: number) => ArrayBuffer;
   /** Creates an unreachable buffer, and returns the argument for one call of `awaitRelease`. */
   readonly createGarbage?: () => Pointer;
   /** Blocks until V8 has released that buffer. Returns 0 on timeout. */
   readonly awaitRelease?: (garbage: Pointer, timeoutMs: number) => number;
-  /** Counts an object's own keys that are not indexes. Missing like `promptBuffer`. */
+  /** Counts an object's own keys that are not indexes. */
   readonly countNames?: (object: object) => number;
-  /** Returns `object` if it has the hidden class of one of exactly six other objects. Missing like `promptBuffer`. */
+  /** Returns `object` if it has the hidden class of one of exactly six other objects. */
   readonly hasClassOf?: (object: object, ...samples: object[]) => object | undefined;
-  /** Returns the result of a fulfilled promise, and any other value as it is. Missing like `promptBuffer`. */
+  /** Returns the result of a fulfilled promise, and any other value as it is. */
   readonly peek?: (value: unknown) => unknown;
   addressOf(view: ArrayBufferView | ArrayBufferLike): Pointer;
   readU32(at: Pointer, offset: number): number;

@@ -6,7 +6,7 @@ export interface Graph {
   readonly files: readonly (readonly [path: string, stamp: string, digest: string])[];
   /** Where the resolver has found each import, by `${importer}\0${specifier}\0${isRequire}`. */
   readonly imports: Readonly<Record<string, string>>;
-  /** False if an import is missing, and `files` cannot show when it appears. */
+  /** False if an import is unresolved, and watching `files` would not detect that it has become resolvable. */
   readonly isComplete: boolean;
 }
 
@@ -89,7 +89,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
     if (!resolves) return undefined;
     packageOf(directory);
     const name = PACKAGE_NAME.exec(specifier)?.[0];
-    // An install may put a nearer copy in the way, or point a link at another one.
+    // Watch each candidate directory, because an install may add a closer copy of the package, or retarget a symlink.
     if (name !== undefined)
       for (let at = directory; digestOf(join(at, "node_modules", name)) === "" && at !== "/"; ) at = dirname(at);
     const isRequire = kind.startsWith("require");

@@ -17,7 +17,7 @@ export interface Launch {
   readonly command: string[];
   readonly cwd: string | undefined;
   readonly env: Record<string, string | undefined>;
-  /** What the worker applies once it runs. */
+  /** The parent's settings that the worker applies itself after it has started. */
   readonly inherited: { preloads: string[]; cwd: string | undefined; bunOptions?: string | undefined };
 }
 

@@ -28,7 +28,7 @@ export function wrongReceiverTest(_method: unknown): (value: object) => boolean 
   return () => false;
 }
 
-/** It loads the HTTP client, which takes longer than loading this package. */
+/** Reading the global `Headers` loads the HTTP client, which takes longer than loading this package. */
 export const isHeadersLazy: boolean = true;
 
 /** Slices and Blobs of files also have an own `constructor`. */

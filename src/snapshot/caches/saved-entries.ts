@@ -34,14 +34,14 @@ export class SavedEntries implements Converter, Disposable {
   readonly #replace: boolean;
   /** Deletions after this sequence number affect the loaded entries. */
   readonly #since: number;
-  /** What to add to a time of the saved cache. */
+  /** The offset that converts a time on the saved cache's clock to this cache's clock. */
   readonly #shift: number = 0;
   readonly #invalidations: Invalidations | undefined;
   readonly #expirations: Expirations | undefined;
   /** Whether a tag has the same slot in both caches. */
   readonly #keepsTags: boolean = true;
   readonly #allLevels: readonly number[] = [];
-  /** What can be stored before the free space is measured again. */
+  /** Bytes that can be stored before the free space is measured again. */
   #room = 0;
 
   /** With `once`, everything that has happened in this cache is newer than the file. @throws SaveFileError */

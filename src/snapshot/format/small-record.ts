@@ -66,7 +66,7 @@ export class SmallRecord {
     return true;
   }
 
-  /** Reads a length that is one of `count` bytes from `fixed` on, or follows `long` or the next byte. */
+  /** Reads a MessagePack length. Lead bytes: `fixed` + n for n < `count`, `long` for 8 bits, `long` + 1 for 16. */
   #length(fixed: number, count: number, long: number): number {
     const lead = this.bytes[this.start++]!;
     if (lead >= fixed && lead < fixed + count) return lead - fixed;

@@ -171,7 +171,7 @@ export class ObjectLoader implements Disposable {
   async #put(header: ObjectHeader, options: PutOptions): Promise<ObjectRef | null> {
     const records = this.#records;
     const references = this.referencesOf(header);
-    // The object of a name is stored twice.
+    // With a converter, a named object needs room twice: for a temporary copy, and for the converted one.
     const hasRoom = this.#settings.converter?.hasRoom(messageBytes(header) * (header.name === undefined ? 1 : 2));
     if (references === undefined || hasRoom === false)
       return records.skipToEnd(messageBytes(header), this.#pace).then(() => null);

@@ -13,7 +13,7 @@ export const IN_PROCESS_CAPACITY = 2 ** 28;
 /** Larger capacities are clamped to this rather than rejected, so that applications run unchanged. */
 export const MAX_IN_PROCESS_CAPACITY = 2 ** 30;
 
-/** By default, the table has a row of 280 bytes per 256 bytes of capacity. If that doesn't fit, one per this many. */
+/** Capacity per slot if the default object table (one 280-byte slot per 256 bytes of capacity) doesn't fit. */
 const LEAN_BYTES_PER_OBJECT = 1024;
 
 /** Calls `open`. If out of space, retries after a GC, then with a smaller table. @throws NoSpaceError */

@@ -3,7 +3,7 @@ import { ObjectRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { pagesOf, type Scan } from "./object-info.ts";
 
-/** Names that are collected before the first is yielded. */
+/** Maximum number of names that are buffered before the first is yielded. */
 const BATCH = 10_000;
 const PAGES_PER_CHECK = 64;
 

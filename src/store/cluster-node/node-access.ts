@@ -367,7 +367,7 @@ export class NodeAccess {
     this.#whenUnlocked(() => this.#segment.byRef.free(ref));
   }
 
-  /** Gives up the slot that a freed object of another node keeps until its home has been told. */
+  /** Confirms that a remote object's home node was notified of its free, which releases the object's local slot. */
   confirmFree(ref: RefId): void {
     this.#whenUnlocked(() => this.#segment.byRef.track(ref, PeerPin.FREE_DELIVERED));
   }

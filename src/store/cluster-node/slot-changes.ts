@@ -11,7 +11,7 @@ const FREED = ObjectState.indexOf("freed");
 /** "kept": something on this node retains it. "cached": it is only an evictable copy. */
 export type RemoteUse = "kept" | "cached" | "freed";
 
-/** The current content of a slot that may have changed. The object is reused for the next slot, also its `remote`. */
+/** The current content of a slot that may have changed. This object and its `remote` are reused for the next slot. */
 export interface SlotChange {
   slot: number;
   /** Undefined unless the slot holds an object of another node. */

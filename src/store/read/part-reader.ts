@@ -206,7 +206,7 @@ export class PartReader {
   }
 }
 
-/** Gives the refs in `table` that share a handle with a part their own, or they would hold it until they are collected. */
+/** Gives a ref its own handle if it shares one with a part. It would otherwise retain the part until collected. */
 function separateRefs(table: unknown[], parts: readonly ObjectRef[]): void {
   const handles = new Set(parts.map(({ handle }) => handle));
   for (const [i, ref] of table.entries()) {

@@ -28,7 +28,7 @@ const SLICE_MS = 0.025;
 /** An exchange is quick if its message arrives within this time, which allows for waking both sides. */
 const quickWaitMs = (): number => 2.4 * timeouts.pollMs;
 
-/** It is quick only if the thread also expects the next message within this time. */
+/** An exchange is also slow if the thread works for longer than this before it expects the next message. */
 const quickWorkMs = (): number => timeouts.pollMs;
 
 /** Polling begins after this many quick exchanges. A slow one subtracts as many, so a long streak survives a pause. */

@@ -66,7 +66,7 @@ export class SpaceReuse {
     }
   }
 
-  /** Whether others hold collectable objects that they may release on request. With `isLast`, gives up on those. */
+  /** Whether others may release collectable objects on request. With `isLast`, stops expecting those held now. */
   expectsRelease(isLast = false): boolean {
     const held = this.#gc.bytesHeld(HeldBy.RUNNING);
     this.#unreleased = isLast ? held : Math.min(this.#unreleased, held);

@@ -45,7 +45,6 @@ export class CachedObjects {
     return this.#segment.byRef.isBound(ref) === 1;
   }
 
-  /** See `objectNamesOf`. */
   names(patterns: readonly string[]): Generator<string, void> {
     return objectNamesOf(this.#segment, patterns);
   }

@@ -164,7 +164,7 @@ export class PartWriter {
 
 function roomIn(segment: Segment): number {
   const { capacity, used, quota, charged } = statsOf(segment);
-  // In the first row, `draft` has the evictable objects.
+  // Row 0 is not a process: its `draft` field has the totals of the evictable objects.
   return Math.min(capacity - used, quota > 0 ? quota - charged : Infinity) + holderRows(segment)[0]!.draft.bytes;
 }
 
