@@ -53,9 +53,18 @@ test.each([
   "--jitless",
   "--frozen-intrinsics",
   "--expose-gc-as=collect --expose-externalize-string",
-  "--disallow-code-generation-from-strings --disable-proto=throw",
+  "--disallow-code-generation-from-strings --disable-proto=throw --pending-deprecation --throw-deprecation",
 ])("stores, tasks and actors work with %s", async flags => {
   expect(await runApp(flags)).toMatchObject({ code: 0, output: expect.stringMatching(OUTPUT) });
+});
+
+test("encoding a built-in function uses nothing that Node.js deprecates", async () => {
+  const program = `import { join } from "node:path";
+    import { decode, encode } from "plasmid-store/codec";
+    console.log(decode(encode(join, { code: true }), { code: true }) === join);`;
+  writeFileSync(join(project.path, "builtin.mjs"), program);
+  const command = [await installNode(), "--pending-deprecation", "--throw-deprecation", "builtin.mjs"];
+  expect(await run(command, { cwd: project.path, env: shared.env })).toMatchObject({ code: 0, output: "true\n" });
 });
 
 test("without the addon, large arrays of every kind are encoded without listing their indexes", async () => {

@@ -119,11 +119,13 @@ function listModules(found: Map<unknown, BuiltinName>): void {
 
 /** Globals and their members that are not indexed, because initializing them takes 50 ms. */
 const SLOW_MEMBERS = ["Console", "_stderr", "_stdout", "sql", "stderr", "stdin", "stdout"];
+/** Exports whose getters emit a deprecation warning on Node.js. None is a function. */
+const DEPRECATED_EXPORTS = ["fips", "F_OK", "R_OK", "W_OK", "X_OK"];
 
 /** Adds the functions of `holder` to `found`. Skips non-native globals, which the application may have added. */
 function indexMembers(found: Map<unknown, BuiltinName>, module: string | null, holder: object, prefix: string): void {
   for (const key of Object.getOwnPropertyNames(holder)) {
-    if (module === null && SLOW_MEMBERS.includes(key)) continue;
+    if ((module === null ? SLOW_MEMBERS : DEPRECATED_EXPORTS).includes(key)) continue;
     const member = Object.getOwnPropertyDescriptor(holder, key);
     // Some module exports are lazy getters.
     const value: unknown = module !== null && member?.get !== undefined ? member.get.call(holder) : member?.value;
