@@ -390,7 +390,8 @@ class Store:
     def stats(self) -> dict[str, int]:
         """Returns the store's statistics, such as `capacity`, `used`, `objects` and `leases`."""
         stats = self._pool.run(Session.stats)
-        return {name: getattr(stats, name) for name, *_ in Stats._fields_}
+        fields = {name: getattr(stats, name) for name, *_ in Stats._fields_}
+        return {**fields, "spill_directories": stats.spill_folders}
 
     def close(self) -> None:
         """Closes this Store. Closing it again is a no-op.

@@ -320,6 +320,7 @@ pythonTest("objects on disk are restored, in place or as a copy", async () => {
   expect(store.stats().spilled).toBeGreaterThan(5);
   const program = `
 store = Store.open(name)
+assert store.stats()["spill_directories"] == store.stats()["spill_folders"] == 1
 arrays = [store.get(store.parse(text)) for text in arguments]
 say([int(array[-1]) for array in arrays])
 `;

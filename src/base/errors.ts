@@ -299,7 +299,7 @@ function describeHolders(holders: readonly HolderSummary[]): string {
   const named = [...holders.filter(row => row.pid === 0), ...processes.slice(0, MAX_LISTED_HOLDERS)];
   const clauses: string[] = [];
   for (const row of named) {
-    const [leased, handled] = row.pid === 0 ? ["pinned", "contained"] : ["leased", "by refs"];
+    const [leased, handled] = row.pid === 0 ? ["pinned", "contained"] : ["by views", "by refs"];
     const held = [
       row.leasedCount > 0 && `${leased} ${row.leasedCount} (${formatBytes(row.leasedBytes)})`,
       row.handledCount > 0 && `${handled} ${row.handledCount} (${formatBytes(row.handledBytes)})`,

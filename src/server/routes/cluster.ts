@@ -43,9 +43,9 @@ async function lookUp(call: ServerCall): Promise<void> {
   const node = nodeOf(call);
   const { query, response } = call;
   const name = nameOf(call);
-  const timeout = query.get("timeoutMs") ?? MAX_NAME_WAIT_MS;
+  const timeout = query.get("timeoutMs") ?? query.get("timeout") ?? MAX_NAME_WAIT_MS;
   const timeoutMs = Math.min(tryParseDuration(timeout) ?? Number(timeout), MAX_NAME_WAIT_MS);
-  if (!(timeoutMs >= 0)) throw badRequest("timeoutMs must be a number of milliseconds, or a duration such as 5s");
+  if (!(timeoutMs >= 0)) throw badRequest("the timeout must be a number of milliseconds, or a duration such as 5s");
   const signal = query.has("wait") ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.names.lookUp(name, signal, query.get("unless") ?? undefined);
   if (ref === undefined) {
@@ -80,7 +80,8 @@ function routesFor(path: string): ServerRoute[] {
         ...named,
         { name: "wait", about: "wait until a node publishes it", type: "boolean" },
         { name: "unless", about: "with wait: a ref; waits until the name is published for another one, or removed" },
-        { name: "timeoutMs", about: "how long to wait, at most an hour", type: "integer" },
+        { name: "timeout", about: "how long to wait, at most an hour: milliseconds, or a duration such as 5s" },
+        { name: "timeoutMs", about: "the deprecated name of `timeout`", type: "integer" },
       ],
       answers: { 200: "the ref", 404: "no node has published the name", 503: "the directory cannot be reached" },
       handle: lookUp,

@@ -45,7 +45,7 @@ export const STOP_WORK_ROUTES: readonly ServerRoute[] = [
   {
     method: "DELETE",
     path: "/v1/stores/{store}/actors/{actor}",
-    about: "Stops an actor for good, given its ID or name. A name also finds an actor on another node.",
+    about: "Stops an actor permanently, given its ID or name. A name also finds an actor on another node.",
     access: "write",
     answers: { 200: "the actor has stopped", 404: "there is no such actor", 503: "the actor's node cannot be reached" },
     handle: stopActor,

@@ -104,7 +104,7 @@ const DEFINITIONS = {
   "restart-grace": {
     kind: "seconds",
     value: "SECONDS",
-    about: "how long the cluster waits for this node's objects after its server is stopped; 0: leave for good",
+    about: "how long the cluster waits for this node's objects after its server is stopped; 0: leave permanently",
     defaultValue: "60",
   },
   workers: {
