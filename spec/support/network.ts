@@ -4,6 +4,12 @@ import { closeSync, openSync } from "node:fs";
 const CLONE_NEWNET = 0x4000_0000;
 const OWN_NAMESPACE = "/proc/thread-self/ns/net";
 
+/**
+ * A bridge without its own MAC address takes the lowest one of its ports. Adding a host could then cut the others off
+ * from the hub until their ARP entries expire, which takes up to a minute.
+ */
+const HUB_MAC_ADDRESS = "02:00:00:00:00:01";
+
 const openLibc = () =>
   dlopen("libc.so.6", {
     unshare: { args: ["i32"], returns: "i32" },
@@ -92,7 +98,7 @@ export class TestNetwork implements Disposable {
     this.#prefix = family === "IPv4" ? "198.18.0." : "fd00:10:244::";
     this.hub = new Host(`${this.#prefix}1`);
     try {
-      this.hub.ip("link add name switch type bridge", ...setUp("switch", this.hub));
+      this.hub.ip(`link add name switch address ${HUB_MAC_ADDRESS} type bridge`, ...setUp("switch", this.hub));
     } catch (error) {
       this.hub[Symbol.dispose]();
       throw error;
