@@ -35,10 +35,12 @@ const errorOf = async (work: Promise<unknown>) => (await failureOf(work)).error 
 
 /** Starts n0 without GPUs, and a node with each of these numbers of them. */
 async function startCluster(gpus: number[], options: Parameters<typeof TestCluster.start>[2] = {}) {
-  const cluster = await TestCluster.start(1, OPTIONS, options);
+  await using onFailure = new AsyncDisposableStack();
+  const cluster = onFailure.use(await TestCluster.start(1, OPTIONS, options));
   for (const [i, count] of gpus.entries())
     await cluster.add([...OPTIONS, "--resources", `gpu=${count}`, "--node-name", `n${i + 1}`]);
   await cluster.untilComplete();
+  onFailure.move();
   return cluster;
 }
 

@@ -20,7 +20,8 @@ const COUNT = 12;
 
 /** Three nodes. The first has objects that only the last needs, and a published name. The second has the most room. */
 async function prepare(timeouts = FAST_DEATH) {
-  const cluster = await TestCluster.start(1, ["--capacity", "32MiB"], { isProxied: true, timeouts });
+  await using onFailure = new AsyncDisposableStack();
+  const cluster = onFailure.use(await TestCluster.start(1, ["--capacity", "32MiB"], { isProxied: true, timeouts }));
   await Promise.all([cluster.add(["--capacity", "64MiB"]), cluster.add(["--capacity", "32MiB"])]);
   await cluster.untilComplete();
   const [a, , c] = cluster.nodes as [TestNode, TestNode, TestNode];
@@ -36,6 +37,7 @@ async function prepare(timeouts = FAST_DEATH) {
     for (const [i, ref] of refs.entries()) expect((await c.store.get(ref)).at(-1)).toBe(i);
     expect(await c.connection.get("name", { anywhere: true, timeoutMs: 20_000 })).toHaveLength(2 * MIB);
   };
+  onFailure.move();
   return { cluster, refs, check };
 }
 
