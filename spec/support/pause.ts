@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import type { Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
+import { gateOf } from "../../src/store/access.ts";
 import { HANG_MS } from "./until.ts";
 
 function isRunning(pid: number, thread: string): boolean {
@@ -29,10 +30,5 @@ export function pauseWhen(pid: number, isRightMoment: () => boolean): void {
  */
 export function pauseOutsideLock(pid: number, store: Store): void {
   const { core, at } = store.internals.segment;
-  pauseWhen(pid, () => {
-    const before = core.plasmid_wait_briefly(1);
-    const code = core.plasmid_test_hold_lock(at, 0);
-    core.plasmid_wait_briefly(before);
-    return code !== Code.LOCK_TIMEOUT;
-  });
+  pauseWhen(pid, () => gateOf(store).briefly(() => core.plasmid_test_hold_lock(at, 0)) !== Code.LOCK_TIMEOUT);
 }
