@@ -75,7 +75,7 @@ export function commonArgs({ precision, unit, bitWidth, timezone, stride }: Type
 /** Maps each type id to its name. apache-arrow and flechette name their type constructors after these names. */
 export const TYPE_NAMES = new Map<number, string>(Object.entries(Type).map(([name, id]) => [id, name]));
 
-/** The properties through which both libraries lead from a table to its columns, their chunks, and those below them. */
+/** The properties that both Arrow libraries use to link a table to its columns, chunks and nested arrays. */
 interface Node {
   readonly children?: readonly Node[] | null;
   readonly data?: readonly (Node | Uint8Array)[];
@@ -91,7 +91,7 @@ export function viewFieldsOf(table: object): ViewFields[] {
     const { children, data = [], dictionary } = node;
     for (const next of [...(children ?? []), ...data, dictionary])
       if (next && !ArrayBuffer.isView(next)) nodes.add(next);
-    // Descriptors, because a getter may decode a whole dictionary.
+    // Read descriptors instead of values, because a getter may decode a whole dictionary.
     const properties = Object.entries(Object.getOwnPropertyDescriptors(node));
     const names = properties.filter(([, { value }]) => ArrayBuffer.isView(value)).map(([name]) => name);
     if (names.length > 0) fields.push([node, names]);

@@ -2,7 +2,7 @@ type StandIn = (stream: Uint8Array) => object | undefined;
 
 let current: StandIn | undefined;
 
-/** Calls `read`. Meanwhile, an IPC stream decodes as the result of `standIn`, unless that is undefined. */
+/** Calls `read`. During the call, `standIn` may replace the value of each IPC stream; undefined decodes it normally. */
 export function withStandIn<R>(standIn: StandIn, read: () => R): R {
   current = standIn;
   try {

@@ -31,11 +31,11 @@ export const DEFAULT_TIMEOUTS = {
   moduleVersionMs: 1000,
   /** If a task's result doesn't fit in the store, its arguments are kept this long for a retry, then released. */
   keptArgumentsMs: 5000,
-  /** Tasks whose results would fill the store wait for their consumers until the caller is silent for this long. */
+  /** Tasks that were paused because their results would fill the store resume once the caller is idle this long. */
   quietCallerMs: 300,
   /** The minimum time that the worker of a bundle gets to start. */
   bundleStartMs: 30_000,
-  /** How long a task with a shorter `timeout` may wait for its module to load. */
+  /** Time limit for importing the module of a task that has a `timeout`. A longer `timeout` raises the limit. */
   importMs: 30_000,
   /** How long an actor's dispose method may take before the actor is stopped by force. */
   actorDisposeMs: 5000,

@@ -22,7 +22,7 @@ export function chunkLoader(home: string, locate: (name: string) => string): Chu
 
   function load(name: string): object {
     const known = loaded.get(name);
-    // Unlike an ES module, a chunk has no exports before its end.
+    // Import cycles can't work: unlike an ES module, a chunk has no exports until it has finished evaluating.
     if (known === null) throw new Error(`${name} is required by a chunk that its own top-level code requires`);
     if (known !== undefined) return known;
     loaded.set(name, null);

@@ -4,7 +4,7 @@ import { constants, getPriority, setPriority } from "node:os";
 import { dirname, join } from "node:path";
 import { compileChunk, isCompiled, isWorthCompiling, TEMPORARY_SUFFIX } from "./compiled-chunk.ts";
 
-/** At the lowest priority, it would take minutes on a busy machine. */
+/** A moderate increment, because compiling at the lowest priority would take minutes on a busy machine. */
 const NICENESS = 5;
 
 /** Lowers this process's priority, so that the application gets CPU time and memory first. */

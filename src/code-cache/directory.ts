@@ -16,7 +16,7 @@ const TOUCH_INTERVAL_MS = 3_600_000;
 export function codeCacheDirectory(root: string, mayWrite: boolean): string | undefined {
   const base = baseDirectory(mayWrite);
   if (base === undefined) return undefined;
-  // Coverage reports, watchers and plugins skip files below this name, as they skip the package's own.
+  // Coverage tools, watchers and plugins ignore node_modules, so they skip the cache as they skip the package.
   const caches = join(base, "node_modules");
   // The path is part of the key, because the source maps contain it.
   const directory = join(caches, `${version}-${Bun.revision.slice(0, 12)}-${Bun.hash(root).toString(36)}`);

@@ -26,7 +26,7 @@ export function load(caller: string, name: string, isOwnProcess: boolean): objec
 /** Loads the cache's copy of a chunk and returns its path, if there is a valid one. */
 function compiledCopy(home: string, name: string): string | undefined {
   if (!isWorthCompiling(join(home, name))) return undefined;
-  // Checked for each chunk: in a long life, the directory may be removed, and created again by another user.
+  // Check for each chunk: during a long-running process, the directory may be removed and recreated by another user.
   const cache = codeCacheDirectory(dirname(dirname(home)), mayWrite);
   if (cache === undefined) return undefined;
   const copy = join(cache, name);
@@ -36,12 +36,12 @@ function compiledCopy(home: string, name: string): string | undefined {
     require(copy);
     return copy;
   } catch {
-    // It has been removed since the check.
+    // The cached copy was removed after `isCompiled` checked it.
     return undefined;
   }
 }
 
-/** Fills the cache for later processes. This one neither waits for that nor pays for the compiler's memory. */
+/** Fills the cache for later runs from a detached process, so that this one neither waits nor uses extra memory. */
 function startCompiler(home: string, cache: string): void {
   const marker = join(cache, "compiling");
   try {
@@ -50,7 +50,7 @@ function startCompiler(home: string, cache: string): void {
     if (startedAt !== undefined && Math.abs(Date.now() - startedAt) > RETRY_MS) rmSync(marker);
     writeFileSync(marker, "", { flag: "wx" });
     Bun.spawn([process.execPath, join(home, "compile.cjs"), home, marker], {
-      // Without the application's directory and variables, it runs none of its preloads.
+      // Don't inherit the working directory or environment, so that the compiler runs no application preloads.
       cwd: cache,
       env: { BUN_BE_BUN: "1" },
       stdio: ["ignore", "ignore", "ignore"],

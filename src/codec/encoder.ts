@@ -232,7 +232,7 @@ export class Encoder extends ValueWriter {
       if (hiddenValueErrors.has(error)) this.hidden = findHidden(this, value);
       // Retry only if `hidden` lists properties to omit, or if the bad value vanished once read (as in `os.cpus()`).
       if (this.hidden === null && !removedValueErrors.has(error)) throw error;
-      // The search also finds nothing if the write order of format 2 entered a cycle at a reducer, so use format 1.
+      // The path search also fails if format 2's write order entered a cycle at a reducer, so retry in format 1.
       if (removedValueErrors.has(error)) this.format = 1;
     }
     // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.

@@ -56,7 +56,7 @@ export interface Composite<T extends object = object> extends ObjectType {
   readonly wraps?: boolean;
   /** Whether the first field is application code, to which the decoder passes the other fields. */
   readonly isCustom?: boolean;
-  /** Whether fields may be repeated strings. Not for a type that parses them, which would take unbounded time. */
+  /** Whether fields may be string back references. Leave unset if the type parses them: the work would be unbounded. */
   readonly repeatsStrings?: boolean;
   /** If the object defines a shape: the index of its first key. The field before that, if any, is its class. */
   readonly firstKey?: number;

@@ -78,8 +78,9 @@ export const MAX_ENTRY_BYTES = 1 << 30;
 export const MAX_CHUNKS = 256;
 /** Maximum number of tables per version. Writers stay far below it, because layer sizes decrease geometrically. */
 export const MAX_TABLES = 64;
-// A version's last layer is its *tail* up to these limits, and is written into the version's own object. Each update decodes
-// and copies the tail, while the part that replaces a full one costs as much as several updates.
+// A version's last layer is called its *tail* while it is within these limits, and is stored inline in the version's
+// object. The limits are a trade-off: each update decodes and copies the tail, but storing a full tail as a separate
+// part costs as much as several updates.
 export const MAX_TAIL_ENTRIES = 32;
 export const MAX_TAIL_BYTES = 1 << 14;
 
@@ -120,7 +121,7 @@ export interface Layout {
 export interface Layered {
   readonly version: number;
   readonly parts: readonly Layout[];
-  /** Set if a merge did not fit into the store: the size of the changes at which it is tried again. */
+  /** Set if a merge did not fit into the store. The merge is retried once the changes reach this size. */
   readonly retryAt?: number;
 }
 

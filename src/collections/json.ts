@@ -22,7 +22,6 @@ export function mapJson(map: ReadonlyMap<unknown, unknown>, ancestors = new Set<
   return Object.fromEntries(Array.from(map.values(), (value, i) => [names[i], jsonOf(value, ancestors)]));
 }
 
-/** Returns the JSON form of a list or set. */
 export function listJson(members: Iterable<unknown>, ancestors = new Set<object>()): unknown[] {
   return Array.from(members, member => jsonOf(member, ancestors));
 }

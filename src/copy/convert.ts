@@ -14,15 +14,15 @@ import { type PartMessages, referenceTable, withParts } from "./stored-parts.ts"
 /** A converted message. It has no views of the store, so it can be cached, or passed to another thread. */
 export interface Converted {
   readonly inband: Uint8Array<ArrayBuffer>;
-  /** A number stands for that buffer of the original. Default: the original's buffers. */
+  /** Each element is a new buffer, or an index into the original's buffers. Default: the original's buffers. */
   readonly buffers?: readonly (Uint8Array<ArrayBuffer> | number)[];
   /** Five words per ref. Default: the original's references. */
   readonly references?: Int32Array;
 }
 
 /**
- * Rewrites a stored message without parts, and in at most this format. It needs no classes, and the result is the same
- * on every machine. `store` must have been opened with `openMessages`.
+ * Merges a stored message's parts into it, and converts it to `format` if it is newer. This needs no classes, and the
+ * result is the same on every machine. `store` must have been opened with `openMessages`.
  *
  * @throws (rejects) DecodeError, also if the format can't hold a collection; EncodeError if the result is too large;
  * the errors of `Store.get` for a part
@@ -34,7 +34,7 @@ export async function convertMessage(store: Store, message: EncodedValue, format
   return formatOf(flat.inband) > format ? { ...flat, inband: toFormat1(applied(store, message, flat)) } : flat;
 }
 
-/** Returns the whole result of converting `original`. Its refs retain nothing. */
+/** Combines a conversion with `original` into a complete message. Its refs don't keep their objects alive. */
 export function applied(
   store: Store,
   original: EncodedValue,

@@ -16,7 +16,7 @@ export interface CopiedObject<K> {
   /** The copies of the objects that it contains, in the order of its references. */
   contained: K[];
   containers: Containers;
-  /** Why the copy has a dead ref, at any depth, where the original has a live one. */
+  /** Set if a live ref in the original, at any depth, became a dead ref in the copy: the error that caused it. */
   loss: Error | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface CopyTarget<K> {
   copy(object: CopiedObject<K>): Promise<K>;
   /** Returns what a container gets in place of an object that cannot be read. */
   dead(ref: ObjectRef, containers: Containers): K | Promise<K>;
-  /** If it returns false, the copy of a contained object is not remembered, so another container would get a second. */
+  /** Whether several objects may contain this one. If not, its copy isn't cached, and would be repeated if needed. */
   isShared(ref: ObjectRef): boolean;
 }
 
@@ -50,7 +50,7 @@ interface OpenObject<K> {
   readonly containers: Containers;
   /** The copies of the references that have been processed so far. */
   readonly contained: K[];
-  /** Known after the first read. A conversion can change the references, so it comes first. */
+  /** Set on the first read, after any format conversion, because converting can change the references. */
   references?: readonly ObjectRef[];
   converted?: Converted | undefined;
   parts?: ReadonlyMap<number, ObjectRef>;
@@ -65,7 +65,7 @@ export class ObjectCopier<K> {
   /** Copies that several objects may contain. */
   readonly #copies = new Map<string, Copy<K>>();
 
-  /** `store` must have been opened with `openMessages`. It no longer restores spilled objects. */
+  /** `store` must come from `openMessages`. From now on, it reads spilled objects from disk without restoring them. */
   constructor(store: Store, form: CopyForm, target: CopyTarget<K>) {
     this.#store = store;
     this.#form = form;
@@ -94,7 +94,7 @@ export class ObjectCopier<K> {
         continue;
       }
       copy = this.#copies.get(idText(ref));
-      // A loader that stores a shared object again needs its contents again, so they count as shared too.
+      // Objects inside a shared object count as shared too: a loader that stores it again also needs them again.
       if (copy === undefined)
         open.push({ ref, containers: top.containers === "many" ? "many" : this.#containersOf(ref), contained: [] });
     }
@@ -147,7 +147,10 @@ export class ObjectCopier<K> {
   }
 }
 
-/** An object is not sealed if it is a task's pending result, or on another node. Fetching a part from there can time out. */
+/**
+ * Whether an error means that an object can't be read now. NotSealedError occurs for a task's pending result and for an
+ * object on another node, and TimedOutError when fetching a part from another node.
+ */
 export function isUnreadable(error: unknown): error is Error {
   return [FreedError, ObjectLostError, NotSealedError, TimedOutError].some(Class => error instanceof Class);
 }

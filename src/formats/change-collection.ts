@@ -1,4 +1,4 @@
-/** The changes that the CLI and the server make to the map or set of a name. Each is the function of an update. */
+/** The update callbacks with which the CLI and the server change a named map or set. */
 
 import { showValue } from "../base/arguments.ts";
 import { ObjectNotFoundError, PlasmidError } from "../base/errors.ts";

@@ -80,7 +80,7 @@ async function* gunzip(chunks: Chunks, onDecompress?: (bytes: number) => void): 
     throw new GzipError(code === "Z_BUF_ERROR" ? "it is cut off" : `it is damaged (${message})`);
   }
   await written;
-  // zlib takes a zero after a member for padding, and would silently drop the members after it.
+  // zlib treats a zero byte after a gzip member as trailing padding, and would silently drop any later members.
   while (stream.bytesWritten >= dataEnd && !(await source.next()).done);
   if (stream.bytesWritten < dataEnd) throw new GzipError("it is damaged (data follows the padding at its end)");
 }

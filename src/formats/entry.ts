@@ -19,7 +19,7 @@ const SAMPLED_KEYS = 100;
 
 type Keyed = { has(key: Key): boolean; keys(): Iterator<Key> };
 
-/** Follows a path of keys into nested values. `long` is the placeholder of a slow value. @throws as `entryOf` */
+/** Follows a path of keys. Returns `long`, if given, instead of a value that is slow to decode. @throws as `entryOf` */
 export function entryAt(value: unknown, keys: readonly string[], long?: object): unknown {
   for (const [i, key] of keys.entries()) {
     try {
@@ -73,7 +73,7 @@ export function findKey(container: Keyed, text: string): Key {
   throw noKey(`the ${"get" in container ? "map" : "set"} has no key ${JSON.stringify(text)}`);
 }
 
-/** Like `findKey`, but the key may be new. Then it has the type of the collection's first key, if the text allows that. */
+/** Like `findKey`, but accepts a new key, which is converted to the type of the collection's first key if possible. */
 export function keyToSet(collection: SharedMap | SharedSet, text: string): Key {
   const keys = candidatesIn(collection, text);
   const first = collection.keys().next().value;
@@ -103,7 +103,7 @@ function conversionsOf(key: Key, ...models: Key[]): Key[] {
   return [...models, "", 0, 0n, []].map(model => converted(key, model));
 }
 
-/** Converts a key, or each of its elements, to the type that `model` has there, if its text can stand for such a key. */
+/** Converts a key to the type of `model`, if its text is valid for that type. Array keys are converted per element. */
 function converted(key: Key, model: Key): Key {
   if (typeof key === "object")
     return key.map((element, i) => converted(element, isArrayKey(model) ? (model[i] ?? element) : model)) as Key;

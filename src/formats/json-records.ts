@@ -4,15 +4,15 @@ import { advance, checkDensity, type Position, parseText, positionText } from ".
 
 /** Limits what is buffered, because a missing bracket turns the rest of an array into one record. */
 export const MAX_RECORD_LENGTH = 2 ** 28;
-/** Values beside the path are parsed up to this length. In longer ones, only quotes and brackets are checked. */
+/** Values outside the requested path are parsed up to this length. Beyond it, only quotes and brackets are checked. */
 const MAX_CHECKED_LENGTH = 2 ** 20;
 /** How much whitespace after a `[` is held back to see the array's first element. */
 const MAX_LOOKAHEAD = 1024;
-/** Shorter records, such as `[[1]]`, may be nearly all brackets. */
+/** Shorter records skip `checkDensity`, because legitimate ones, such as `[[1]]`, can be nearly all brackets. */
 const MIN_DENSE_LENGTH = 32;
 const MAX_SHOWN_FIELDS = 10;
 
-/** Also a byte-order mark, as files that were concatenated may each have, and the separator that `jq --seq` writes. */
+/** Matches whitespace, byte-order marks (from concatenated files), and the record separator that `jq --seq` writes. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: RFC 7464 separates values with one
 const SPACE_BETWEEN_VALUES = /[\s\x1e]/;
 const NOT_SPACE = /\S/g;
@@ -91,7 +91,7 @@ export class JsonRecordReader {
   #held = "";
   /** Whether each line may be one value, which is then parsed without scanning it first. */
   #hasLines: boolean;
-  // The value or name that is being scanned. Its text is dropped if it is long and beside the path.
+  // The value or name that is being scanned. Its text is dropped if it is long and outside the requested path.
   #role: "record" | "name" | "other" | undefined;
   #start: Position = { line: 1, column: 1 };
   #text: string | undefined = "";

@@ -58,7 +58,7 @@ export class JsonScanner {
         continue;
       } else if (code === QUOTE) isInString = true;
       else if (code === 0x5b || code === 0x7b) {
-        // The same for a missing bracket in JSON Lines. In a value, only `[`, `,` or `:` can precede an opening one.
+        // Detect an unclosed record in JSON Lines: within a value, an opening bracket must follow `[`, `,` or `:`.
         if (at - 1 === lineStart && depth > 0 && last !== 0x5b && last !== 0x2c && last !== 0x3a) {
           this.state = "unclosed";
           at--;

@@ -79,7 +79,7 @@ export class Members {
     const { value } = record;
     const key = fieldOf(value, field);
     if (isKey(key)) return [key, value];
-    // A map that was built by this field and then written as JSON Lines.
+    // Also accept `[key, record]` pairs, which is how a map keyed by this field is exported as JSON Lines.
     if (isPair(value)) {
       const inner = fieldOf(value[1], field);
       if (isKey(value[0]) && isKey(inner) && isSameKey(value[0], inner)) return [inner, value[1]];
@@ -98,7 +98,7 @@ export class Members {
     return fail(record, `the record is ${showValue(value)}, not an object with the field ${name}${advice}`);
   }
 
-  /** Finds an array of objects in a record. If the record has the key itself, they must have it too. */
+  /** Suggests the path of a nested array of objects. If `record` has the key field, those objects must have it too. */
   #suggestPath(record: unknown, field: string): string | undefined {
     const isRecord = (value: unknown) => isKey(fieldOf(value, field));
     const path = pathOfArray(record, isRecord) ?? (isRecord(record) ? undefined : pathOfArray(record, isPlainObject));

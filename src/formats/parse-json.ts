@@ -4,10 +4,13 @@ import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 /** Matches a line. Splitting at carriage returns is safe, because JSON strings cannot contain them unescaped. */
 const LINES = /[^\r\n]+/g;
 
-/** A key for which JavaScriptCore allocates that many array slots, which cost more than the hash table that it uses from 1000 on. */
+/**
+ * Matches the integer keys 50 to 999. For a key n, JavaScriptCore allocates n array slots, which cost more than the
+ * hash table that it uses for keys of 1000 and above.
+ */
 const INDEX_KEY = /"([5-9]\d|[1-9]\d\d)"\s*:/g;
 
-/** Beyond this count, arrays and objects must not be nearly all empty or only nested: `[0],` has 4 characters. */
+/** Input with more arrays and objects than this must average `MIN_CHARACTERS_PER_CONTAINER` each (`[0],` has 4). */
 const MAX_DENSE_CONTAINERS = 1_000_000;
 const MIN_CHARACTERS_PER_CONTAINER = 3.5;
 
@@ -68,7 +71,8 @@ export function parseText(json: string, positionOf: (offset: number) => string):
 }
 
 /**
- * Refuses at once what would take many seconds, or reach a memory limit. `total` adds up the records of a stream.
+ * Rejects JSON that consists almost entirely of brackets, because parsing it would take many seconds or reach a memory
+ * limit. `total` accumulates the counts across the records of a stream.
  * @throws SyntaxError
  */
 export function checkDensity(json: string, total?: { characters: number; containers: number }): void {

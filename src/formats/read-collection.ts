@@ -130,7 +130,7 @@ async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGene
   yield reader.read("", true);
 }
 
-/** Turns input that is one object, as a map is printed, into a pair for each property. Other records pass unchanged. */
+/** If the input is a single object (a map's JSON form), yields its `[key, value]` pairs. Other input is unchanged. */
 async function* spreadObject(
   batches: AsyncIterable<Iterable<InputRecord>>,
   { onDecompress }: CollectionRequest,
@@ -140,7 +140,7 @@ async function* spreadObject(
   function* withoutObject(records: Iterable<InputRecord>): Generator<InputRecord> {
     for (const record of records) {
       if (count++ === 0 && record.index === undefined && isPlainObject(record.value)) object = record;
-      // If a record follows, the object was one too, and is refused as not being a pair.
+      // If more records follow, the first object was a record too. Yield it, so that it is rejected as not a pair.
       else yield object ?? record;
     }
   }
@@ -149,9 +149,9 @@ async function* spreadObject(
   const { value, ...place } = object;
   const properties = value as Record<string, unknown>;
   const keys = Object.keys(properties);
-  // However short an entry is, it takes about 200 bytes, which would put ordinary objects at the memory limit.
+  // Raise the memory limit per key. Even a short entry takes about 200 bytes, so ordinary objects would reach it.
   onDecompress?.(keys.length * VALUE_BYTES);
-  // Lazily, because the pairs would take more memory than the object.
+  // Create the pairs lazily, because together they would take more memory than the object.
   yield keys.values().map(key => ({ value: [key, properties[key]], ...place }));
 }
 

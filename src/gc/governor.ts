@@ -10,7 +10,7 @@ const GENERATIONS = ["young", "full"] as const;
 const FULL_EVERY = 16;
 /** After a scan of the object table, wait this many times its duration. */
 const SCAN_PAUSE = 20;
-/** Once the timer is this late, calls assume that the event loop is blocked, and do its work. */
+/** If the timer is overdue by this much, the event loop is assumed to be blocked, and store calls poll instead. */
 const BLOCKED_LOOP_MS = 5;
 
 /**
@@ -27,7 +27,7 @@ export class Governor {
   readonly #segment: Segment;
   /** Undefined if the engine counts views itself. */
   readonly #newViews: NewViews | undefined;
-  /** Pressure has a budget per store, so that a store that stays full doesn't make another one's puts fail. */
+  /** Tracked per store, so that one full store can't use up the GC budget and make puts into another store fail. */
   readonly #last = { young: NO_RUN, full: NO_RUN };
   #failedLastResort = NO_RUN;
   #shortages = 0;
@@ -36,7 +36,7 @@ export class Governor {
   readonly #held = { bytes: 0, young: 0, full: 0, capacity: 0 };
   #heldSince = 0;
   #futileFull = 0;
-  /** Whether the survivors of the last full collection get one prompt retry, and whether that is pending. */
+  /** Objects that survive a full GC get one early retry, which becomes "pending" at the next read of a large value. */
   #retry: "none" | "after-read" | "pending" = "none";
   #nextScanAt = -Infinity;
   #dueAt = Infinity;
@@ -47,7 +47,7 @@ export class Governor {
     this.#segment = segment;
     this.mode = mode;
     this.close = register(segment, mode);
-    // With "never", the engine must release the views that the application drops. In-process, they are copies.
+    // In mode "never", the engine must count views itself to release dropped ones. In-process stores return copies.
     if (!IS_DELAYED_BY_VIEWS && mode !== "never" && segment.core.host === undefined)
       this.#newViews = new NewViews(segment);
   }
@@ -65,7 +65,7 @@ export class Governor {
   /** Repeats `attempt`, which has failed with `code`, after each collection that is allowed. Returns its last code. */
   retry(cause: Cause, attempt: () => number, code: number, since?: number): number {
     const isFullsTurn = cause === "shortage" && ++this.#shortages % FULL_EVERY === 0;
-    // V8 promotes a view only if it survives twice, so a large heap can wait until a young collection fails.
+    // V8 promotes a view only after two young GCs, so with a large heap, defer the full GC until a young one fails.
     const skipsYoung = isFullsTurn && (IS_DELAYED_BY_VIEWS || isHeapSmall());
     if (skipsYoung) this.#futileYoung = 0;
     const last = cause === "last-resort" ? { ...this.#last, full: this.#failedLastResort } : this.#last;
@@ -109,7 +109,7 @@ export class Governor {
     this.#startTimer();
   }
 
-  /** Like `poll`, but from a timer, when the application has handled the current event and dropped what it replaces. */
+  /** Like `poll`, but on a timer, so that the application can finish the current event and drop old values first. */
   pollSoon(): void {
     this.#readChanges();
     this.#startTimer();
@@ -142,7 +142,7 @@ export class Governor {
     const tokens = core.plasmid_tokens(at);
     if (tokens <= 0 || !this.#collectIfDue("young", cause, { held: this.#held })) return;
     this.#measure("young");
-    // Young collections alone serve at most every other request: a busy thread always has some young garbage.
+    // Skip the full GC for at most every other request, because on a busy thread a young GC always frees something.
     this.#hasYoungHelped = !this.#hasYoungHelped && core.plasmid_tokens(at) < tokens;
     const facts = { held: this.#held, hasYoungHelped: this.#hasYoungHelped };
     if (this.#collectIfDue("full", cause, facts)) this.#measure("full");
@@ -150,7 +150,7 @@ export class Governor {
   }
 
   #decide(generation: Generation, cause: Cause, facts: Partial<Situation>, time = now()): number {
-    // Measuring the heap is a pause too, and its size makes no difference to small amounts.
+    // Measuring the heap also pauses the thread. Skip it below `MIN_LARGE_BYTES`, where the result doesn't matter.
     const isSmall = (facts.held?.bytes ?? Infinity) >= MIN_LARGE_BYTES && isHeapSmall();
     const own = { last: this.#last, isHeapSmall: isSmall, hasEndedViews: this.#segment.hasEndedViews };
     return decide(generation, { mode: this.mode, cause, now: time, ...own, ...facts });
@@ -161,14 +161,14 @@ export class Governor {
     if (this.#decide(generation, cause, facts, time) > time) return false;
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
     if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
-    // "never" allows a young collection for ended views. In-process, only a full one can release those.
+    // Mode "never" still allows a young GC for revoked views. For an in-process store, only a full GC releases them.
     const needsFull = this.mode === "never" && this.#segment.core.host !== undefined;
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
     this.#newViews?.reset();
     return true;
   }
 
-  // Updates `#held`. After a collection, what remains has survived it.
+  // Updates `#held`. If `after` is set, the remaining bytes are recorded as survivors of that collection.
   #measure(after?: Generation): void {
     const { core, at, retiringBytes } = this.#segment;
     if (after !== undefined) core.plasmid_drain(at);

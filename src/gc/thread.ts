@@ -50,7 +50,7 @@ export function isHeapSmall(): boolean {
   return state.isHeapSmall;
 }
 
-/** Called before each collection, to drop refs that are held only for a while. They must not use a store's exchange area. */
+/** Callbacks that drop temporarily held refs before each collection. They must not use a store's exchange area. */
 export const beforeCollecting = new Set<() => void>();
 
 /** Runs a collection that `decide` has allowed. */
@@ -99,7 +99,7 @@ export function noteGarbage(bytes: number): void {
   if (state.garbageLeft < 0) state.garbageLeft = RECORD_GARBAGE_BYTES / (collectIfDue("young", "records") ? 1 : 8);
 }
 
-/** Collects while this thread holds actor proxies but creates none. Otherwise, dropped ones would keep their actors. */
+/** Forces GCs while this thread holds actor proxies but creates none, so that dropped proxies release their actors. */
 export function watchProxies(counts: { readonly created: number; readonly live: number }): void {
   let idle = { created: 0, since: 0, futile: 0 };
   startInterval(() => {

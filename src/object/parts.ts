@@ -27,7 +27,7 @@ export function locationsOf(value: object): readonly ObjectRef[] {
   return locations.get(value) ?? [];
 }
 
-/** Returns the latest location of a value, unless the value itself ends with a lease or a retired version. */
+/** Returns the last object seen with this value; undefined if ending a lease or `retireAfter` can revoke the value. */
 export function lastingLocationOf(value: object): ObjectRef | undefined {
   return revocable.has(value) ? undefined : locationsOf(value)[0];
 }

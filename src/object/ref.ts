@@ -301,7 +301,7 @@ export class ObjectRef<T = unknown> implements Disposable {
     if (this.home?.closed === false) {
       this.home.retain(copy);
       if (copy.handle !== null) copy.mayBeDead = true;
-      // Without a hold on its slot, the store could not tell a dead ref from one of another store later.
+      // Clear the slot, because nothing holds it: the store could later mistake the dead ref for another store's ref.
       else if (copy.mayBeDead) copy.slot = 0;
     }
     copy.home = this.home;

@@ -10,7 +10,7 @@ const MAX_IN_HEAP_BYTES = 64;
 const ALWAYS_CHECKED = 16;
 /** Ten times the cost of checking one array, which limits the checks to a tenth of the thread's time. */
 const PAUSE_MS_PER_ARRAY = 0.00002;
-/** The unused time that later checks may spend, so that only a busy loop over many arrays ever skips one. */
+/** Cap on the unused time budget that accumulates. It allows bursts: only a busy loop over many arrays skips checks. */
 const MAX_CREDIT_MS = 200;
 
 /** A decoded value that several callers share. */
@@ -30,7 +30,7 @@ export class SharedArrays {
     this.#views = views;
   }
 
-  /** Returns undefined if the value has none. */
+  /** Returns undefined if the value exposes no non-empty arrays. */
   static of(decoded: DecodedViews): SharedArrays | undefined {
     const views: Uint8Array[] = [];
     for (const array of decoded.visible()) {
@@ -43,7 +43,7 @@ export class SharedArrays {
     return views.length === 0 ? undefined : new SharedArrays(views);
   }
 
-  /** Whether one of them was transferred, so that the value must be decoded again. */
+  /** Whether any of the arrays was transferred, in which case the value must be decoded again. */
   get isBroken(): boolean {
     const views = this.#views;
     if (views.length > ALWAYS_CHECKED && !this.#isDue()) return false;

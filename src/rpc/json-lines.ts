@@ -1,11 +1,11 @@
 /** Maximum characters per message. Arguments travel through the store, so even a large batch of calls is far shorter. */
 const MAX_LINE_LENGTH = 1 << 26;
 
-/** Shorter lines are harmless in any shape. */
+/** Shorter lines are not checked, because they are cheap to parse whatever they contain. */
 const CHECKED_FROM_LENGTH = 1 << 16;
 /** Maximum values in a client's message, apart from its refs. A full batch of calls has about 40,000. */
 const MAX_VALUES = 1 << 18;
-/** A key such as "999" makes `JSON.parse` allocate that many array slots. Only names of resources can be like that. */
+/** Limits keys such as "999", for which `JSON.parse` allocates 999 array slots. Only resource names can be numeric. */
 const MAX_INDEX_KEYS = 4096;
 
 const REF = /\[(?:-?\d+,){4}-?\d+\],?/g;

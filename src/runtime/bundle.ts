@@ -58,7 +58,7 @@ export const isBundled: boolean = !hasOwnMeta || !resolvesToItself();
 // file, but `require` resolves relative to the bundle.
 function resolvesToItself(): boolean {
   try {
-    // From a template, `bun compile` would conclude that it needs every file of this directory.
+    // Avoid a template literal here, which would make `bun compile` include every file in this directory.
     // bun-ignore TS100064
     return require.resolve(format({ dir: ".", base: basename(import.meta.path) })) === import.meta.path;
   } catch {
@@ -70,7 +70,7 @@ export function setMainFile(main: string): void {
   Object.assign(Bun, { main });
 }
 
-/** Calls `check` before any server starts, also one of a `node:` module. An executable's default export is not served. */
+/** Calls `check` before any server starts, including `node:` servers. Skips serving an executable's default export. */
 export function beforeListening(check: () => void): void {
   for (const name of ["serve", "listen"] as const) {
     const start = Bun[name] as (options: unknown) => unknown;

@@ -99,8 +99,8 @@ export class Housekeeper {
   }
 
   /**
-   * Asks clients to run a GC, since unreachable refs hold their objects until collected. No writer waits, so they run
-   * no full one. The core rate-limits requests that free nothing.
+   * Asks clients to run a GC, since unreachable refs hold their objects until collected. No writer is blocked, so
+   * clients collect only the young generation. The core rate-limits requests that free nothing.
    */
   #requestCollection(): void {
     const { core, at } = this.#segment;

@@ -24,7 +24,7 @@ export interface Sweep {
   everyMs: number;
 }
 
-/** The metrics that take a scan or another store to read: the served stores' channels, and all caches. */
+/** Metrics that require a scan or opening another store: those of the served stores' channels, and of all caches. */
 export interface Activity {
   channels: (ChannelReport & { store: string })[];
   caches: (Omit<CacheStats, "processes"> & { name: string })[];

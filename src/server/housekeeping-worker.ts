@@ -53,7 +53,6 @@ function reportPage(id: number, json: string, memory: SharedArrayBuffer | undefi
   self.postMessage({ id, body } satisfies Report, [body.buffer]);
 }
 
-/** JSON, a message or nothing. */
 type Result = Promise<string | Converted | undefined> | undefined;
 
 /** Runs a request's work, and reports the result. */

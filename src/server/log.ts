@@ -17,7 +17,7 @@ export class Log {
     readonly output: Output = (text, stream, onWritten) => process[stream].write(text, onWritten),
   ) {}
 
-  /** Whether some output of workers has not been read yet. */
+  /** Whether any worker output is still waiting for the log's reader. */
   get hasBacklog(): boolean {
     return this.#backlog.stdout + this.#backlog.stderr > 0;
   }
@@ -34,7 +34,7 @@ export class Log {
     this.output(`${printable(`${time} ${event}${fields.join("")}`)}\n`, "stderr");
   }
 
-  /** Logs what a worker or actor has printed, on the same stream. No line can pass for one of the server's events. */
+  /** Logs a worker's or actor's output to the stream it was printed on, in a form that can't forge a server event. */
   relay(pid: number, stream: Stream, lines: readonly string[]): void {
     if (this.#backlog[stream] > MAX_BACKLOG) {
       this.#dropped[stream] += lines.length;

@@ -5,11 +5,11 @@ import { privateMemory } from "../tasks/worker/private-memory.ts";
 import { entryPoint } from "./entry-point.ts";
 import type { MemoryWatch } from "./memory-worker-main.ts";
 
-/** Records take 5 to 10 times their size, and an object of a million short keys about 20 times. */
+/** Allowed ratio of memory to input size. Records need 5 to 10, and an object with a million short keys about 20. */
 export const DEFAULT_MAX_EXPANSION = 24;
 /** The memory that any input may use, however small it is. */
 const MIN_ALLOWED_BYTES = 128 * 2 ** 20;
-/** Smaller input is not worth a thread: whatever its shape, it stays below `MIN_ALLOWED_BYTES`. */
+/** Smaller input needs no watchdog thread, because decoding it can never use `MIN_ALLOWED_BYTES`. */
 const WATCHED_FROM_BYTES = 8192;
 
 export function expansionProblem(input: string, maxExpansion: number): string {

@@ -13,7 +13,6 @@ import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS 
 type Sizes = "capacity" | "used" | "diskBytes" | "objects";
 type Totals = "sealedTotal" | "evictedTotal" | "spilledTotal" | "restoredTotal";
 
-/** A store's metrics at one point in time. */
 export interface Sample extends Pick<StoreStats, Sizes | Totals> {
   /** Unix time in milliseconds. */
   time: number;

@@ -104,7 +104,7 @@ class Storage {
     return this.#sinks.at(-1)!;
   }
 
-  /** Counts work against the budget, in bytes copied. By default, that of a pass over all sinks. */
+  /** Charges `cost`, measured in bytes copied, to the budget. The default is the cost of one pass over all sinks. */
   spend(cost = this.#sinks.length): void {
     this.#budget -= cost;
     if (this.#budget < 0) this.fail(`their values expand to more than ${MAX_EXPANSION} times their size`);
@@ -122,7 +122,7 @@ class Storage {
     return at;
   }
 
-  /** Returns the pending bytes as a string. It needs no separators, because each sink's length follows from those before. */
+  /** Joins the pending bytes into a string. No separators are needed: earlier sinks determine each sink's length. */
   pending(): string {
     const count = this.#size - this.#committedSize;
     if (count > this.#scratch.length) this.#scratch = Buffer.allocUnsafe(count);

@@ -1,4 +1,4 @@
-/** Throws the `RetiredError` of one name. */
+/** Throws a `RetiredError` that reports the name whose version was retired. */
 export type FailRetired = () => never;
 
 /** The buffers that `retireAfter` has detached. */

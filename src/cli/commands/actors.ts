@@ -34,7 +34,7 @@ async function list(options: Options): Promise<void> {
     for (const actor of found) printJson(actor);
     return;
   }
-  // A server of 0.3 sends no ID.
+  // A 0.3 server does not send the actor's ID.
   const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated, node }) => [
     type,
     name === undefined ? "–" : name,

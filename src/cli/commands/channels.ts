@@ -70,7 +70,7 @@ export const channels = storeCommand("channels", {
   .action(async (first: string | undefined, second: string | undefined, options: Options) => {
     const isStoreNamed = second === undefined && Boolean(options.store ?? process.env.PLASMID_STORE);
     const storeName = storeNameOf(isStoreNamed ? options : { ...options, store: first ?? options.store });
-    // A lone argument that repeats PLASMID_STORE is the store, so that a command means the same with and without it.
+    // A lone argument equal to PLASMID_STORE names the store, as it would if the variable were not set.
     const name = isStoreNamed && (options.store !== undefined || first !== storeName) ? first : second;
     checkOptions(name, options);
     using store = openMessages(storeName, { directory: options.directory, ...AS_IS });

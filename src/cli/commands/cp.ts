@@ -59,7 +59,7 @@ export const cp = command("cp", {
         const newName = as ?? (typeof object === "string" ? object : info?.name);
         const copier = new ObjectCopier<ObjectRef>(from, PLAIN, {
           async copy({ ref: copied, message: { inband, buffers }, contained, loss }) {
-            // Unlike a save, a copy can be repeated once the missing object is there.
+            // Fail if a contained object is unreadable. Unlike a save, a copy can be retried once it is available.
             if (loss !== undefined) throw loss;
             bytes += buffers.reduce((sum, { byteLength }) => sum + byteLength, inband.byteLength);
             const binding = copied.equals(ref) ? { name: newName, replace, pin } : {};

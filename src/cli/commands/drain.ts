@@ -84,7 +84,7 @@ function describe(status: DrainStatus): string {
   ].join(", ");
 }
 
-// A server of 0.3 reports neither actors nor structures.
+// A 0.3 server does not report `actors` or `localStructures`.
 function verdictOf({ actors, localObjects, localStructures = 0 }: Partial<DrainStatus>): string {
   const losses = [
     ...(actors?.map(describeActor) ?? ["any actors, channels and counters, which this server is too old to report"]),

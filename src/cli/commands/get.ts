@@ -136,12 +136,12 @@ function structureNamed(store: Store, text: string): StructureName | undefined {
     const kind = READABLE.find(kind => structuresOf(store).has(StructureKind[kind], text));
     if (kind !== undefined) return { kind, name: text };
   } catch (error) {
-    // The name may only be too long for a structure. If it is invalid for an object too, the later read reports it.
+    // A name that is too long for a structure may still be valid for an object. If not, the later read reports it.
     if (!(error instanceof BadNameError)) throw error;
   }
   const kind = (Object.keys(StructureKind) as StructureName["kind"][]).find(kind => text.startsWith(`${kind} `));
   if (kind === undefined) return undefined;
-  // Scan, because the stored names of some kinds end in settings that the label lacks.
+  // A direct lookup won't work: some kinds append their settings to the stored name, and the label omits them.
   const objects = inspectorOf(store).objects({ patterns: [prefixOfKind(StructureKind[kind])] });
   return objects.find(({ structure }) => structure?.name === text.slice(kind.length + 1))?.structure;
 }

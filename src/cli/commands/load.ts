@@ -74,7 +74,7 @@ type Loaded = Omit<LoadResult, "skipped"> & { store: string | undefined };
 const explain = (head: Uint8Array) => explainFormat(head, "save", useCommandFor);
 
 async function loadOnce(path: string, options: Options, signal: AbortSignal): Promise<Loaded> {
-  // If the store has already loaded the file, it may be missing or damaged by now, so try the store first.
+  // Try the store first: if it has already loaded the file, a file that is now missing or damaged doesn't matter.
   using existing = options.store === undefined ? undefined : openExisting(options.store, options);
   using file = existing === undefined ? SnapshotFile.open(path) : undefined;
   const header = (await file?.read(explain))?.header;

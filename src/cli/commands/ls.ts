@@ -24,7 +24,7 @@ interface Options extends StoreOptions, CacheOptions {
 interface Listed extends ObjectInfo {
   /** The size of the parts that a named version of a collection shares with others. */
   partBytes?: number;
-  /** For such a part, the name of one object that has it. */
+  /** If this object is a part of a collection: the name of one object that contains it. */
   partOf?: string;
 }
 
@@ -108,7 +108,7 @@ function listObjects(options: Options): void {
   printLines(lines);
 }
 
-/** Yields the objects of a scan, and relates the named ones to their parts. */
+/** Yields the objects of a scan, with `partBytes` set on named objects and `partOf` on their parts. */
 function* listed(store: Store, scan: Scan): Generator<Listed> {
   const inspector = inspectorOf(store);
   const additions = new Map<string, Pick<Listed, "partBytes" | "partOf">>();

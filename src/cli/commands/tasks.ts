@@ -60,7 +60,7 @@ async function list(options: Options): Promise<void> {
   ];
   print(printableTable(["WORKER", "TASKS", "FINISHED", "MEMORY"], workers.map(rowOf)));
   if (found.length === 0) return;
-  // A server of 0.3 sends neither ID nor age.
+  // A 0.3 server does not send the task's ID or age.
   const rows = found.map(({ id = "–", task, state, pid, ageMs = null, node, waitsFor }) => [
     task,
     waitsFor ? `waits for ${waitsFor}` : state === "away" && node ? "assigned" : state,

@@ -12,7 +12,6 @@ export const NAMESPACE_OPTION = [
   collect,
 ] as const;
 
-/** Options of the commands that also work on the keys of a cache. */
 export interface CacheOptions {
   cache?: string;
   namespace?: string[];

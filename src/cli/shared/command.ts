@@ -6,7 +6,6 @@ export interface Description {
   usage: string;
   /** One line for the list of commands. */
   summary: string;
-  /** The full description. */
   about: string;
   /** Complete command lines that can be run verbatim. */
   examples: readonly string[];

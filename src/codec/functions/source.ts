@@ -49,7 +49,7 @@ const callerOf = Object.getOwnPropertyDescriptor(Function.prototype, "caller")?.
  */
 function isSloppy(fn: Function): boolean {
   try {
-    // In Node.js 24, it is an own property of such functions.
+    // In Node.js 24, `caller` is an own property of sloppy-mode functions.
     const own = Object.getOwnPropertyDescriptor(fn, "caller");
     return (own?.configurable === false ? own.value : callerOf?.call(fn)) === null;
   } catch {

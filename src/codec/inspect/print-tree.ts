@@ -13,7 +13,6 @@ function* nodeLines(node: TreeNode, name: string, level: number): Generator<stri
   if (node.hidden > 0) yield `${indent}  … ${grouped(node.hidden)} more`;
 }
 
-/** Describes a node: its type, its encoding and its size. */
 export function nodeText({ type, preview, how, bytes, shared }: TreeNode): string {
   const label = preview === null ? type : `${type} ${preview}`;
   const encoding = how === "copied" || how === "again" ? "" : `, ${how}`;

@@ -12,7 +12,7 @@ const MAX_RETAINED_UNITS = 1 << 19;
 export class WrittenShape {
   /** Number of plain objects that have referred to its latest definition, until it has a `writer`. */
   uses = 0;
-  /** Number of its definitions that reached `PAGES.uses` uses; see graph/value-writer.ts. */
+  /** How many definitions of this shape were used at least `PAGES.uses` times; see graph/value-writer.ts. */
   pages = 0;
   writer: ValuesWriter | null = null;
   /** The position of its latest definition among all the definitions that its cache has seen. */

@@ -15,7 +15,7 @@ const MIN_SAVED_BYTES = 64;
 const MIN_REPEATED_LENGTH = 4;
 /** Shapes that end before this offset are not recorded, so that small messages pay nothing for the tables. */
 const SHORT_BYTES = 512;
-/** Strings are recorded from offset `2 * SHORT_BYTES` minus this multiple of their length, as long ones save more. */
+/** A string is recorded if `offset + length * LENGTH_WEIGHT >= 2 * SHORT_BYTES`, because long strings save more. */
 const LENGTH_WEIGHT = 8;
 
 /**

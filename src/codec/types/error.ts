@@ -141,7 +141,7 @@ export function isCodedPrototype(prototype: object): boolean {
   return !kindOfPrototype.has(prototype) && isPrototypeOfErrorCode(prototype, isStandardPrototype);
 }
 
-/** Under Jest, the errors of Node.js are from another realm. */
+/** Also accepts the standard error prototypes of other realms, which is where Node.js errors come from under Jest. */
 function isStandardPrototype(prototype: object | null): boolean {
   return prototype !== null && (kindOfPrototype.has(prototype) || kindOfOtherContext(prototype) !== undefined);
 }

@@ -29,7 +29,7 @@ export function enclose(message: Uint8Array, parts: readonly number[], asPart = 
   return bytes;
 }
 
-/** Whether a message is that of a part. It need not have been checked. */
+/** Whether a message's envelope marks it as a part. Safe to call on a message that has not been validated. */
 export function isPart(message: Uint8Array): boolean {
   return versionOffset(message, 0, message.length) === 6 && message[6] === c.ENVELOPE_FORMAT && message[7] === IS_PART;
 }

@@ -9,9 +9,9 @@ const WINDOW_BYTES = 1024;
 const WINDOWED_BYTES = 128;
 /** Minimum message size for windows if the input array is the same as last time, and so needs no new DataView. */
 const MIN_REUSED_BYTES = 64;
-/** Strings up to this size start no window, because the string cache in `readText` is as fast if it has them. */
+/** Strings up to this size don't start a window, because a hit in the string cache of `readText` is just as fast. */
 const SHORT_BYTES = 8;
-/** From this size on, they often miss that cache, so they are sliced from a window that covers them. */
+/** Strings of at least this size often miss that cache, so are sliced from the current window if it covers them. */
 const MIN_SLICED_BYTES = 4;
 /** If fewer strings than this are sliced from a window, the next `UNWINDOWED_STRINGS` get none. */
 const MIN_WINDOW_USES = 3;

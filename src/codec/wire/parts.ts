@@ -15,22 +15,22 @@ export abstract class Part {
    */
   abstract build(): Generator<void, object>;
 
-  /** The result of `build`, if that takes no work. A store that has this value need not call `store`. */
+  /** The result of `build`, if it is already available. A store that holds this value can skip calling `store`. */
   get stored(): object | undefined {
     return undefined;
   }
 
   /**
-   * Puts the value of the part, and returns it. If the store lacks the room, it may put others and return a
-   * `Substitute`. Yields undefined before long work, and between its steps.
+   * Stores the part's value and returns it. If it doesn't fit, the method may store other values instead and return a
+   * `Substitute` for them. Yields undefined before starting long work, and between the steps of that work.
    */
   abstract store(target: PartTarget): Steps<object>;
 }
 
-/** Work that a store drives. It yields undefined, and whatever the methods of `PartTarget` yield. */
+/** A generator that the store runs to completion. It yields undefined, and whatever `PartTarget`'s methods yield. */
 export type Steps<T> = Generator<unknown, T, unknown>;
 
-/** How long the put of a part waits for space: not at all, while garbage is being collected, or as the whole put does. */
+/** How long storing a part waits for space. "brief": only for garbage collection. "full": as the enclosing put does. */
 export type Wait = "none" | "brief" | "full";
 
 /** The store, as a `Part` sees it. It retains the objects of the parts until their container is stored. */
@@ -41,15 +41,15 @@ export interface PartTarget {
   put(value: object, wait: Wait): Steps<boolean>;
   release(value: object): void;
   /**
-   * Call before storing something that the value can do without. If the rest of the value then lacks room, the put is
-   * repeated, and this returns false.
+   * Call before storing optional data, and skip that data if the result is false. If optional data leaves no room for
+   * the rest of the value, the put is retried, and this method returns false during the retry.
    */
   allowsOptional(): boolean;
-  /** Returns the bytes that are free or evictable, in any number of ranges. */
+  /** Returns the total free or evictable bytes, which need not be contiguous. */
   room(): number;
 }
 
-/** Stands for a part in the property `parts` of an object: `values` take its place, and the object gets `properties`. */
+/** Replaces one element of an object's `parts` array with `values`, and assigns `properties` to that object. */
 export class Substitute {
   constructor(
     readonly values: readonly object[],
@@ -86,8 +86,8 @@ export interface FromStore {
 export const REDUCE_FOR_STORE: unique symbol = Symbol("reduceForStore");
 
 /**
- * Key of a method of an immutable value that was derived from its argument. If it has the same parts, the method returns a
- * function that creates the value again, exactly as reading it from the store would.
+ * Key of a method of immutable values, which receives the previous version. If both versions have the same parts, it
+ * returns a function that recreates the new value exactly as reading it from the store would.
  */
 export const RECREATE: unique symbol = Symbol("recreate");
 

@@ -4,7 +4,7 @@ import { GUARDS_IO } from "../../runtime/core/ffi.ts";
 /** Bun cannot create a second buffer over ordinary memory, so it copies such a chunk, once for all reads. */
 const copies = new WeakMap<Uint8Array, Uint8Array<ArrayBuffer>>();
 
-/** Returns the bytes of a view on one of `chunks` in another buffer, whose transfer does not harm the collection. */
+/** Given a view into `chunks`, returns its bytes in a separate ArrayBuffer that the caller can safely transfer. */
 export function handOutFrom(chunks: readonly Uint8Array[], view: Uint8Array): Uint8Array {
   if (!GUARDS_IO || isLeased(view.buffer) || view.length === 0) return handOut(view);
   const offsetIn = (chunk: Uint8Array) => view.byteOffset - chunk.byteOffset;

@@ -56,7 +56,7 @@ export function isCollection(message: Uint8Array): boolean {
   const version = versionOffset(message, 0, message.length);
   // In format 2, a byte of flags follows the version.
   const start = version < 0 ? 0 : version + (message[version] === 1 ? 1 : 2);
-  // Most messages with buffers are plain arrays, for which this is much cheaper.
+  // Most messages with buffers are plain arrays. Checking one byte rejects them much faster than the regex does.
   if (message[start + 5] !== EXT_REDUCED) return false;
   return COLLECTION_START.test(latin1Slice.call(message, start, Math.min(message.length, start + MAX_START_BYTES)));
 }

@@ -17,7 +17,6 @@ export interface RangeOptions {
   limit?: number | undefined;
 }
 
-/** What the queries need of a collection. */
 interface Keys {
   readonly name: string;
   readonly sorted: boolean;

@@ -13,7 +13,7 @@ export class Stack {
   readonly count: number;
   /** See `Layered`; 0 if no merge is postponed. */
   readonly retryAt: number;
-  /** The second result of `locate`: the entry's number within its table. */
+  /** Set by `locate`: the index of the entry within the returned table. */
   item = 0;
   // Caches a run: the positions `[#runStart, #runEnd)` are consecutive items of one table. A scan rarely leaves it.
   #runTable: Table;

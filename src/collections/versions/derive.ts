@@ -53,8 +53,8 @@ export function withoutKeys(stack: Stack, keys: Iterable<unknown>): Stack {
 }
 
 /**
- * Adds a layer, which absorbs a tail, and merges only unstored tables. Stored ones are left to the next put, which may be
- * asynchronous.
+ * Adds a layer, and folds the previous tail into it. Only tables that are not in a store yet are merged here. Merging
+ * stored tables is left to the next put, which may be asynchronous.
  */
 function withLayer(old: Stack, builder: Builder, positions: Uint32Array, removed: Uint32Array): Stack {
   let hidden = 0;

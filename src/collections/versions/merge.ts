@@ -71,7 +71,6 @@ export function* sliceOf(base: Table, from: number, share: number): Generator<vo
   return newTable(base, layout, { version: 2, positions, removed: new Uint32Array(0), slice: true }, base.stores);
 }
 
-/** Calls `work` for each index below `count`. */
 function* inSteps(count: number, work: (index: number) => void): Generator<void> {
   for (let start = 0; start < count; start += KEYS_PER_STEP) {
     if (start > 0) yield;

@@ -21,7 +21,7 @@ const LONG_WORK_BYTES = 1 << 16;
 const tableParts = new WeakMap<Table, Part>();
 /** The bases that a put has replaced with a merged one. */
 const replaced = new WeakSet<Table>();
-/** The slices in which a base was stored, for the versions that are derived from it without being read back. */
+/** Maps a base that was stored in slices to those slices, so that versions derived from the original reuse them. */
 const slicesOf = new WeakMap<Table, Table[]>();
 
 /** Returns the `Layered` of a collection, with a `Part` for each table. A tail is written in place. */
@@ -145,7 +145,7 @@ function storedValueOf(tables: readonly Table[], properties?: Partial<Layered>):
   return properties || layouts.length > 1 ? new Substitute(layouts, properties ?? {}) : layouts[0]!;
 }
 
-/** Returns the tables that the store has for this one. @throws StoreFullError */
+/** Stores a table that the put can't do without. Returns the table, or its slices. @throws StoreFullError */
 function* storeRequired(target: PartTarget, table: Table): Steps<Table[]> {
   const stored = isSliceable(table) ? yield* storeIfFits(target, table, "brief") : undefined;
   if (stored !== undefined) return stored;
@@ -172,7 +172,7 @@ function isSliceable({ layout }: Table): boolean {
 
 /** Halves the size of the slices whenever one doesn't fit. Returns undefined, and stores nothing, if that doesn't help. */
 function* storeSlices(target: PartTarget, base: Table): Steps<Table[] | undefined> {
-  // Each slice may evict objects, so don't begin unless all of them can fit. Each entry gains a position.
+  // Each slice may evict objects, so don't begin unless all of them can fit. Slicing adds a 4-byte position per entry.
   if (target.room() < base.byteLength + 4 * base.items.count) return undefined;
   const slices: Table[] = [];
   for (let from = 0, share = 1 / 2; share >= MIN_SLICE_SHARE && slices.length < MAX_SLICES; ) {

@@ -44,7 +44,6 @@ export class AreaBuilder {
     copyBytes(source, start, this.lastView, offset, end - start);
   }
 
-  /** A view of the last chunk. */
   get lastView(): DataView {
     this.#lastView ??= new DataView(this.chunks.at(-1)!.buffer);
     return this.#lastView;

@@ -140,7 +140,7 @@ export class Builder {
     return shapes === undefined || shapes === own || (own !== undefined && startsWith(own, shapes));
   }
 
-  /** Returns the table of shapes in memory that later entries don't affect. */
+  /** Returns a copy of the shape table, so that adding entries later doesn't change the result. */
   shapes(): Pick<f.Layout, "shapes"> {
     const { items } = this.#writer.shapes;
     if (items.count === 0) return {};
@@ -250,7 +250,7 @@ export function keysOf(entries: f.Area): Keys {
   };
 }
 
-/** Whether the first items of an area are those of another, at the same addresses. */
+/** Whether an area begins with the items of `start`, at the same addresses. */
 function startsWith([offsets, chunkNumbers, chunks]: f.Area, start: f.Area): boolean {
   const hasPrefix = (list: ArrayLike<number>, prefix: ArrayLike<number>) => {
     for (let i = 0; i < prefix.length; i++) if (list[i] !== prefix[i]) return false;

@@ -36,7 +36,7 @@ export class Shapes {
     this.#isEager = isEager;
   }
 
-  /** Returns the shape number for these property names, or -1. Only calls with `counts` can lead to a new shape. */
+  /** Returns the shape number for these property names, or -1. A new shape can be created only if `counts` is true. */
   numberOf(names: readonly string[], kind: Kind | null, counts: boolean): number {
     const count = names.length;
     if (count === 0 || count > MAX_NAMES) return -1;

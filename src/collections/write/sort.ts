@@ -57,7 +57,6 @@ class Merger {
     for (let node = length - 1; node > 0; node--) this.#play(node);
   }
 
-  /** Writes the next entries to `target`. */
   fill(target: Uint32Array): void {
     const runs = this.#runs;
     for (let i = 0; i < target.length; i++) {

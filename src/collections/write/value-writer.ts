@@ -66,7 +66,7 @@ export class ValueWriter extends ByteWriter {
       if (error !== INSEPARABLE && !(error instanceof EncodeError)) throw error;
       this.#messages?.discard();
       this.version = version;
-      // A message stores repeated strings once, so it may fit. Its encoder has the same limit.
+      // Skip the size check: a message deduplicates strings, so it may still fit, and its encoder has the same limit.
       this.#unmeasured = undefined;
       this.shrink(p);
       end = this.writeMessage(value, p, null);

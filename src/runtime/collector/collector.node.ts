@@ -9,11 +9,11 @@ const MINOR = { type: "minor" } as const;
 
 let exposed: Collect | undefined;
 
-/** The function is the first enumerable one of a new context, whatever `--expose-gc-as` calls it. */
+/** Finds `gc` as the first enumerable global function of a new context, because `--expose-gc-as` can rename it. */
 const FIND_COLLECTOR = 'Object.values(globalThis).find(value => typeof value === "function")';
 const MAX_ATTEMPTS = 100;
 
-/** The flag gives `gc` to contexts that are created while it is set. */
+/** Obtains V8's `gc` function. `--expose-gc` adds it to any context that is created while the flag is set. */
 function exposeCollector(): Collect {
   const v8 = process.getBuiltinModule("node:v8");
   const find = (): Collect | undefined => process.getBuiltinModule("node:vm").runInNewContext(FIND_COLLECTOR);
@@ -35,7 +35,7 @@ export function heapSize(): number {
   return process.getBuiltinModule("node:v8").getHeapStatistics().used_heap_size;
 }
 
-/** V8's compiler holds no arguments of calls. */
+/** No-op, because V8's JIT compiler does not keep call arguments alive. */
 export function awaitCompiler(): void {}
 
 /** Longer than a busy machine takes to schedule a thread. */

@@ -28,7 +28,7 @@ export interface Weak<T extends object> {
   deref(): T | undefined;
 }
 
-/** Like a WeakRef, but a forced collection clears it even in the synchronous run of code that has used it. */
+/** Like a WeakRef, but a forced collection can clear it even if it was used in the current turn of the event loop. */
 export function weakRef<T extends object>(target: T): Weak<T> {
   return new WeakRef(target);
 }

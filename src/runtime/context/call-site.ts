@@ -16,19 +16,19 @@ const settled = Promise.resolve();
 let turn = 0;
 let isTurnScheduled = false;
 
-/** Stands for all modules that Next.js has bundled. It evaluates them once per layer, under other paths and names. */
+/** Placeholder path for modules bundled by Next.js, which evaluates them per layer under varying paths and names. */
 export const NEXT_MODULE = "[Next.js]";
 
-/** Not all of `.next`: the standalone output has its node_modules there. */
+/** Matches code bundled by Next.js. The rest of `.next` is excluded: standalone builds put node_modules there. */
 const OF_NEXT = /\/\.next\/(dev\/)?server\/|webpack-internal:/;
 
 /** The function of Vite and Vitest that evaluates a module. */
 const OF_VITE = /runInlinedModule\b/;
 
-/** A frame of an application's file: Node.js names its own `node:…`, and ES modules that it loaded by URL. */
+/** Matches a frame with a plain file path. Node.js shows built-ins as `node:…`, and the ES modules it loads as URLs. */
 const FILE_FRAME = /(?:at |\()(\/[^()]*?):(\d+:\d+)\)?$/;
 
-/** It is rewritten to the form that the other patterns expect. A frame's path is only ever compared. */
+/** Windows paths are rewritten to fit the other patterns. That is safe, because frame paths are only compared. */
 const WINDOWS_PATH = /(?<=at |\()[a-z]:[\\/].*/gi;
 
 /** Finds the innermost frame of a module's top-level code, also if a framework evaluates the module. */

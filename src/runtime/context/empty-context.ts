@@ -1,6 +1,6 @@
 // Runs code without any AsyncLocalStorage value. There is no API for that: `exit` clears one storage, and `snapshot`
-// needs a context that is empty already. That of a module is not, if a preload has called `enterWith`, or a request has
-// loaded it with `require`.
+// needs a context that is already empty. A module's top-level context is not empty if a preload has called `enterWith`,
+// or if the module was loaded with `require` during a request.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { realClock } from "../time/real-clock.ts";
@@ -9,7 +9,7 @@ import { callWithoutContext } from "./no-context.ts";
 let enter = AsyncLocalStorage.snapshot();
 let found: Promise<void> | undefined;
 
-/** Calls `work` in an empty context. Until `findEmptyContext` has resolved, that of this module stands in for it. */
+/** Calls `work` in an empty context. Until `findEmptyContext` resolves, uses the context this module was loaded in. */
 export function inEmptyContext<T>(work: () => T): T {
   return enter(work);
 }

@@ -10,7 +10,7 @@ export function topLevelFrame(lines: readonly string[]): Frame | undefined {
   const frames = lines.filter(line => !line.includes("processTicksAndRejections"));
   for (const [i, line] of frames.entries()) {
     const next = frames[i + 1];
-    // An ES module that has waited has no caller, and its frame has no function name.
+    // After a top-level `await`, an ES module's frame has no caller and no function name.
     const isTopLevel = next === undefined ? /^\s*at file:/.test(line) : LOADER.test(next);
     const [, path, position] = (isTopLevel ? LOCATION.exec(line) : null) ?? [];
     if (path !== undefined) return { module: path.startsWith("/") ? path : fileURLToPath(path), position: position! };

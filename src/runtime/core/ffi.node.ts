@@ -20,7 +20,7 @@ export function subBuffer(buffer: ArrayBufferLike, offset: number, bytes: number
   return addon.subBuffer?.(buffer, offset, bytes);
 }
 
-/** The addon replaces this with the address of some zeros. */
+/** The addon replaces this null pointer with the address of a zero-filled block. */
 export const PLACEHOLDER_AT = 0 as Pointer;
 
 /** `util.inspect` reads a buffer, so it needs real memory. Pages that are never touched cost nothing. */
@@ -34,7 +34,7 @@ const DEFERRED =
 export const openCore = ((path, _signatures, warn) => {
   loadAddon(path);
   const { core, release, drop } = addon;
-  // Deno's finalizers are prompt without V8's functions.
+  // Don't warn on Deno, which runs finalizers promptly even without `promptBuffer`.
   if (addon.promptBuffer === undefined && process.versions.deno === undefined) warn(DEFERRED);
   Object.assign(core.plasmid_release as object, { ptr: release });
   Object.assign(core.plasmid_drop as object, { ptr: drop });

@@ -20,7 +20,7 @@ export function watchSocket(fd: number, { opened, woken, closed }: SocketEvents)
   });
 }
 
-/** For a runtime without libuv, such as Deno. A wake-up without a reason is harmless, and so is a full socket. */
+/** Polling fallback for runtimes without libuv, such as Deno. Spurious wake-ups and a full socket are both harmless. */
 function poll(fd: number, woken: () => void): WatchedSocket {
   const timer = setInterval(woken, POLL_MS);
   return {

@@ -148,7 +148,7 @@ export function scanGraph(module: string, resolves: boolean, stampOf: (path: str
       const isNative = isInstalled(target) && (target.endsWith(".node") || (owner?.os ?? owner?.cpu) !== undefined);
       if (read(target) === undefined || isNative) continue;
       hasMore ||= !found.path.startsWith(".") || !texts.has(target);
-      // A package's version stands for the files that it loads by computed names.
+      // Hash the package's version too, to cover files that it imports by computed paths, which the scan can't see.
       const release = owner?.name === PACKAGE_NAME.exec(found.path)?.[0] ? owner?.version : "";
       whole.update(` ${numbers.getOrInsert(target, numbers.size)} ${release ?? ""}`);
     }

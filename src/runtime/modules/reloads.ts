@@ -17,7 +17,7 @@ const POLL_MS = 50;
 export interface Resource {
   /** Identifies what it uses, such as a channel or a lock. */
   readonly key?: string | undefined;
-  /** Once it is false, the resource is forgotten. */
+  /** Once this returns false, the resource is no longer tracked. */
   isActive(): boolean;
   /** Called at each check after a reload. */
   onOutdated(): void;
@@ -31,7 +31,7 @@ export class Reloads {
   /** For each key, the newest copy of the package that has started a loop. */
   readonly #newest = new Map<string, number>();
   #stoppingCount = 0;
-  /** Runs while there are resources. It is referenced, because an idle process under `--hot` fires no other timers. */
+  /** Runs while resources are tracked. Not unref'd, because an idle process under `--hot` fires only ref'd timers. */
   #poll: Timeout | undefined;
 
   /** Whether the top-level code of the application is still running. */

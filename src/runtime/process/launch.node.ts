@@ -5,11 +5,11 @@ import type { Launch } from "./launch.ts";
 /** No worker on Node.js has this global. */
 export const STARTED_BUNDLE = "plasmidStartedBundle";
 
-/** Flags that select what this process runs, open a port, or load what its environment already has. */
+/** Flags that workers don't inherit: they select what to run, open a port, or load variables that are already set. */
 const WITHHELD =
   /^(-[ceip]|-pe|--(check|env-file|eval|input-type|inspect|interactive|print|run|test|watch|[\w-]*prof))/;
 
-/** Node.js joins a flag and its value with `=` only if the user did. No other word is in `execArgv`. */
+/** Removes the `WITHHELD` flags and their values from `execArgv`, where a value follows `=` or is a separate word. */
 function sharedFlags(words: readonly string[]): string[] {
   let isShared = true;
   return words.filter((word, i) => {

@@ -17,7 +17,7 @@ export function nativeCoreObstacle(): Obstacle | undefined {
   };
 }
 
-/** A call without arguments reveals this, because `dlopen` checks whether addons are allowed before it checks those. */
+/** Probes `dlopen` without arguments, which works because it checks whether addons are allowed before its arguments. */
 function areAddonsDisabled(): boolean {
   try {
     (process.dlopen as () => void)();
@@ -27,7 +27,7 @@ function areAddonsDisabled(): boolean {
   return false;
 }
 
-/** Loads the streams of Node.js, which most programs can do without. */
+/** Loads node:worker_threads on demand, because it pulls in the stream modules, which most applications don't need. */
 export function isMainThread(): boolean {
   return process.getBuiltinModule("node:worker_threads").isMainThread;
 }
@@ -47,7 +47,7 @@ export function runtimeFlags(): string {
   return [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
 }
 
-/** Of a package with two builds, this picks the one for `import`, unless the application has required the other. */
+/** For a dual package, resolves to the ES module build, unless the application has required the CommonJS build. */
 export function resolveFrom(specifier: string, directory: string): string {
   const { cache, resolve } = createRequire(`${directory}/`);
   const attempt = (options?: object) => {

@@ -45,7 +45,6 @@ export function resolveFrom(specifier: string, directory: string): string {
   return Bun.resolveSync(specifier, directory);
 }
 
-/** Evaluates the module in a file. */
 export function importFile(path: string): Promise<unknown> {
   // bun-ignore TS100064: only the call knows the module.
   return import(path);

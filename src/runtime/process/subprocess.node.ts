@@ -1,12 +1,15 @@
 import { setTimeout } from "node:timers";
 import type { DescriptorReader, SpawnOptions, Subprocess } from "./subprocess.ts";
 
-/** The channel outlives its process if native code there has forked. */
+/** How long to wait for the IPC channel to close after the child exits. It stays open if native code has forked. */
 const CHANNEL_END_TIMEOUT_MS = 1000;
 
 const ignore = (): void => undefined;
 
-/** In a thread, `closeSync` warns about a descriptor that the core has opened. The spawn makes it blocking again. */
+/**
+ * Closes `fd` on dispose through a Socket, because in a worker thread `closeSync` warns about descriptors that the core
+ * opened. The Socket makes the descriptor non-blocking, but spawning the child reverts that.
+ */
 function closing(fd: number): Disposable {
   const socket = new (process.getBuiltinModule("node:net").Socket)({ fd, readable: false, writable: false });
   return { [Symbol.dispose]: () => void socket.destroy() };
@@ -20,9 +23,9 @@ export function spawnWithIpc([file, ...args]: string[], options: SpawnOptions): 
   const child = process
     .getBuiltinModule("node:child_process")
     .spawn(file!, args, { ...rest, detached: true, stdio: [...stdio] });
-  // A message to a process that has died is an error event. The exit is reported anyway.
+  // Sending to a dead child emits an error event. Ignore it, because the exit is reported separately.
   child.on("error", ignore).on("message", ipc);
-  // Node.js reveals the cause only later.
+  // Node.js reports the cause of a failed spawn asynchronously, so this error can only list the likely ones.
   if (child.pid === undefined)
     throw new Error(`cannot start ${file}: it is gone, or a limit on processes or open files is reached`);
   const exited = new Promise<void>(resolve =>

@@ -13,7 +13,7 @@ const wasLoadedStopped = isMarked(setTimeout);
 const isReal = !areClocksStopped() && [readClock, setTimeout, clearTimeout].every(isOriginal);
 const isImmediateReal = isOriginal(setImmediate);
 
-// The fake timers of node:test are private methods that are bound, and so have no source text either.
+// The fake timers of node:test are bound private methods, which look native, so check the name too.
 function isOriginal(callable: { readonly name: string }): boolean {
   return isNative(callable) && !callable.name.startsWith("bound #");
 }

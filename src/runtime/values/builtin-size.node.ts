@@ -8,7 +8,7 @@ export const areSizesKnown: boolean = true;
 
 export const MAX_SIZE = 0;
 
-/** Lacks the classes that Node.js implements in JavaScript, whose tests throw for every other object. */
+/** Omits the classes that Node.js implements in JavaScript, because their brand checks throw for every other object. */
 export const candidatesBySize: readonly (readonly BuiltinName[])[] = [
   ["Map", "Set", "RegExp", "boxed", "Date", "ArrayBuffer", "SharedArrayBuffer", "Error"],
 ];

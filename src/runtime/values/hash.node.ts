@@ -4,7 +4,7 @@ const utf8 = new TextEncoder();
 const scratch = new Uint8Array(1024);
 const scratchView = new DataView(scratch.buffer);
 
-/** The number of bytes in the view that `viewOf` last returned, which may be longer. */
+/** The byte length of the data last passed to `viewOf`. The view that it returned may be longer. */
 let length = 0;
 
 /** Short strings are hashed on every cache call, so they share one buffer. */

@@ -13,7 +13,7 @@ const MODULE_EXPORTS: Readonly<Record<string, string>> = {
   util: "MIMEParams MIMEType",
 };
 
-/** No module exports these, so a polyfill that has replaced the global passes for them. */
+/** Built-ins that exist only as globals. A polyfill that replaces one is therefore mistaken for the built-in. */
 const GLOBALS = "Crypto Navigator Performance SubtleCrypto fetch queueMicrotask structuredClone";
 
 /** Finds the built-in function of each name, on first use. */

@@ -28,7 +28,7 @@ const OMIT_ELEMENTS = {
   ...{ showHidden: true, maxArrayLength: 0, depth: 0, customInspect: false, compact: true, breakLength: Infinity },
 };
 
-// Named properties would follow these.
+// Match the end of `inspect`'s output for an array or view without extra properties, which would be printed last.
 const END_OF_ARRAY = /\[ \.\.\. \d+ more items, \[length\]: \d+ \]$/;
 const END_OF_VIEW =
   /, \[buffer\]: \[?\w+\]?( \{ \[?byteLength\]?: \d+ \})?(, parent: \[Getter\], offset: \[Getter\])? \]$/;
@@ -40,7 +40,8 @@ function hasNoOtherNames(array: ArrayLike<unknown>, names: number, end: RegExp):
   // Indexes are listed first, and symbols last.
   if (array.length <= MAX_LISTED) return Reflect.ownKeys(array).at(-1) === (names ? "length" : lastIndexOf(array));
   const shown = inspect(array, OMIT_ELEMENTS);
-  // Members of the prototype follow too for a Float16Array on Node.js 24, and for all with --frozen-intrinsics.
+  // `inspect` also prints prototype members for a Float16Array on Node.js 24, and for all types under
+  // --frozen-intrinsics. So if the pattern fails, compare with the output for an ordinary array of the same type.
   return end.test(shown) || shown === inspect(ordinaryTwinOf(array), OMIT_ELEMENTS);
 }
 

@@ -42,13 +42,13 @@ export function ownKeyCount(object: object): number {
 
 export const MAX_STRING_LENGTH: number = 2 ** 31 - 1;
 
-/** The most elements that the decoder puts into one array. JavaScriptCore throws at its own limit. */
+/** Maximum length of a decoded array. Unlimited here, because JavaScriptCore throws at its own limit. */
 export const MAX_ARRAY_LENGTH: number = Number.POSITIVE_INFINITY;
 
-/** The most keys that the codec puts into a Map, Set or WeakSet. */
+/** Maximum number of keys that the codec puts into a Map, Set or WeakSet. */
 export const MAX_HASHED: number = Number.POSITIVE_INFINITY;
 
-/** Whether the runtime cuts unrelated Buffers out of this buffer. */
+/** Whether this buffer is a pool from which the runtime allocates unrelated Buffers. */
 export function isPool(_buffer: ArrayBuffer, _bytes: number): boolean {
   return false;
 }

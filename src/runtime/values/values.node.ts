@@ -9,7 +9,7 @@ export function inspect(value: unknown, { depth = 8, compact = false } = {}): st
   return inspectInNode(value, options);
 }
 
-/** Messages have double quotes on both runtimes. */
+/** Changes the single quotes of `util.inspect` to Bun's double quotes, so error messages match on both runtimes. */
 function requote(text: string, style: string): string {
   return style === "string" ? text.replace(/^'([^"]*)'$/, '"$1"') : text;
 }

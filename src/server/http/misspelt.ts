@@ -6,7 +6,7 @@ import type { RouteMatch } from "./router.ts";
 const SELECTOR =
   /^(key.*|entr.*|(k|id|name|field|member|item|element|record|row|path|prefix|filter|where|only|state|offset|limit|count)s?|index|property)$/;
 
-/** Typos of these are refused on every route, because a client may take any of them for a request about one entry. */
+/** Misspellings of these names are rejected on every route, because the client may expect them to select one entry. */
 const ENTRY_NAMES = ["key", "keys", "entry", "entries", "field"];
 
 /** Cache busters, trace IDs, credentials, and what a client may add to all of its requests. */

@@ -12,7 +12,7 @@ export function storeOf({ context, path }: ServerCall): Store {
   return context.stores.get(path.store!);
 }
 
-/** Opens that store again, for encoded values. Closing the result releases all that the request has touched. */
+/** Opens a separate Store for this request, for encoded values. Closing it releases everything acquired through it. */
 export function openOwn(call: ServerCall): Store {
   return openMessages(storeOf(call).name, { directory: call.context.settings.directory, mustExist: true });
 }

@@ -47,7 +47,7 @@ export async function updateName(call: JobCall, change: Change, pin?: UpdateOpti
   try {
     return (await valuesOf(store).updater.updateAsync(name, checked, { pin, signal: call.signal() })).ref;
   } catch (error) {
-    // Otherwise this would be a 404, as for a GET that has waited in vain.
+    // Report a timeout as 503. By default it maps to 404, which is meant for a GET that waited for a missing object.
     throw error instanceof TimedOutError ? new HttpError(503, error.code, error.message) : error;
   }
 }

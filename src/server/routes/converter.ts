@@ -19,7 +19,7 @@ import { checkArrow } from "./put-body.ts";
 import { putWhole } from "./put-records.ts";
 import { render } from "./send-object.ts";
 
-/** A process that holds more after a job is not reused. */
+/** A converter that still uses more memory than this after a job is not reused. */
 const MAX_IDLE_BYTES = 128 * 2 ** 20;
 
 /** Sends a job's result. The output may be views of the store, so the job must retain them until this settles. */

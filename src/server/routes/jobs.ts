@@ -61,7 +61,7 @@ export function convert(
   return call.context.converters.run(job, body, isShared ? undefined : disconnectSignal(call));
 }
 
-/** Returns the result of the server's own attempt at a job. Without one, or after a `SlowJob`, uses a converter. */
+/** Awaits the in-process `attempt`. Runs the job in a converter if `attempt` is missing or throws `SlowJob`. */
 export async function orConvert<T>(
   call: ServerCall,
   job: JobCall,
@@ -82,7 +82,7 @@ export function leaseQuickly(store: Store, ref: ObjectRef): Lease<unknown> {
   return withLongTables(() => valuesOf(store).codec.withLongMessages(() => store.lease(ref)));
 }
 
-/** The size of the value that a name is bound to, as far as it is read in place, and whether it is slow to decode. */
+/** Returns the total size of the named value's out-of-band buffers, and whether the value is slow to decode. */
 export function storedValueOf({ store, name }: JobCall): { bytes: number; isLong: boolean; isCollection?: boolean } {
   try {
     using lease = leaseQuickly(store, lookUp(store, name));

@@ -93,7 +93,7 @@ async function describe(call: ServerCall): Promise<object> {
 }
 
 function previewStructure(store: Store, { kind, name }: StructureName): Preview {
-  // A table of failures belongs to the channel with its name, unless release 0.3 has destroyed that.
+  // Preview a failure table as the channel of the same name, unless a 0.3 process has destroyed that channel.
   if ((kind === "channel" || kind === "failures") && structuresOf(store).has(StructureKind.channel, name))
     return { kind: "channel", ...channelReport(store, name) };
   const value = kind === "counter" ? counterValueOf(store, name) : undefined;

@@ -27,7 +27,7 @@ import { checkRecordsQuery, hasRecords, openTable, putWhole, released, type Stor
 
 /** The server decodes a body up to this size itself. Whatever its shape, that takes at most some tens of milliseconds. */
 const SMALL_BYTES = 65_536;
-/** Exceptions: a message can repeat a long string with one byte, while bytes and text are always cheap. */
+/** Overrides `SMALL_BYTES`. An encoded message can repeat a long string with one byte; raw bytes and text are cheap. */
 const SMALL_BYTES_BY_FORMAT: Record<string, number> = { encoded: 8192, raw: 2 ** 22, text: 2 ** 22 };
 
 /** Stores a request body. Binary bodies of known length stream directly into the object. @throws (rejects) HttpError */

@@ -53,7 +53,7 @@ export function hasRecords({ request, query }: Pick<JobCall, "request" | "query"
 type Options = ConditionalPutOptions & { readonly name: string };
 
 export interface Stored {
-  /** A string, so that it can come from a converter. It does not retain the object. */
+  /** The ref as a string, so that a converter process can send it. It does not keep the object alive. */
   readonly ref: string;
   readonly warning?: string | undefined;
 }

@@ -15,7 +15,7 @@ import { ACTOR_SEARCH_TIMEOUT_MS, CANCEL_WAIT_MS } from "../timeouts.ts";
 export interface CancelledTask {
   readonly id: string;
   readonly task: string;
-  /** "done": it has returned a value after all. "cancelling": its worker or node has not reported its end yet. */
+  /** "done": the task returned a value anyway. "cancelling": its worker or node has not confirmed that it stopped. */
   readonly state: "cancelled" | "done" | "cancelling";
 }
 
@@ -23,7 +23,7 @@ export interface StoppedActor {
   readonly id: string;
   readonly type: string | undefined;
   readonly name: string | undefined;
-  /** The name of its node, if that is another one. */
+  /** The name of the actor's node, if it ran on a remote node. */
   readonly node?: string;
 }
 

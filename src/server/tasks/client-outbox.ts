@@ -8,8 +8,8 @@ import { COUNT_REPORT_DELAY_MS } from "../../tasks/timeouts.ts";
 const MAX_BUFFERED_BYTES = 1 << 20;
 
 /**
- * Sends a host's messages to one client. Results wake the client through the store, so the counts of taken and ended
- * calls are only bookkeeping, and are added up for a moment if the client allows it.
+ * Sends a host's messages to one client. Results wake the client through the store, so the `taken` and `ended` counts
+ * are only bookkeeping. If the client allows it, they are delayed briefly and sent in batches.
  */
 export class ClientOutbox {
   readonly #connection: Pick<Connection, "bufferedBytes" | "write">;
@@ -23,14 +23,14 @@ export class ClientOutbox {
     this.#connection = connection;
   }
 
-  /** Call for each request. */
+  /** Sets whether counts may be batched. Call it for each request from the client. */
   setUnhurried(isUnhurried: boolean): void {
     this.#isUnhurried = isUnhurried;
     if (!isUnhurried) this.flush();
   }
 
   readonly send = (message: ToClient): void => {
-    // A client that spreads work needs to know at once when this number changes.
+    // Never delay a change in `otherWorkers`, because the client uses it to distribute work.
     const otherWorkers = ("taken" in message ? message.otherWorkers : undefined) ?? this.#otherWorkers;
     const mayWait = this.#isUnhurried && otherWorkers === this.#otherWorkers;
     this.#otherWorkers = otherWorkers;
@@ -51,7 +51,7 @@ export class ClientOutbox {
     this.#ended = 0;
   }
 
-  /** Returns false for a message that must not wait. */
+  /** Adds a message's count to the pending batch. Returns false if the message must be sent immediately. */
   #add(message: ToClient): boolean {
     if ("taken" in message) this.#taken += message.taken;
     else if ("ended" in message && message.failed === undefined) this.#ended += message.ended;

@@ -27,13 +27,13 @@ export interface Demand {
   readonly resources: Readonly<Record<string, ResourceDemand>>;
 }
 
-/** Each task counts on one node: the one that has been granted it, or else its own. */
+/** Each task is counted on exactly one node: the node it was granted to, or else the node where it was submitted. */
 export function demandOf({ state }: Scheduler): Demand {
   const time = now();
   let oldest = time;
-  // Packed jobs need one worker each, and are younger than the job that they follow.
+  // Packed jobs need one worker each. They can't affect `oldest`, because they are queued behind an older job.
   const cpus = { queued: state.packedCount, running: state.usedSlots, capacity: state.config.slots };
-  // Short tasks are sent to a worker in advance.
+  // Short tasks are sent to a worker in advance, so all but one of its active tasks count as queued.
   for (const { active } of state.workers.values()) cpus.queued += Math.max(0, active - 1);
 
   const resources = new Map<string, ResourceDemand>([["cpus", cpus]]);

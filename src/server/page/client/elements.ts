@@ -77,7 +77,6 @@ export function table(name: string, columns: readonly string[], rows: Rows, clas
   );
 }
 
-/** Replaces the rows of a `table`. */
 export function setRows(element: HTMLElement, rows: Rows): void {
   element.querySelector("tbody")!.replaceChildren(...rows.map(tableRow));
 }
