@@ -3,7 +3,6 @@ import type { ObjectRef } from "../object/ref.ts";
 import type { DirectoryTls } from "./directory/dialer.ts";
 import type { EventLog } from "./directory/membership-log.ts";
 
-/** Writes an error to the server's log. */
 export type ErrorLog = (event: string, reason: unknown) => void;
 
 /** A server's cluster configuration. */

@@ -31,7 +31,6 @@ export const DIAGNOSIS_TIMEOUT_MS = 500;
 /** How long the cause found by those probes explains further failures at the same address. */
 export const DIAGNOSIS_REUSE_MS = 5000;
 
-/** Interval between two renewals of a node's heartbeat. */
 export const renewalIntervalMs = (nodeTimeoutMs: number): number => Math.min(timeouts.renewalMs, nodeTimeoutMs / 2);
 
 /** Bounds of `--node-timeout`. */
@@ -84,7 +83,7 @@ export const LEAVE_TIMEOUT_MS = 500;
 /** Default timeout of a request to another node. */
 export const PEER_REQUEST_TIMEOUT_MS = 10_000;
 
-/** The same for stopping an actor. Longer than its grace period, its dispose method and its stop hooks together. */
+/** Timeout of a request to stop an actor. Exceeds the sum of its grace period and its dispose and stop hook limits. */
 export const END_ACTOR_TIMEOUT_MS = 14_000;
 
 /** A login expires after this long without a request. */
@@ -96,7 +95,6 @@ export const FIRST_REQUEST_TIMEOUT_MS = 10_000;
 /** A client logs in again after this long without a request, well before its login expires. */
 export const LOGIN_REUSE_MS = 1_800_000;
 
-/** Timeout for opening a tunnel to another node. */
 export const TUNNEL_CONNECT_TIMEOUT_MS = 5000;
 
 /** Delay before another attempt to open a tunnel. A stopping node refuses them. */

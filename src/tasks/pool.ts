@@ -351,7 +351,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     this.#bar?.end();
     try {
       await this.#host.close();
-      // Otherwise the store closes before the callers of the calls that have just failed learn why.
+      // Deliver the errors of the calls that have just failed to their waiters, before the store closes.
       if (!this.store.closed) attachmentOf(this.store).waits.poll();
     } finally {
       this.wake(Infinity);
@@ -365,7 +365,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal */
   protected add(call: TaskCall): void {
     this.#host.scheduler.add(call, SELF);
-    // Actors run in this process if no other can open the store.
+    // The caller may be an actor, because actors run in this process if no other process can open the store.
     const context = this.workers === 0 ? currentContext() : undefined;
     if (context?.actor !== undefined)
       this.#host.actorRegistry.get(context.actor)?.queue.addSubtask(this.store, context.call, call.results[0]!);

@@ -17,7 +17,7 @@ export const BUSY_WORKER_MS = 600_000;
 /** How long the pending calls of a stopping actor may take to finish. */
 export const ACTOR_STOP_GRACE_MS = 1000;
 
-/** The same for an actor that leaves a draining node. */
+/** The grace period for the pending calls of an actor that moves off a draining node. */
 export const ACTOR_MOVE_GRACE_MS = 30_000;
 
 /** How long a host waits for another node to stop an actor, in addition to the time for its dispose method and hooks. */
@@ -93,7 +93,7 @@ export const COUNT_REPORT_DELAY_MS = 5;
 /** The default for how long a worker beyond the pool's minimum may be idle. */
 export const IDLE_WORKER_MS = 10_000;
 
-/** The longest that a worker beyond the pool's slots, which stood in for a blocked one, may be idle. */
+/** Maximum idle time of an extra worker, beyond the pool's slots, that was started to replace a blocked one. */
 export const STAND_IN_IDLE_MS = 60_000;
 
 /** At `maxWorkers`, how long a job that has a slot but no worker waits for a running task, which may never end. */
@@ -159,7 +159,7 @@ export const ACTOR_MESSAGE_POLL_MS = 2;
 /** How often a client that holds actor calls back checks whether other callers have left it more room. */
 export const HELD_CALL_POLL_MS = 100;
 
-/** More calls are sent ahead to an actor on another node while each is answered within this time. */
+/** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */
 export const ACTOR_WINDOW_MS = 50;
 
 /** Delay before `getOrCreate` retries the lookup of an actor that another caller is creating. */

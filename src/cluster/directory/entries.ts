@@ -22,9 +22,9 @@ export interface PublishedName extends Published {
 export interface NameHistory {
   /** Its latest withdrawals, oldest first. */
   readonly withdrawn: readonly (readonly [field: string, version: number])[];
-  /** The highest version that it has seen. Names up to this version count as withdrawn unless it passes them on. */
+  /** The highest version that the server saw. Names up to this version count as withdrawn unless it passed them on. */
   readonly version: number;
-  /** The name fields that it had yet to correct. A publication that timed out may still reach the directory. */
+  /** Name fields that may still be wrong in the directory, because a publication that timed out can arrive late. */
   readonly unsettled?: readonly string[];
 }
 
@@ -57,7 +57,7 @@ export class Entries {
    * again, so that older bindings of other nodes, which this node had replaced, don't come back.
    */
   readonly #withdrawn: Map<string, number>;
-  /** Only later names are adopted from the directory. The previous server has passed on the others that still exist. */
+  /** Only names above this version are adopted from the directory. The previous server passed on older live ones. */
   readonly #passedOnVersion: number;
   /** These names are not adopted either, whatever their version. */
   readonly #passedOnUnsettled: ReadonlySet<string>;
@@ -100,8 +100,8 @@ export class Entries {
   }
 
   /**
-   * Marks all fields as dirty, because the directory may lack some, or have others that have ended. A new
-   * server first adopts the names that its predecessor has not passed on, for example because it crashed.
+   * Marks all fields as dirty, because the directory may lack some, or still list some that were removed. A new server
+   * first adopts the names that its predecessor did not pass on, for example because it crashed.
    */
   async reconcile(send: Send, isNewServer: boolean): Promise<void> {
     for (const name of this.#names.keys()) this.#dirty.add(name);

@@ -86,7 +86,7 @@ export class Registration {
   #idleVersion = 0;
   /** Sequence number of script calls. The directory records it with each write, so a rollback can be detected. */
   #sequence = 0;
-  /** The last call that has changed or reported something. If the directory has forgotten it, it was rolled back. */
+  /** Sequence number of the last call that wrote or returned a report. A lower one in Redis indicates a rollback. */
   #reliedOn = 0;
   readonly #clock = new ClusterClock();
   readonly #startedAt = Date.now();
@@ -334,7 +334,7 @@ export class Registration {
     return Number(recorded) < reliedOn;
   }
 
-  /** Nodes of 0.3 restore their names without regard to withdrawals, so those are repeated once all nodes are back. */
+  /** Repeats the withdrawals once all nodes are back, because 0.3 nodes ignore them when they restore their names. */
   #finishRecovery(head: Head): void {
     if (!this.#isRecovering || head.new || head.awaited > 0) return;
     this.#isRecovering = false;
@@ -420,7 +420,7 @@ export class Registration {
     if (!isFirst) this.#onContact({ type: "returned" });
   }
 
-  /** Makes the directory's entries match this node's. That can take longer than the node timeout, so it renews too. */
+  /** Syncs the directory with this node's entries. This can outlast the node timeout, so it sends heartbeats too. */
   async #rewrite(isFirst: boolean): Promise<void> {
     let renewedAt = now();
     const renew = async () => {

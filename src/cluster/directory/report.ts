@@ -4,7 +4,7 @@ import { type ClusterNode, readNode } from "./node.ts";
 export interface Head {
   /** Changes whenever the directory has lost its data. Missing until a node later than 0.3 has registered. */
   readonly origin?: string;
-  /** The same for nodes of 0.3. It also changes when the directory may have lost data unnoticed. */
+  /** What 0.3 nodes use instead of `origin`. It also changes when the directory may have lost data unnoticed. */
   readonly generation: string;
   /** Rises with every change. A lower value with the same origin means that Redis has restarted from older data. */
   readonly version: number;

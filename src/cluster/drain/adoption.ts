@@ -69,7 +69,7 @@ export class Adoption {
           slots[i] = ref.slot;
           indexes.delete(ref);
         }
-        // Take each object once it arrives. Until then it is a copy, which a full store drops instead of spilling.
+        // Adopt each object on arrival. Until adopted it is only a copy, which a full store evicts instead of spilling.
         if (indexes.size > 0) await this.#untilArrived([...indexes.keys()], deadline);
       }
     } catch (error) {
@@ -92,7 +92,7 @@ export class Adoption {
     await Promise.all(checkNames(body).map(adopt));
   }
 
-  /** Follows moved objects. Their new home gets this message after all other nodes, so it can then release them. */
+  /** Redirects refs to moved objects. The new home is notified last, so it can release its temporary refs here. */
   async moved(peer: string, body: unknown): Promise<void> {
     const moves = unpackRemoteRefs(checkMoves(body));
     // A ref that still points to the peer is found again by the peer's next survey.

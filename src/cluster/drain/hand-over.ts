@@ -24,7 +24,6 @@ const BATCH_BYTES = 16 << 20;
 /** Maximum names per request. Each takes the receiver two commands to the directory. */
 const NAME_BATCH = 256;
 
-/** The counts of a hand-over, at its start. */
 export const NO_PROGRESS = {
   movedObjects: 0,
   movedBytes: 0,

@@ -113,7 +113,7 @@ export class LineageGraph<D extends Derivation> {
     return this.#byResult.has(id) || this.#refusalOf(id) !== undefined;
   }
 
-  /** Why `request` has refused a result. Check it first: the error stored in its place looks like a copy. */
+  /** Why `request` refused a result. Check this before looking for a copy, because the stored error looks like one. */
   earlierRefusalOf(id: string): Refusal | undefined {
     const refusal = this.#refusalOf(id);
     return refusal !== undefined && this.#given.has(refusal) ? refusal : undefined;

@@ -134,7 +134,7 @@ export class Lineage {
     rejectResults(this.#deps.store, [ref], new Failure({ kind: "lost", message, task, pid: 0 }));
     // The store treats the error as a copy of the result. Once it is evicted, a read asks `home`, which may be back.
     const evict = (store: Store) => !this.#isStopped && isAt(store, ref, home) && maintenanceOf(store).evict(ref);
-    // It throws if the entry has been evicted or removed already.
+    // Ignore errors: `evict` throws if the entry has already been evicted or removed.
     startTimeout(() => gateOf(this.#deps.store).run(evict, ignore), REFUSAL_TTL_MS).unref();
   }
 

@@ -24,7 +24,6 @@ const RETAINED_SHARE = 1 / 16;
 const MIN_SWEPT = 2048;
 const SWEEP_FACTOR = 2;
 
-/** What the classes in this directory share. */
 export interface LineageDeps {
   readonly node: NodeService;
   readonly store: GatedStore;

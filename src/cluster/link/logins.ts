@@ -23,7 +23,6 @@ export class CounterWindow {
   }
 }
 
-/** Server-side state of a client that has logged in. */
 export interface Login {
   readonly id: string;
   readonly node: string;

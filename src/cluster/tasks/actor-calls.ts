@@ -40,7 +40,7 @@ export class ActorCalls {
 
   call(address: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
-    // Formatting a ref can time out on the store's lock. The host then repeats this call, so nothing is changed before.
+    // Format the refs before changing any state: this can time out on the store's lock, and the host then retries.
     const sent = {
       number,
       actor: address.number,

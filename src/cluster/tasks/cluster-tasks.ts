@@ -159,7 +159,8 @@ export class ClusterTasks implements Placement {
         node = await this.#deps.node.directory.nodeOfActor(name);
         return node === undefined ? undefined : await this.#findActorOn(node, name);
       } catch (error) {
-        // The node may have just joined, or have died and soon lose the name. An outage does not end that wait.
+        // Retry if the actor's node is unavailable: it may have just joined, or have died and be about to lose the
+        // name. After the first attempt, also retry during a directory outage.
         const isAway =
           error instanceof NodeUnavailableError || (attempt > 0 && error instanceof DirectoryUnavailableError);
         if (!isAway || this.#isClosed || this.#deps.peers.isOverdue(node ?? this.node, since)) throw error;

@@ -6,7 +6,6 @@ import type { Peers } from "../objects/peers/peers.ts";
 import type { ErrorLog } from "../settings.ts";
 import type { HeldResults } from "./results.ts";
 
-/** The components of a node's server that the classes in this directory share. */
 export interface TaskDeps {
   readonly node: NodeService;
   readonly peers: Peers;

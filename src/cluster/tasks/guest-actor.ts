@@ -14,15 +14,15 @@ import type { Guest } from "./state-machine/events.ts";
 import type { ActorReport, SentCommand, SentMethodCall } from "./task-messages.ts";
 
 /**
- * An actor that another node has placed here. It reports every call that it starts, so once its job has ended, that
- * node can give the unreported ones to the next instance.
+ * An actor that another node has placed here. Every call that starts is reported to the owner node, so after the
+ * actor's job has ended, the owner can safely resend the unreported calls to the next instance.
  */
 export class GuestActor implements ActorJob {
   readonly plan: ActorPlan;
   readonly #deps: TaskDeps;
   readonly #guest: Guest;
   readonly #report: (report: ActorReport, result?: ObjectRef) => void;
-  /** The results of the unfinished calls, by the owner's numbers. */
+  /** The results of the unfinished calls, keyed by the call numbers that the owner node assigned. */
   readonly #results = new Map<number, ObjectRef>();
   /** Undefined until the job has its slots and resources. */
   #actor: ActorHost | undefined;
@@ -114,7 +114,7 @@ export class GuestActor implements ActorJob {
     const job = this.#guest.job!;
     const { task, results } = job.call;
     try {
-      // If the actor has never existed, its creator gets the error of the constructor.
+      // If the actor was never constructed, this throws, so that its creator gets the constructor's error.
       if (!exit.mayRestart) await this.#actor!.constructed;
       await gateOf(store).retry(store => fulfilWhenFits(store, results[0]!, exit));
     } catch (error) {

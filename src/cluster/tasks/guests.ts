@@ -72,13 +72,13 @@ export class Guests {
     if (owner !== undefined) this.#deps.host.disconnect(owner);
   }
 
-  /** Returns a queued guest whose code version is gone to its owner, which may have the same new code by now. */
+  /** Returns a queued guest to its owner after its code has changed here. The owner may have the new version by now. */
   giveBack({ call }: Job): void {
     const guest = this.#byCall.get(call)?.guest;
     if (guest !== undefined) this.#emit({ type: "rejected", guest, reason: "unstarted", detail: "" });
   }
 
-  /** Releases reported results: at once if their owner has stored all values, and otherwise once it refers to them. */
+  /** Releases reported results: at once if the owner stored all values, or else once it has registered its refs. */
   onAcknowledged(owner: string, sent: SentResults, isStored: boolean): void {
     const results = this.#reported.get(sent) ?? [];
     if (!isStored || sent.some(value => typeof value === "number")) this.#deps.held.hold(results, owner);

@@ -64,7 +64,7 @@ export const isOffer = is.object<Offer>({
 export type SentCall = is.Shape<typeof isSentCall>;
 const isSentCall = is.object({
   module: is.string,
-  /** What release 0.3 compares: the `relativeHashOf` the version, unless it must refuse the call. */
+  /** For 0.3 nodes: `relativeHashOf(fullVersion)`. With `isExact`, the full version, so that they refuse the call. */
   version: is.string,
   /** Release 0.3 does not send these. */
   fullVersion: is.optional(is.string),

@@ -124,7 +124,7 @@ export class TaskQueue implements ClusterQueue {
 
   async receive(node: string, batch: Batch): Promise<BatchReply> {
     const next = (this.#state.dialogs.get(node)?.receivedCount ?? 0) + 1;
-    // For a duplicate, it is no longer known whether its values were stored.
+    // Report false for a duplicate batch, because it is no longer known whether its values were stored.
     this.#isStored = batch.sequence === next;
     for (const message of batch.messages) {
       if (message.type !== "cancel") continue;
@@ -215,7 +215,7 @@ export class TaskQueue implements ClusterQueue {
     }
   }
 
-  // The state already reflects the effect, so nothing else would end the task that it was for.
+  // The state machine assumes that the effect succeeded, so end the affected task here, or it would hang.
   #onError(effect: Effect, error: unknown): void {
     this.#deps.log(`the task queue's step "${effect.type}" failed`, error);
     const subject = effect.type === "schedule" ? effect.event : effect;
@@ -304,7 +304,7 @@ export class TaskQueue implements ClusterQueue {
 
   #store(task: string, results: readonly ObjectRef[], node: string, sent: SentResults): void {
     let isStored = false;
-    // Stays false if the work is postponed, so that the other node keeps the results.
+    // `isStored` stays false if a stuck lock postpones this, so that the other node retains the results.
     gateOf(this.#deps.store).run(
       store => (isStored = collectResults(store, results, node, sent)),
       error => {

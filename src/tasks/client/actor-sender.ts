@@ -22,21 +22,21 @@ import { stillPending } from "./signals.ts";
 /** Maximum fraction of the object table that one client's sent calls may use. Each call takes two entries. */
 const TABLE_SHARE = 1 / 4;
 
-/** The same for calls that are due, because their task has returned or their actor is being disposed. */
+/** Replaces `TABLE_SHARE` for urgent calls: those whose task has returned, or whose actor is being disposed. */
 const DUE_SHARE = 3 / 4;
 
 /** Minimum number of calls and lanes before a sweep, which drops finished calls and idle lanes. */
 const MIN_SWEEP = 64;
 
-/** A call that waits in this process, for its place in the actor's queue or for store space. */
+/** A call that is buffered in this process until there is room in the actor's queue and in the store. */
 interface HeldCall {
   readonly method: string;
   /** Keeps the actor alive. */
   readonly actor: ActorId;
-  /** A private copy of the arguments, the wait for their space, or their object. */
+  /** The arguments: first a private snapshot, then a promise while they wait for store space, and finally their ref. */
   args: Snapshot | Promise<ObjectRef> | ObjectRef;
   readonly needs: ObjectRef[] | undefined;
-  /** For a caller that only needs the value, the call takes no entry until it is sent. */
+  /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
   isCancelled: boolean;
   /** Whether to send the call even if its lane is at its limit. */
@@ -57,7 +57,7 @@ interface Lane {
   readonly held: HeldCall[];
   /** Interrupts the wait of the first held call. */
   wake?: AbortController | undefined;
-  /** Ends the wait of that call's arguments, for which the store would otherwise keep space free. */
+  /** Aborts the first held call's wait for store space. Otherwise the store would keep reserving space for it. */
   spaceWait: AbortController;
   /** Resolves once no call is held. */
   pumped?: Promise<void> | undefined;
@@ -188,7 +188,8 @@ export class ActorSender {
     this.#sweepAt = Math.max(MIN_SWEEP, 2 * (this.#count + this.#lanes.size));
   }
 
-  // Waiting until a quarter of the places is free keeps the actor busy, and saves wake-ups.
+  // Returns how many more calls must finish before the lane resumes sending. Resuming once about a quarter of its limit
+  // is free keeps the actor busy with few wake-ups.
   #missing(lane: Lane): number {
     const limit = this.#limitOf(lane);
     return lane.count - limit + Math.max(1, (limit - lane.concurrency) >> 2);
@@ -302,7 +303,7 @@ export class ActorSender {
     else if (this.#missing(lane) > 0) await pause(HELD_CALL_POLL_MS, signal);
     this.#prune(lane);
     this.#sweepLater();
-    // The actor may be waiting for the very task that these calls keep from returning.
+    // The deadline breaks a deadlock: the actor may be awaiting a task that cannot return until these calls are sent.
     if (lane.deadline === undefined || now() < lane.deadline) return;
     const error = new TaskQueueFullError(lane.count, "stalled actor");
     for (const call of lane.held.splice(0)) this.#fail(call, error);
@@ -334,7 +335,7 @@ export class ActorSender {
           call.args = awaitFreeEntry(store, lane.spaceWait.signal).then(() => args);
           return false;
         }
-        // The freed arguments would keep their entry until a garbage collection.
+        // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
         const release = () => store.closed || refsOf(store).release([args]);
         result.resolve(this.#run(store, lane, { method, args, needs }, entry).finally(release));
       } else {

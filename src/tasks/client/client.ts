@@ -79,8 +79,8 @@ export abstract class PoolClient implements TaskPool {
   /** @internal Whether the host is in this process. `add` then takes over a `BareRef` to the arguments, and calls `onEnd`. */
   protected readonly isHost: boolean = false;
   /**
-   * @internal The option `queue`. A closed pool has no limit, so that calls fail instead of waiting. Nor has a task,
-   * which counts toward the limit itself, and so could deadlock.
+   * @internal The `queue` option. Unlimited in a closed pool, so that calls fail instead of waiting. Also unlimited
+   * inside a task, which counts toward the limit itself and so could deadlock.
    */
   protected queueLimit = Infinity;
   /** @internal */
@@ -181,7 +181,7 @@ export abstract class PoolClient implements TaskPool {
     }
   }
 
-  /** @internal The host holds queued tasks back until their consumers are submitted, so those must find room. */
+  /** @internal Allows `count` calls beyond the limit, as the host is holding tasks until their consumers arrive. */
   protected allow(count: number): void {
     this.#allowance = count;
     this.wake(count);

@@ -19,7 +19,7 @@ import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
 const MAX_WARNINGS = 100;
 /** A busy application may never let the timer fire, so calls also check whether a poll is due. */
 const CALLS_PER_CLOCK_READ = 1024;
-/** An encoded failure is longer than this, and names `failedTask` within it. */
+/** Bytes read to detect a failure. An encoded failure is longer than this, and has `failedTask` in this prefix. */
 const HEAD_BYTES = 64;
 
 const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
@@ -38,9 +38,9 @@ function isRequested(error: unknown): boolean {
 
 /** The results of one call. */
 class Watch implements RefWatcher {
-  /** Undefined once there is nothing to warn of. Retains the result until it is checked, or it would be freed unseen. */
+  /** Retains the result so that it is not freed before it is checked. Undefined once no warning can be needed. */
   result: ObjectRef | undefined;
-  /** The call's further results, which retain nothing. */
+  /** Weak refs to the call's other results. */
   others: ObjectRef[] | undefined;
   failure: { readonly task: string; readonly message: string; readonly stack: string | null } | undefined;
 
@@ -56,7 +56,7 @@ class Watch implements RefWatcher {
     this.check();
   }
 
-  /** Finds out how the call has ended, if it has. */
+  /** If the call has finished, records whether it failed. */
   check(): void {
     const { failure, result } = this;
     if (failure === undefined && result !== undefined) ifUnlocked(result, store => this.#check(store, result));
@@ -78,7 +78,7 @@ class Watch implements RefWatcher {
     }
   }
 
-  /** A result is freed with its last ref. */
+  /** Whether all refs to the results were dropped. A result is freed with its last ref, so this checks the store. */
   get isDropped(): boolean {
     const refs = [this.result!, ...(this.others ?? [])];
     return ifUnlocked(refs[0]!, store => store.closed || !refs.some(ref => store.contains(ref))) === true;

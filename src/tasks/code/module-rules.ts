@@ -53,7 +53,7 @@ export class ModuleRules {
     throw new InvalidArgumentError(what, {}, "start the server with --allow-code, or define the task without `code`");
   }
 
-  /** Returns the module that runs in place of a client's, normally itself. @throws InvalidArgumentError if none may */
+  /** Returns the module to run for a client, normally `module` itself. @throws InvalidArgumentError if not allowed */
   admit(module: string): string {
     const admitted = this.successorOf(module);
     if (this.#allows(admitted)) return admitted;
@@ -76,8 +76,8 @@ export class ModuleRules {
   }
 
   /**
-   * Returns the module of the current release for one of an earlier release. Unless `isForced`, it does so only if
-   * workers cannot run that release any more: it has been deleted, or is a bundle.
+   * Maps a module of an earlier release to its path in the current release. Unless `isForced`, this happens only if
+   * workers can no longer run the earlier release, because it has been deleted or is a bundle.
    */
   successorOf(module: string, isForced = false): string {
     for (const [current, ...earlier] of this.#releases)

@@ -97,12 +97,12 @@ export class ServedCode {
     return undefined;
   }
 
-  /** What a worker that imports a module should find, as of the last check. */
+  /** The files that a worker is expected to find when it imports the module, as of the last check. */
   graphOf(module: string): Graph {
     return this.#graphs.get(module) ?? this.#check(module);
   }
 
-  /** Checks a module at once, because a worker has found other files. */
+  /** Rechecks a module immediately, after a worker has reported that its files differ from the expected ones. */
   refresh(module: string): void {
     this.expire();
     this.#check(module);
@@ -113,7 +113,10 @@ export class ServedCode {
     return (this.executable ?? version) !== version;
   }
 
-  /** Versions have no order, so this goes by history and file times. @throws VersionError if the client may be newer */
+  /**
+   * Checks that the workers' executable is newer than the client's. Versions are hashes, so this relies on the versions
+   * seen earlier and on mtimes. @throws VersionError if the client may be newer
+   */
   checkSupersedes({ version, builtAt }: ClientExecutable): void {
     const { file } = this.#program;
     if (this.#executables.has(version) || (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0) > builtAt) return;

@@ -26,7 +26,7 @@ export function relativeHashOf(version: string): string {
   return version.split(".")[0]!;
 }
 
-/** Scans a module, unless none of its files has changed. With `isThorough`, also if an import was missing. */
+/** Returns a module's cached graph. Rescans if a file has changed or, with `isThorough`, if an import was missing. */
 export function graphOf(module: string, isThorough = false): Graph {
   return cachedGraph(module, isThorough, () => {
     const graph = scanGraph(module, false, stampOf);
@@ -64,7 +64,7 @@ export function forgetGraph(module: string): void {
 
 function scanInNewProcess(module: string): Graph | undefined {
   const script = `process.stdout.write(JSON.stringify((${scanGraph})(${JSON.stringify(module)}, true, ${stampOf})))`;
-  // It resolves like a worker, but runs no preload and installs nothing.
+  // The child process resolves imports like a worker, but runs no preloads and installs no packages.
   const flags = parseBunFlags(process.execArgv).shared.filter(flag => !/^(--config|-c|--install|-i)\b/.test(flag));
   const { stdout, status } = process
     .getBuiltinModule("node:child_process")

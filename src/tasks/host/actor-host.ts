@@ -106,7 +106,7 @@ export class ActorHost {
   #pid = 0;
   /** Why the last start has failed, if the constructor threw. */
   #startFailure: Failure | undefined;
-  /** Why the actor has stopped, unless it was for one of the usual reasons. */
+  /** Why the actor has stopped. If undefined, `exitReason` supplies a default. */
   #exit: ActorExit | undefined;
   #hasWarned = false;
   #isPaused = false;
@@ -125,7 +125,7 @@ export class ActorHost {
       send: calls => this.#send(calls),
       onFinished: call => services.onFinished(call),
       cancelTask: (store, result) => {
-        // Cancelling it a second time would cut its grace period short.
+        // Don't cancel the subtask twice, which would cut its grace period short.
         if (!services.scheduler.producerOf(result)?.isEnforced) services.scheduler.cancel(store, result, true);
       },
     });
@@ -170,7 +170,6 @@ export class ActorHost {
     return { type, pid: this.#pid, calls: this.callCount, restarts: this.#state.restarts, isOutdated, ...node };
   }
 
-  /** Why the actor is stopping. */
   get exitReason(): ActorExit {
     const { guest } = this.settings;
     if (this.#exit !== undefined) return this.#exit;
@@ -219,7 +218,7 @@ export class ActorHost {
     return this.#isAbandoned;
   }
 
-  /** Starts no further calls. Resolves when the others have finished, or after `timeoutMs`. */
+  /** Stops sending calls to the actor. Resolves when those already sent have finished, or after `timeoutMs`. */
   async pause(timeoutMs: number): Promise<void> {
     this.#isPaused = true;
     this.#state.target = undefined;
@@ -237,7 +236,7 @@ export class ActorHost {
     if (why !== undefined) this.#exit = { why, mayRestart: false };
     this.#isStopping = true;
     this.queue.flush();
-    // The owner of another node's actor keeps sending calls, and takes back those that have not started.
+    // Pause a guest actor instead of draining it: its owner node keeps sending calls, and takes back unstarted ones.
     const drained = this.settings.guest === undefined ? this.#drain(graceMs) : this.pause(graceMs);
     // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
     await Promise.all([drained, race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
@@ -426,7 +425,7 @@ export class ActorHost {
     if (this.#job?.node !== undefined) this.#services.command(this.#job, command);
   }
 
-  // Submits the job that finds the actor a place, here or on another node.
+  // Submits the job that reserves the actor's slots and resources, on this node or another.
   #place(store: Store): void {
     const { module, type, file, args, placement, restarts, concurrency, detached } = this.settings;
     const result = pendingOf(store).promise() as ObjectRef<ActorExit>;
@@ -453,7 +452,7 @@ export class ActorHost {
     };
     const source = { module: this.#currentModule(module), task: type, ...(file !== undefined && { file }) };
     const call = { ...source, ...placement!, args, results: [result], actor, onEnd: ended.resolve };
-    // With a parent, the job counts toward no client's tasks.
+    // Pass 0 as the parent, so that the job is not counted among any client's top-level tasks.
     this.#services.submit(call, this.owner, 0);
     const job = this.#services.scheduler.producerOf(result);
     this.#job = job;

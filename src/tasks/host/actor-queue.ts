@@ -81,7 +81,7 @@ export class ActorQueue {
     if (send.length > 0) this.#events.send(send);
   };
 
-  /** Sends a call in this turn if at all possible. Blocks until `deadline` for its arguments and those ahead of it. */
+  /** Tries to send `last` and its caller's earlier calls synchronously. Blocks until `deadline` for their arguments. */
   flushBlocking(store: Store, last: Call, deadline: number): void {
     for (const call of this.state.calls.values()) {
       if (call.number > last.number || this.state.target !== "process") return;
@@ -144,7 +144,7 @@ export class ActorQueue {
       getOrInsertComputed(this.#subtasks, number!, () => new PendingResults()).add(store, result);
   }
 
-  /** The subtasks of a call that has returned go on, because it may have returned their refs. */
+  /** Lets the subtasks of a finished call keep running, because the call may have returned their refs. */
   keepSubtasks(number: number): void {
     if (this.#subtasks.size > 0) this.#subtasks.delete(number);
   }

@@ -150,7 +150,7 @@ export class Actors {
     return { ...idOf(host), ...(token !== undefined && { token }) };
   }
 
-  /** Starts an actor of another node, which decides when it stops. `owner` stands for its creator. */
+  /** Starts an actor for another node, which decides when it stops. `owner` is the local client ID of its creator. */
   addGuest(settings: ActorSettings, owner: number): ActorHost {
     return this.#add(++this.#lastNumber, settings, { owner: settings.detached ? undefined : owner }, owner);
   }
@@ -221,10 +221,10 @@ export class Actors {
     return this.#entries.values().some(({ host }) => host.cancel(store, result));
   }
 
-  /** Sends calls before this thread blocks until `deadline` for these results. Returns false if one of them cannot go. */
+  /** Sends the calls for `results` before this thread blocks until `deadline`. Returns false if one cannot be sent. */
   flushBlocking(store: Store, results: readonly ObjectRef[], deadline: number): boolean {
     const hosts = [...this.#entries.values()].map(({ host }) => host);
-    // The results may also be those of tasks that wait for calls.
+    // Flush every queue, because a result may belong to a task that depends on an actor call.
     for (const host of hosts) if (!host.isInline) host.queue.flush();
     const isSent = ({ queue, isInline }: ActorHost, result: ObjectRef) => {
       const call = queue.find(result);

@@ -61,7 +61,7 @@ export interface HostOptions extends SchedulerOptions {
 
 /** The status of an unfinished task. */
 export interface TaskReport {
-  /** The ID in the ref of its result, and so the same on all nodes. */
+  /** The object ID of the task's result, which is the same on all nodes. */
   readonly id: string;
   readonly task: string;
   readonly state: "queued" | "running" | "away" | "cancelled";
@@ -69,9 +69,9 @@ export interface TaskReport {
   readonly pid: number;
   /** The time since it was queued, or null while it waits for other results. */
   readonly ageMs: number | null;
-  /** The name of the other node that has it, if any. */
+  /** The name of the remote node that the task was granted to, if any. */
   readonly node?: string;
-  /** What it waits for, in words, unless a worker or another node has it. */
+  /** A description of what the task is waiting for. Absent once it is assigned to a worker or another node. */
   readonly waitsFor?: string | undefined;
 }
 
@@ -92,7 +92,7 @@ export interface Placement extends OtherNodes {
   /** Called for each job that has ended. With `isKept`, a node that is running it should go on. */
   onEnd(job: Job, isKept: boolean): void;
   onDisconnect(owner: number): void;
-  /** Takes over a queued job, because an edit has removed the version that it needs. */
+  /** Takes over a queued job whose required code version is no longer on this node, because the files were edited. */
   onLacksCode(job: Job): void;
   /** Whether another node's workers run this version of a compiled program. */
   hasExecutable(version: string): boolean;
@@ -103,7 +103,7 @@ export interface Placement extends OtherNodes {
   /** This node's ID. */
   readonly node: string;
   nameOf(node: string): string;
-  /** What a job that is away waits for, in words. */
+  /** Describes what a job in the cluster's queue is waiting for, for status reports. */
   awaitedBy(job: Job): string;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
@@ -283,7 +283,7 @@ export class TaskHost {
       ...(job.node !== undefined && { node: this.placement!.nameOf(job.node) }),
     });
     const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
-    // An actor is listed here only while it waits for its place.
+    // An actor's job is listed only while it is waiting to be scheduled.
     for (const job of scheduler.jobs.values()) if (isAssigned(job) && job.call.actor === undefined) yield reportOf(job);
     for (const job of scheduler.allJobs())
       if (!isAssigned(job) && job.state !== "hosting")
@@ -396,7 +396,7 @@ export class TaskHost {
     gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
       const { method } = sent;
-      // Jobs have positive numbers.
+      // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));

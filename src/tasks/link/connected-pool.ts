@@ -190,7 +190,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const isIdle = (signal: AbortSignal) => this.#isIdle(signal);
     const stop = (hasDrained: boolean) => {
       if (!this.actorCalls.release() || !this.isConnected) return this.#stop(hasDrained);
-      // An actor may outlive this client. The reply to a lookup shows that the server has taken the calls before it.
+      // An actor may outlive this client. A dummy lookup's reply confirms that the server has accepted all prior calls.
       const taken = race(this.findActor("").catch(ignore), { timeoutMs: SERVER_CONNECT_TIMEOUT_MS });
       return taken.then(() => this.#stop(hasDrained));
     };
@@ -198,7 +198,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   async #isIdle(signal: AbortSignal): Promise<boolean> {
-    // A stopping server has reported the tasks that it leaves to this client as finished.
+    // Check resubmissions too: a stopping server reports tasks as finished when it leaves them to be resubmitted.
     if (this.unfinishedCount > 0 || !this.#resubmissions.isEmpty) return false;
     try {
       // A result on another node stays pending here until something waits for it.

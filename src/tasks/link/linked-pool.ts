@@ -74,7 +74,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
     return this.#welcome.workers;
   }
 
-  // Whether no call would wait or fail if the counts of finished tasks came late.
+  // Whether the queue has enough room that delayed counts of finished tasks cannot make a call wait or fail.
   get #hasAmpleQueue(): boolean {
     return this.queueLimit - this.unfinishedCount > AMPLE_QUEUE_ROOM;
   }

@@ -71,7 +71,8 @@ export class Resubmissions {
 
 function isUnfinished(store: Store, { call, inputs }: SentCall): boolean {
   const result = refsOf(store).borrowAt(call.results[0]!);
-  // A pending result disappears with its last ref, but the task must still run. If its arguments exist, it has not.
+  // A pending result is removed with its last ref, but the task must still run. If the result is gone and the arguments
+  // still exist, the task has not run yet.
   if (!pendingOf(store).isPending(result)) return store.contains(inputs[0]!) && !store.contains(result);
   // The result of a task that has finished on another node is pending here until it is fetched.
   const origin = refsOf(store).originOf(result);

@@ -28,7 +28,7 @@ export const SERVER_IN_WORKER =
 
 let workerFile = import.meta.path;
 
-/** Names the file of a split bundle whose code turns a process into a worker. This module may be in another one. */
+/** Sets which chunk of a split bundle contains the worker's startup code. This module may be in a different chunk. */
 export function setWorkerFile(file: string): void {
   workerFile = file;
 }

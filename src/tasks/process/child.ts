@@ -248,7 +248,7 @@ export class Child {
     try {
       return new OutputRelay("stdout", onOutput && (lines => onOutput(this.pid, "stdout", lines)));
     } catch (error) {
-      // There will be no spawn to close it.
+      // Spawning normally closes this descriptor, but no process will be spawned now.
       closeSync(this.#stderr.sink);
       throw error;
     }
@@ -340,10 +340,10 @@ export class Child {
   async #stop(): Promise<void> {
     this.send({ stop: true });
     this.#isEnding = true;
-    // A task's result can arrive before the message that its module has a hook. I/O is polled between two turns.
+    // A task's result can arrive before the `hasStopHooks` message. Wait two event loop turns, so that I/O is polled.
     await nextTurn();
     await nextTurn();
-    // Workers of earlier releases exit only on this.
+    // Workers of earlier releases ignore `stop`, and exit only when the host disconnects.
     if (!this.hasEnded && !this.hasStopHooks) this.#child.disconnect();
     const timer = startTimeout(() => this.kill(), WORKER_STOP_GRACE_MS + (this.hasStopHooks ? timeouts.stopHookMs : 0));
     await this.#child.exited;

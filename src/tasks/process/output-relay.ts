@@ -99,7 +99,7 @@ export class OutputRelay {
     const text = this.#decoder.decode(chunk, { stream: true });
     if (this.#lines !== undefined) this.#lines.write(text);
     else if (logsStreams) process[this.#stream].write(text);
-    // An application waits for a slow reader, as its console does.
+    // This blocks if the reader is slow, like the application's own console output.
     else writeOutput(this.#stream === "stdout" ? STDOUT : STDERR, chunk);
     this.#tail = (this.#tail + text).slice(-TAIL_LENGTH);
   }

@@ -11,7 +11,7 @@ export interface SpawnedWorker {
   readonly state: WorkerState;
 }
 
-/** `directory` is that of the store. */
+/** `directory` is the store's directory. */
 export function spawnWorker(directory: string, program?: WorkerProgram, onOutput?: OutputListener): SpawnedWorker {
   const state = new WorkerState(directory);
   try {
@@ -22,8 +22,8 @@ export function spawnWorker(directory: string, program?: WorkerProgram, onOutput
 }
 
 /**
- * Spawns up to `count` workers for a host that does not exist yet, so that they load while it does. Never throws: the
- * host spawns the missing workers itself, and reports why that fails.
+ * Spawns up to `count` workers before their host is created, so that they start up in parallel with it. Never throws:
+ * the host spawns any missing workers itself, and reports the error if that fails.
  */
 export function spawnAhead(count: number, directory: string): SpawnedWorker[] {
   const spawned: SpawnedWorker[] = [];

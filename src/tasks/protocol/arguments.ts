@@ -26,7 +26,7 @@ export function isPending(store: GatedStore, ref: ObjectRef): boolean {
   return !store.closed && pendingOf(store).isPending(ref);
 }
 
-/** Reads a result. One that is pending is undefined, or is waited for if there is a `timeoutMs`. @throws TimedOutError */
+/** Reads a result. If pending, waits up to `timeoutMs`, or returns undefined if that is 0. @throws TimedOutError */
 export function outcomeOf<T>(
   store: Store,
   ref: ObjectRef<T>,
@@ -46,7 +46,7 @@ export function isSpent(store: GatedStore, call: TaskCall): boolean {
   return (!isPending(store, call.args) && !isStored(store, call.args)) || hasYielded(store, call);
 }
 
-/** Whether a generator's reader may have a value, because the first cell is stored, or announced by another node. */
+/** Whether a generator may have delivered a value: its first cell is stored, or another node has announced it. */
 export function hasYielded(store: GatedStore, { stream, results }: Pick<TaskCall, "stream" | "results">): boolean {
   if (!stream) return false;
   if (!isPending(store, results[1]!)) return true;

@@ -106,7 +106,7 @@ export class Failure {
   }
 }
 
-/** Names this node in the failure of one of its processes. Data with the key `node` comes from elsewhere. */
+/** Adds this node's name to the failure of a local process. Data that already has a `node` key is left unchanged. */
 function withNode(data: FailureData): FailureData {
   const { name: node } = thisNode;
   if (node === undefined || data.pid === 0 || "node" in data || !Object.hasOwn(KINDS, data.kind)) return data;

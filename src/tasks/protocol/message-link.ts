@@ -107,12 +107,12 @@ export class MessageLink implements Pollable {
     if (this.#incoming !== undefined) Atomics.store(this.#incoming.words, Word.IS_POLLED, isPolled ? 1 : 0);
   }
 
-  /** Also call it when the peer has exited, which may have been before it could ring the doorbell. */
+  /** Delivers the ring's messages. Also call it when the peer exits, as it may not have rung the doorbell yet. */
   poll(): boolean {
     const ring = this.#incoming;
     if (ring === undefined || Atomics.load(ring.words, Word.WRITTEN) === this.#read) return false;
     poller.arrived();
-    // Bounded, because the sender may keep up.
+    // Bound the loop, because the sender may refill the ring as fast as it is read.
     for (let i = 0; i < SLOTS && Atomics.load(ring.words, Word.WRITTEN) !== this.#read; i++) {
       const message = this.#take(ring);
       if (message === undefined) {
@@ -123,7 +123,7 @@ export class MessageLink implements Pollable {
       try {
         this.#ends.onMessage(message);
       } catch (error) {
-        // Nothing would wake this thread again for the other messages.
+        // Rethrow asynchronously and continue, because no further wake-up would come for the remaining messages.
         queueMicrotask(() => {
           throw error;
         });

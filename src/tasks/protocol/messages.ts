@@ -51,9 +51,7 @@ export function wordsOf({ slot, a, b, c, d }: RefId): RefWords {
   return [slot, a, b, c, d];
 }
 
-/**
- * Calls packed into a flat array, because serializing an object per call would take longer than a short task.
- */
+/** Calls packed into a flat array, because serializing an object per call would take longer than a short task. */
 export type PackedRuns = readonly number[];
 
 /** The indexes of a call's fields in `PackedRuns`, and its length. `ticket` is the job's place in the `WorkerState`. */

@@ -16,7 +16,7 @@ export interface TaskCall extends NamedTask {
   readonly options: JobOptions;
   /** The arguments include refs or streams, so finishing the task may free store space. */
   readonly consumes?: boolean | undefined;
-  /** With `consumes`, how many arguments are refs. Set only if others are objects, which may contain more refs. */
+  /** With `consumes`, the number of arguments that are refs. Set only if other arguments may contain nested refs. */
   readonly directRefs?: number | undefined;
   /** The call came from another node. That node frees the arguments, since it needs them to retry a lost call. */
   readonly isGuest?: boolean;
@@ -32,7 +32,7 @@ export interface TaskCall extends NamedTask {
   lacksCode?: boolean;
   /** Called instead of rejecting the results, if no node has that version. */
   readonly onNoCode?: (reason: string) => void;
-  /** Set if the job only finds a place for an actor, and holds it. `task` is then the actor's class. */
+  /** Set if the job only reserves slots and resources for an actor. `task` is then the name of the actor's class. */
   readonly actor?: ActorJob;
   /** The task is a generator. */
   readonly stream?: boolean | undefined;
@@ -55,7 +55,6 @@ export interface TaskCall extends NamedTask {
 /** An application, a task or an actor. Its calls of an actor start in order. */
 export type Caller = number | string;
 
-/** A call of an actor's method. */
 export interface MethodCall {
   readonly method: string;
   readonly args: ObjectRef;
@@ -63,9 +62,9 @@ export interface MethodCall {
   readonly caller: Caller;
   /** The arguments that were pending when the call was made. The actor gets the call once they are ready. */
   readonly needs?: readonly ObjectRef[] | undefined;
-  /** It has come from another process, so only the host has these refs. */
+  /** Whether the call came from another process, so that only the host holds these ref objects. */
   readonly isReceived?: boolean;
-  /** For a call from another node, replaces the freeing of its refs. With `isReturned`, it has not started. */
+  /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
   readonly onEnd?: (isReturned: boolean) => void;
 }
 
@@ -78,11 +77,11 @@ export type ActorCommand = { call: number; request: MethodCall } | { cancel: num
 /** Connects a job to the actor that it places. */
 export interface ActorJob {
   readonly plan: ActorPlan;
-  /** The job has got its slots and resources on this node. */
+  /** Called when the job has acquired its slots and resources on this node. */
   host(): void;
-  /** The job has been cancelled since then. */
+  /** Called if the job is cancelled after `host`. */
   evict(): void;
-  /** Reports of the node that has been granted the job. `collect` stores the call's result. */
+  /** This and `onCalled` receive reports from the node that was granted the job. `collect` stores a call's result. */
   onStatus?(status: ActorStatus): void;
   /** Called for each call that had not been sent yet when the actor's node was lost. */
   onUnsent?(number: number): void;

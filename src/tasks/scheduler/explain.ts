@@ -60,7 +60,7 @@ export function shortageError(
   return new InvalidArgumentError(what, {}, "open the pool with more resources");
 }
 
-/** What a job that is not on a worker waits for, unless that is up to the cluster. */
+/** Describes what an unassigned job is waiting for. Returns undefined if the job is in the cluster's queue. */
 export function awaitedBy({ resources }: State, job: Job): string | undefined {
   if (job.isHeld || job.state === "throttled") return "store space";
   if (job.state === "waiting") return "its arguments";

@@ -190,8 +190,9 @@ async function importTask(call: TaskCall): Promise<TaskFunction | undefined> {
 }
 
 /**
- * Adapts a call to a pool without workers, which starts no further task while one can go on. A call from a task or an
- * actor (`isNested`) therefore takes no slot, and no call waits for a resource whose holder may be waiting for it.
+ * Adapts a call to a pool without workers, which starts a task only if no running one can make progress. A call from a
+ * task or an actor (`isNested`) therefore takes no slot. To avoid deadlocks, a call never waits for a resource whose
+ * holder may be waiting for that call.
  */
 export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, parent: Job | undefined): TaskCall {
   const isLight = isNested || call.options.cpus === 0;
@@ -199,7 +200,8 @@ export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, pa
   if (needsNothing && call.options.cpus === (isLight ? 0 : undefined)) return call;
   const { needs, options: given, ...rest } = call;
   const { cpus: _, resources = {}, ...options } = given;
-  // A generator's reader may be a later task, and any task may be waiting for an actor.
+  // Generators and calls from actors reserve no resources, which could deadlock: a generator's reader may be a later
+  // task, and any task may be waiting for an actor.
   const reserves = !call.stream && (!isNested || parent !== undefined);
   const amounts = Object.entries(reserves ? resources : {})
     .map(([name, amount]): [string, number] => [name, Math.min(amount, state.resources.totalOf(name))])
@@ -221,7 +223,7 @@ export function inlineCallOf(state: State, call: TaskCall, isNested: boolean, pa
   };
 }
 
-// The job, or its nearest ancestor, that has some of a resource.
+// Returns `first` or its nearest ancestor that holds the named resource.
 function holderOf({ jobs }: State, first: Job | undefined, name: string): Job | undefined {
   for (let job = first; job !== undefined; job = jobs.get(job.parent ?? 0))
     if (Object.hasOwn(job.call.options.resources ?? {}, name)) return job;

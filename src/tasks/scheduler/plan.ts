@@ -6,7 +6,7 @@
 /** An input with more consumers than this is shared data, which none of them is likely to free. */
 const MAX_SHARERS = 8;
 
-/** A call in a graph. It stays after its end for as long as others need its results. */
+/** A call in a task graph. A finished step is retained for as long as other steps need its results. */
 export class Step {
   readonly inputs: Step[] = [];
   /** The unfinished steps that read its results. */
@@ -14,7 +14,7 @@ export class Step {
   /** The inputs whose refs are inside an argument. The task may want to run before those have ended. */
   nested: Set<Step> | undefined;
   state: "held" | "released" | "started" | "ended" = "held";
-  /** It frees more space than it takes, as of the last `sort`. */
+  /** Whether running the step frees more space than its results take, as of the last `sort`. */
   isReducing = false;
   /** One of its inputs has failed. It will probably fail too, and its caller should learn that soon. */
   isDoomed = false;
@@ -22,7 +22,7 @@ export class Step {
   bytes = 0;
   /** Its position among the calls of its plan. */
   sequence = 0;
-  /** The bytes for which it counts against the budget, or undefined if it has not been admitted. */
+  /** The bytes charged to the budget for this step, or undefined if it has not been admitted. */
   charge: number | undefined;
 
   constructor(
@@ -58,7 +58,6 @@ export class Plan {
   readonly steps = new Set<Step>();
   /** Whether `sort` is needed, because the graph has grown or sizes were misjudged. */
   isStale = true;
-  /** The total charge of the steps. */
   chargedBytes = 0;
   readonly #sizeOf: (task: string) => number;
   /** The steps that have inputs or consumers. Others are independent, and are never held for the budget. */
@@ -69,15 +68,15 @@ export class Plan {
   /** The steps that may have become ready for release. */
   readonly #due = new Set<Step>();
   #lastSequence = 0;
-  /** The largest number of unfinished steps. No step overtakes another that is older by more than this. */
+  /** The peak number of unfinished steps. Bounds how far a step may jump ahead of older ones, in sequence numbers. */
   #peak = 0;
 
-  /** `sizeOf` estimates the results of a call. */
+  /** `sizeOf` estimates the size in bytes of a task's results. */
   constructor(sizeOf: (task: string) => number) {
     this.#sizeOf = sizeOf;
   }
 
-  /** Adds a step that has all its inputs. */
+  /** Adds a step. All of its inputs must already have been recorded with `Step.read`. */
   add(step: Step): void {
     step.sequence = ++this.#lastSequence;
     this.#peak = Math.max(this.#peak, this.steps.add(step).size);
@@ -149,7 +148,7 @@ export class Plan {
     return released;
   }
 
-  /** Whether a step should go ahead of independent ones. An endless chain must not starve those. */
+  /** Whether a step is queued ahead of independent steps. Limited by age, so an endless chain cannot starve them. */
   isPreferred(step: Step): boolean {
     return step.isLinked && step.sequence - this.steps.values().next().value!.sequence <= 2 * this.#peak;
   }
@@ -174,7 +173,7 @@ export class Plan {
     for (const step of steps) marks.set(step, this.#markOf(step, marks));
     const markOf = (step: Step) => marks.get(step)!;
     const order = new Set<Step>();
-    // A consumer follows its last input at once, even if it belongs to another tree over the same leaves.
+    // Schedule a consumer that frees enough space right after its last input, even if it leads to a different sink.
     const append = (first: Step) => {
       for (const stack = [first]; stack.length > 0; ) {
         const step = stack.pop()!;
@@ -192,7 +191,7 @@ export class Plan {
       if (order.has(step)) stack.pop();
       else if (markOf(step).missing === 0) append(step);
       else {
-        // The heaviest input goes first, since the results of earlier ones stay while later ones are computed.
+        // Compute the heaviest input first, because earlier results occupy the store while later ones are computed.
         const inputs = step.inputs.filter(input => input.state !== "ended" && !order.has(input));
         for (const input of inputs.reverse().sort((a, b) => markOf(a).weight - markOf(b).weight)) stack.push(input);
       }
@@ -210,7 +209,7 @@ export class Plan {
       if (input.state === "ended") storedBytes += input.bytes / input.consumers.size;
       else mark.missing++;
     }
-    // Work that has begun is finished before other work begins.
+    // Treat a step with sizable stored inputs as older, so that work in progress finishes before new work starts.
     if (storedBytes > this.#sizeOf(step.task) / 2) mark.age = Math.min(mark.age, step.sequence - this.#peak);
     return mark;
   }
@@ -226,7 +225,7 @@ interface Mark {
   missing: number;
 }
 
-// Whether a step needs no admission: it adds nothing to the budget, or its caller wants it before its consumers.
+// Whether a step bypasses the budget: it needs no extra budget, or has a higher priority than one of its consumers.
 function isFree(step: Step): boolean {
   if (!step.isLinked || step.isReducing || step.isDoomed) return true;
   return step.consumers.values().some(({ priority }) => priority < step.priority);
@@ -234,6 +233,6 @@ function isFree(step: Step): boolean {
 
 function isRunnable({ inputs, nested, isDoomed }: Step): boolean {
   if (isDoomed) return true;
-  // Inputs tend to end in order, so the search is short from this side.
+  // Search from the end: inputs tend to finish in order, so an unfinished one is found sooner.
   return !inputs.findLast(input => input.state === "held" || (input.state !== "ended" && !nested?.has(input)));
 }

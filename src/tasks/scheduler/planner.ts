@@ -44,7 +44,7 @@ interface Profile {
   bytes: number;
   /** When the size of a result on another node was last requested. */
   sampledAt: number;
-  /** How many pauses in a row have brought no consumer, and the earliest time of the next. */
+  /** The number of consecutive pauses that did not help, and the earliest time for the next pause. */
   futilePauses: number;
   pauseAt: number;
 }
@@ -114,7 +114,7 @@ export class Planner {
     if (!job.call.isGuest) this.#sizes.set(job, bytes);
   }
 
-  /** The same for results that stay on another node. `measure` asks that node for their size. */
+  /** Like `onLargeResults`, for results that stay on another node. `measure` asks that node for their size. */
   onRemoteResults({ owner, parent, priority, call: { task } }: Job, measure: () => Promise<number>): void {
     const profile = this.#profileOf(task);
     if (now() - profile.sampledAt < REMOTE_SIZE_INTERVAL_MS) return;
@@ -124,7 +124,7 @@ export class Planner {
       if (bytes >= MIN_REPORTED_BYTES) this.#consider({ owner, parent, priority }, task);
       this.#host.dispatch();
     };
-    // If the node does not answer, a later result is measured.
+    // Ignore a failed request: the size is sampled again for a later result of this task.
     measure().then(learn, () => undefined);
   }
 
@@ -135,7 +135,7 @@ export class Planner {
     const isRemote = wasAway && this.#isLarge(task);
     const bytes = isDone ? (this.#sizes.get(job) ?? (isRemote ? this.#sizeOf(task) : 0)) : 0;
     if (isDone && !wasAway && (bytes > 0 || planned !== undefined || this.#isLarge(task))) this.#learn(task, bytes);
-    // The results of `run` and `map` are about to be freed.
+    // Don't track the results of `run` and `map`, because they are about to be freed.
     if (bytes > 0 && !planned?.consumers.size && onEnd === undefined && !each) this.#stored.add(results, task, bytes);
     const group = this.#groups.get(keyOf(job));
     if (planned !== undefined) {
@@ -260,7 +260,8 @@ export class Planner {
     if (job.state === "away") this.#host.queue!.resume(job);
   }
 
-  // A caller that submits level by level reveals the consumers last. Until then, any order may be the wrong one.
+  // Pauses large tasks while their caller is still submitting. If it submits a graph level by level, the consumers come
+  // last, and a good order cannot be chosen without them.
   #checkPause(group: Group): void {
     const { plan, pause, latest } = group;
     const stored = this.#stored;
@@ -275,7 +276,7 @@ export class Planner {
     if (!stored.wouldExceed(0, BUDGET_SHARE) || !stored.wouldExceed(plan.finalBytes, PAUSE_SHARE)) return;
     group.pause = { since: now(), profile, isFutile: true };
     plan.isStale = true;
-    // The caller may itself be waiting for room in the queue.
+    // Raise the caller's queue limit, because a full queue may be keeping it from submitting the consumers.
     const last = [...group.jobs.values()].at(-1)!;
     if (latest.parent === undefined) this.#allow(latest.owner, stored.roomForCalls(last.call.args));
   }
@@ -299,15 +300,15 @@ export class Planner {
     this.#host.dispatch();
   }
 
-  // The admitted jobs may be waiting for held ones by means that no argument shows, such as a channel. Or their results
-  // cannot fit, and the held ones should not fail one by one.
+  // Doubles the window of a stalled plan. Admitted jobs may depend on held ones in ways that their arguments don't
+  // show, such as through a channel. Or the results cannot fit at all, and the held jobs should not fail one by one.
   #widen(group: Group): void {
     const { usedSlots, workers } = this.#host.state;
     const admitted = [...group.jobs.values().filter(job => !job.isHeld)];
     const isBusy =
       usedSlots > 0 || admitted.some(job => job.node !== undefined || (job.cpus === 0 && job.worker !== 0));
     const hasQueue = admitted.some(job => job.state !== "waiting" && isQueued(job));
-    // Further jobs would only queue behind these.
+    // Admitting more jobs would not help, because they would only queue behind those already admitted.
     if (hasQueue && (isBusy || workers.values().some(({ isFull }) => isFull))) return;
     if ((isBusy || hasQueue) && (group.stalledPolls * PLAN_POLL_MS) % BUSY_PLAN_STALL_MS !== 0) return;
     group.widenings = Math.min(group.widenings + 1, MAX_WIDENINGS);
@@ -340,7 +341,7 @@ export class Planner {
   };
 }
 
-// A task's subtasks are a group of their own, because it may wait for them while it uses the budget of its group.
+// A task's subtasks get their own group, because the task may wait for them while holding its own group's budget.
 function keyOf({ owner, parent }: Pick<Job, "owner" | "parent">): number {
   return parent ?? -1 - owner;
 }

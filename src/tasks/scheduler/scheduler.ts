@@ -198,8 +198,8 @@ export class Scheduler {
   }
 
   /**
-   * Cancels a job for someone other than its caller, by force after a grace period. Only the ID of `result` counts,
-   * because its slot differs between nodes. Returns undefined if there is no such job.
+   * Cancels a job on behalf of someone other than its caller, and kills it after a grace period. `result` is matched by
+   * ID only, because its slot differs between nodes. Returns undefined if there is no such job.
    */
   cancelFor(by: string, result: ObjectRef): Job | undefined {
     this.#unpack(result);
@@ -247,7 +247,7 @@ export class Scheduler {
     return this.#planner;
   }
 
-  // What the cluster needs to move jobs between nodes, besides `queue`, `submit` and `emit`.
+  // The cluster uses the following methods, and `queue`, `submit` and `emit`, to move jobs between nodes.
 
   /** Lets the jobs that need a lost object wait outside the byte budget, which its recomputation may need. */
   awaitLostInputs(isLost: (ref: ObjectRef) => boolean): void {
@@ -298,7 +298,8 @@ export class Scheduler {
     if (leader !== undefined) this.emit({ type: "unpack", job: leader });
   }
 
-  // `Inputs` can only wait cheaply for producers that are jobs. Searching the packs for each would take quadratic time.
+  // `Inputs` can wait cheaply only for unpacked producers. Unpack all of the client's jobs, because searching the packs
+  // for each argument would take quadratic time.
   #unpackProducers({ call, owner, parent }: Job): void {
     const mayBePacked = (ref: ObjectRef) => this.producerOf(ref) === undefined && isPending(this.#store, ref);
     if (parent !== undefined || !call.needs!.some(mayBePacked)) return;

@@ -90,7 +90,7 @@ export class StoredResults {
     return this.#tryTo(store => inspectorOf(store).referencesOf(args));
   }
 
-  /** How many more calls with arguments like these take only a small part of the store and of its object table. */
+  /** How many more calls with arguments of this size fit in 1/8 of `room` and half of the free object table entries. */
   roomForCalls(args: ObjectRef): number {
     const { maxObjects = 0, objects = 0 } = this.#stats ?? {};
     const callBytes = Math.max(CALL_BYTES, bytesHere(this.#store, args));

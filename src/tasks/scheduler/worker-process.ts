@@ -33,16 +33,16 @@ export interface ProcessHost extends ExecutorHost {
   readonly versions?: VersionHost | undefined;
 }
 
-/** On a server, decides about calls whose code changes while they are queued. */
+/** On a server, handles calls whose code changes while they are queued. */
 export interface VersionHost {
   readonly code: Pick<ServedCode, "graphOf" | "refresh">;
   /** Records that a call runs another version than it was submitted with. */
   setVersion(call: TaskCall, version: string): void;
-  /** Called for a job that needs a version that is gone. It is queued again, and must leave the queue. */
+  /** Called when a job's required version is gone. The job has been requeued, and this callback must dequeue it. */
   onLacksCode(job: Job): void;
 }
 
-/** Files that never stop changing must not starve a job. After this many stale workers, the next one does not check. */
+/** After a job has hit this many stale workers, skip the check, so that constantly changing files cannot starve it. */
 const MAX_STALE_WORKERS = 3;
 const staleCounts = new WeakMap<Job, number>();
 

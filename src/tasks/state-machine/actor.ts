@@ -42,7 +42,6 @@ export class ActorState<Call extends QueuedCall> {
   readonly calls = new Map<number, Call>();
   /** Undefined while no instance takes calls. */
   target: Target | undefined;
-  /** The number of restarts used. */
   restarts: number;
   readonly #limits: ActorLimits;
   readonly #lanes = new Map<Caller, Lane<Call>>();
@@ -119,8 +118,8 @@ export class ActorState<Call extends QueuedCall> {
   }
 
   /**
-   * Returns the calls to `send` now, in order, and those for whose arguments the host must `wait`. A waiting call holds
-   * up only later calls of its own caller, and only if that caller has `concurrency` of them.
+   * Returns the calls to `send` now, in order, and those whose arguments the host must `wait` for. Waiting calls block
+   * only later calls from the same caller, and only once `concurrency` of that caller's calls are waiting.
    */
   take(now: number, hasPendingArguments: (call: Call) => boolean): { send: Call[]; wait: Call[] } {
     const [send, wait]: [Call[], Call[]] = [[], []];
@@ -147,7 +146,7 @@ export class ActorState<Call extends QueuedCall> {
         const call = lane.queue[at]!;
         if (call.state === "ended") continue;
         const mustWait = isLocal && hasPendingArguments(call);
-        // Waiting fetches remote arguments. Those of a long queue would not fit in the store together.
+        // Don't start waiting too early: it fetches remote arguments, and those of a long queue may not fit the store.
         if (mustWait && lane.sent > concurrency) break;
         move(call, lane, mustWait ? "waiting" : "sent");
       }

@@ -25,7 +25,8 @@ export function dispatch(state: State, isUrgent = false): void {
     admitJob(state, state.firstThrottled);
     wanted = assign(state, isUrgent);
   }
-  // An actor that has got its place is no longer charged for its inputs, and may crowd out the first throttled job.
+  // Dispatch again if an actor was placed: its inputs have left the byte budget, and it may now hold slots or resources
+  // that the first throttled job needs.
   if (state.throttled.size > 0 && state.effects.some((effect, at) => at >= start && effect.type === "host"))
     dispatch(state, isUrgent);
   else scale(state, wanted);
@@ -73,7 +74,7 @@ class Round {
   readonly #state: State;
   /** The workers that accept jobs, least loaded first. */
   readonly #workers: Worker[] = [];
-  /** Whether a job can wait for a new worker. If not, it joins waiting tasks of any kind. */
+  /** Whether a job can wait for a new worker. If not, it may share a worker with waiting calls of any task. */
   readonly #mayGrow: boolean;
   readonly #mayIsolate: boolean;
   readonly #isCrowded: boolean;
@@ -125,7 +126,7 @@ class Round {
     for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
       if (this.#hosts(job)) continue;
       const open = this.#workers.sort(byLoad).filter(worker => this.#accepts(worker, job));
-      // A worker with light jobs must be replaced by a new one for other jobs, so use at most `slots` workers for them.
+      // Put light jobs on at most `slots` workers, because each of those forces a new worker to start for other jobs.
       const used = open.filter(({ light }) => light > 0);
       const [worker] = this.#mayGrow && used.length >= this.#state.config.slots ? used : open;
       if (worker === undefined) {
@@ -207,7 +208,7 @@ class Round {
   // which no other job may then take.
   #assignSpecial(queue: ClientQueue): boolean {
     for (let job = queue.first; job !== undefined && this.#state.resources.fits(job); job = queue.first) {
-      // The slots of actors may never become free, so none is reserved for a job that needs those.
+      // Don't reserve slots for a job that can only start once an actor stops, because that may never happen.
       if (job.cpus > this.#freeSlots) return job.cpus > this.#state.config.slots - this.#state.heldSlots;
       this.#freeSlots -= job.cpus;
       if (this.#hosts(job)) continue;
@@ -221,7 +222,7 @@ class Round {
     return true;
   }
 
-  // Starts the job if it is that of an actor, which needs no worker.
+  // Starts an actor's job, which needs no worker. Returns false for any other job.
   #hosts(job: Job): boolean {
     if (job.call.actor === undefined) return false;
     this.#state.transition(job, "hosting");
@@ -239,11 +240,11 @@ class Round {
     if (worker.tasksLeft <= 0 && !isAtProcessLimit(this.#state)) return false;
     if (!worker.canLoad(job.call.file) || !this.#canShare(worker, job)) return false;
     if (this.#mayIsolate || !this.#mayGrow || worker.hasWaitingTasks) return true;
-    // Beyond the limit, a job that can join its peers leaves the other workers to tasks that cannot.
+    // Past the isolation limit, prefer a worker with waiting calls of the same task, and leave this one to other tasks.
     return !this.#workers.some(other => other.hasWaitingTasks && isIdle(other) && this.#accepts(other, job));
   }
 
-  // Keeps a job away from waiting tasks, which would die with it if it crashed, or had to be stopped by force.
+  // Avoids sharing a worker with waiting tasks, because they would die too if the job crashed or had to be killed.
   #canShare(worker: Worker, job: Job): boolean {
     // The job only queues behind the others.
     if (job.cpus > 0 && !worker.hasIdleJobs) return true;

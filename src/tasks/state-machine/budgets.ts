@@ -18,7 +18,6 @@ interface Holder {
   units?: Units | undefined;
 }
 
-/** The named resources of a pool. */
 export class Resources {
   readonly #totals: ReadonlyMap<string, number>;
   readonly used = new Map<string, number>();
@@ -73,7 +72,7 @@ export class Resources {
     if (sign < 0) this.shares.delete(job);
   }
 
-  /** Picks the units for an amount: the fullest that has room for a whole unit or the rest, or else the emptiest. */
+  /** Allocates `amount` by best fit, up to one unit at a time. If no unit has enough room, takes from the emptiest. */
   #choose(name: string, amount: number): Shares {
     const free = this.free.get(name) ?? [];
     const shares: Shares = new Map();
@@ -88,7 +87,7 @@ export class Resources {
         if (best < 0 || isBetter) best = unit;
       }
       if (best < 0) break;
-      // A share that fits but for a rounding error is not split.
+      // Don't split a share across units because of a rounding error.
       const share = free[best]! < wanted - TOLERANCE ? free[best]! : wanted;
       shares.set(best, share);
       rest -= share;

@@ -92,7 +92,7 @@ export class JobQueue {
     this.#isPlain = isPlain;
   }
 
-  /** `place` is the job that this one follows, or whether it goes first. */
+  /** `place` is the job to insert after, or true for the front of the queue, or false for the back. */
   add(job: Job, place: Job | boolean): void {
     const at = this.#indexOf(job.priority);
     if (this.levels[at]?.priority !== job.priority) this.levels.splice(at, 0, new Level(job.priority));
@@ -117,7 +117,7 @@ export class JobQueue {
     if (level.priority !== 0 && level.plain.size + level.special.size === 0) this.levels.splice(at, 1);
   }
 
-  /** The job that a new plain one would follow, if its client has at least `count` such jobs with its priority. */
+  /** The job that a new plain `job` would follow, if its client has at least `count` plain jobs at that priority. */
   lastOf(job: Job, count: number): Job | undefined {
     const level = this.levels[this.#indexOf(job.priority)];
     const queue = level?.priority === job.priority ? level.plain.get(job.owner) : undefined;

@@ -112,7 +112,7 @@ class TaskJob {
   isHeld = false;
   /** The job is queued ahead of its client's other jobs with the same priority and requirements. */
   isPreferred = false;
-  /** The current attempt may start next to tasks that wait. Any other is taken back if its worker has some. */
+  /** Whether this attempt may start on a worker that has waiting tasks. If not, it is recalled from such a worker. */
   isShared = false;
   /** The job's worker died while it ran other jobs too. It now runs alone, so only the culprit dies again. */
   isSuspect = false;

@@ -202,7 +202,7 @@ function onReported(state: State, { worker, count, ms, rss }: EventOf<"reported"
   if (worker.phase === "condemned") inspect(state, worker);
 }
 
-// Takes back the queued jobs that cannot start next to the blocked ones.
+// Recalls the queued jobs that may not share the worker with its blocked tasks.
 function onBlocked(state: State, { worker, count, isVacant = false }: EventOf<"blocked">): void {
   worker.reportedBlocked = count;
   worker.isVacant = isVacant;
@@ -250,7 +250,7 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
   for (const job of finished) if (job.worker === worker.id) state.settle(job, "done");
   if (importing !== undefined && phase !== "stopping") onDiedImporting(state, worker, importing);
   const started = new Set(running);
-  // The scheduler stops a worker that has jobs of others only if its thread is stuck.
+  // The scheduler stops a worker that still has uncancelled jobs only if the worker's thread is stuck.
   const cause = phase === "stopping" ? "stuck" : "died";
   for (const job of [...worker.jobs.values()].reverse()) {
     if (job.worker !== worker.id) continue;

@@ -19,12 +19,12 @@ export function isAtProcessLimit({ workers, config }: State): boolean {
   return workers.size >= config.slots + MAX_EXTRA_WORKERS;
 }
 
-// Returns whether a job that no worker can take may soon find one. If not, waiting at `maxWorkers` could be a deadlock: the
-// workers may all be blocking their threads, or be due for replacement once their subtasks have run.
+// Returns whether a worker may soon be available for a job that none can take now. If not, waiting at `maxWorkers`
+// could deadlock: all workers may be blocking their threads, or be unable to retire until their subtasks have run.
 function makesRoom(state: State): boolean {
   const workers = [...state.workers.values()];
   if (workers.some(({ phase }) => phase === "starting" || phase === "stopping")) return true;
-  // An idle worker has been passed over because it has loaded other code.
+  // Make room by stopping an idle worker that cannot take the job because it has loaded different code.
   const idle = workers.find(({ phase, jobs, file }) => phase === "ready" && jobs.size === 0 && file !== null);
   if (idle !== undefined) stop(state, idle);
   return (

@@ -215,7 +215,7 @@ function storeResults(
   const { results, used } = pending;
   try {
     if (isIterator(value)) {
-      // An attempt that was given up can yield at the last moment.
+      // An abandoned earlier attempt may still have yielded a value after this retry was scheduled.
       if (retriesOf(options) > 0 && results.length > 1 && !isPending(store, results[1]!))
         throw new Error("the generator cannot run again, because an earlier attempt has yielded a value");
       return outcomeOf(store, pending, sendStream(store, pending, value, mayRetry ? options.retryOn : undefined));

@@ -84,9 +84,9 @@ export class Runner {
   readonly #importing: number[] = [];
   /** The jobs with a slot whose functions have been called, and whose results are not stored yet. */
   readonly #begun = new Set<number>();
-  /** The number of tasks that are ready to start, but kept apart from those. */
+  /** The number of tasks that are ready, but held back because they must not run alongside the jobs in `#begun`. */
   #held = 0;
-  /** The waits for arguments beyond the first of each task. */
+  /** Argument waits beyond each task's first. They are subtracted so that a task counts as blocked only once. */
   #surplusWaits = 0;
   /** The number of running tasks with `cpus: 0`. */
   #light = 0;
@@ -232,7 +232,7 @@ export class Runner {
     return isApart && !this.#isVacant && this.#state.canReturn(ticket);
   }
 
-  // Gives the host time to take a task back. It does not count as blocked meanwhile, so the host sees a queue.
+  // Gives the host time to recall a task. The task is not counted as blocked meanwhile, so the host sees it as queued.
   async #hold(): Promise<void> {
     this.#held++;
     this.#watch();
@@ -316,7 +316,7 @@ export class Runner {
     this.#finish(call, outcome);
   }
 
-  // A task that waits for several arguments is one blocked task, and must not make a running one look blocked.
+  // Counts a task that waits for several arguments only once, or a running task would be reported as blocked too.
   #argumentWatcher(job: number): (change: number) => void {
     let waits = 0;
     return change => {
@@ -380,8 +380,8 @@ export class Runner {
     else this.#reportTimer ??= startTimeout(() => this.flush(), TASK_REPORT_DELAY_MS);
   }
 
-  // A batch of short tasks could fill the store before the host learns of their size and reorders them. So the rest of
-  // it goes back. Returns true if that has been reported.
+  // A batch of short tasks could fill the store before the host learns their result sizes and reorders them. So past
+  // `#maxBatchBytes`, ask the host to take back the rest of the batch. Returns true if that request was sent.
   #noteLargeResults(job: number, bytes: number): boolean {
     this.#sizes ??= {};
     this.#sizes[job] = bytes;
@@ -427,7 +427,7 @@ export class Runner {
     this.#timer = startTimeout(() => {
       this.#timer = undefined;
       this.#countBlocked();
-      // Only a queue needs polling. Many workers may do nothing but wait.
+      // Keep polling only while tasks are queued, because a pool may have many workers that are just waiting.
       if (this.#queue.length > 0) this.#next();
     }, IDLE_TASK_POLL_MS);
   }

@@ -50,7 +50,7 @@ export async function sendStream(
         // A generator that has yielded never runs again, so it has no further use for its stored arguments.
         return isDone ? undefined : putWhenFits(store, value, cancellation.signal, { ...used, isNeeded: false });
       });
-      // The first cell of an aborted attempt may belong to the next one.
+      // An aborted attempt must not write the first cell, because a retry may be using it by now.
       if (stored === undefined || (count === 0 && cancellation.signal.aborted)) break;
       const { ref: item, bytes } = stored;
       const next = pendingOf(store).promise();

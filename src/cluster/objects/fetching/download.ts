@@ -7,7 +7,6 @@ import { DOWNLOAD_STALL_TIMEOUT_MS } from "../../timeouts.ts";
 import { type PayloadRequest, SUM_BYTES } from "../messages.ts";
 import type { Peers } from "../peers/peers.ts";
 
-/** Source and destination of a payload download. */
 interface Download extends PayloadRequest {
   readonly destinations: readonly Destination[];
   /** Bytes of the whole payload. */

@@ -25,8 +25,8 @@ const FETCH_SHARE = 0.5;
 const SPREAD_BYTES = 4 << 20;
 
 /**
- * Errors of an allocation that has lost a race, after which a missing object is requested again. An earlier fetch of it
- * is still running, or its copy was evicted at once, or an object that it contains has disappeared.
+ * Errors that mean an allocation lost a race: an earlier fetch of the object is still running, its copy was evicted
+ * immediately, or an object that it contains has disappeared. If the object is still missing, it is requested again.
  */
 const RACES = [NotSealedError, AlreadySealedError, FreedError, ObjectLostError];
 
@@ -127,7 +127,7 @@ export class Receiver {
 
   async #complete(object: ArrivingObject, wanted: PendingFetch, bytes: number, holdMs: number): Promise<void> {
     try {
-      // Whoever waits for the object expects to read it without another transfer.
+      // Fetch the parts before sealing, because waiters expect to read the object without another transfer.
       const parts = object.parts();
       if (parts.length > 0) await nodeAccessOf(this.#deps.store).fetch(parts, this.#signal);
     } catch (error) {

@@ -17,7 +17,6 @@ import type { Traffic } from "../peers/traffic.ts";
 import type { Copies } from "../references/copies.ts";
 import type { HeldReferences } from "../references/held-references.ts";
 
-/** The components of a node that fetching uses. */
 export interface FetchDeps {
   readonly store: GatedStore;
   readonly peers: Peers;

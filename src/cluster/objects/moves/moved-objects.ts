@@ -64,8 +64,8 @@ export class MovedObjects {
   }
 
   /**
-   * Points the local refs to moved objects at their new homes, after registering them there. With `canStay`, a ref
-   * stays with its old home if the new one does not reply, because the new one could then evict the object.
+   * Redirects local refs to the new homes of moved objects, after registering the refs there. With `canStay`, a ref
+   * keeps its old home if the new one does not reply, because without the registration that could evict the object.
    */
   async follow(store: Store, moves: readonly RemoteRef[], { canStay = false } = {}): Promise<void> {
     const access = nodeAccessOf(store);
@@ -122,7 +122,7 @@ export class MovedObjects {
     this.tracked.delete(twin);
   }
 
-  // Gives a peer's refs their local slots. Slot 0 finds any object that has arrived here, but none created here.
+  // Translates a peer's refs to local slots. Slot 0 resolves only objects received from other nodes, not local ones.
   #localRefs(body: unknown): ObjectRef[] {
     const refs = unpackRefs(checkRefsMessage(body).refs);
     for (const ref of refs) ref.slot = this.#given.get(refKey(ref))?.ref.slot ?? 0;

@@ -25,7 +25,7 @@ export class Orphans {
   readonly #pending = new Map<string, RemoteRef>();
   /** Orphans that were freed here, and whose new homes must learn of that. */
   readonly #freed: RemoteRef[] = [];
-  /** Whether a drained node has left. Its hand-over has missed any ref that was reported to it too late. */
+  /** Set when a drained node leaves, because its hand-over misses refs that were reported to it too late. */
   #needsScan = false;
   #nextSearchAt = 0;
 

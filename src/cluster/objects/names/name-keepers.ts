@@ -5,7 +5,7 @@ import type { Store } from "../../../store/store.ts";
 
 /**
  * A keeper is a small container with a local name. It retains the object of a published name that this node has adopted
- * in a drain. A plain pin would not do, because a restarted server could not tell that it must go with the name.
+ * in a drain. With a plain pin, a restarted server would not know to release the object when the name is withdrawn.
  */
 const PREFIX = "plasmid/published/";
 

@@ -125,7 +125,7 @@ export class Peers {
     return Math.min(timeoutMs + timeouts.fetchSilenceMs + timeouts.nodeGoneMs, timeouts.maxFetchSilenceMs);
   }
 
-  /** Whether a node has been silent for `limitMs`. Like the node's timeout, it restarts after a directory outage. */
+  /** Whether a node has been silent for `limitMs`. As for the node timeout, a directory outage restarts the clock. */
   isOverdue(node: string, silentSince: number, limitMs = this.silenceLimitMs(node)): boolean {
     const restartedAt = Math.min(this.#directory?.contactChangedAt ?? 0, silentSince + MAX_SILENCE_EXTENSION_MS);
     return now() - Math.max(silentSince, restartedAt) >= limitMs;

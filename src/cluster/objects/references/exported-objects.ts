@@ -180,7 +180,8 @@ export class ExportedObjects {
         this.tracked.recheck(object);
       } else if (state === Code.FREED || state === Code.LOST) {
         // Notify peers of a free, but not of an eviction, which leaves their copies valid. The store remembers only
-        // recent frees, but it never evicts a pinned object. A pending one is lost with its producer, pinned or not.
+        // recent frees, but it never evicts a pinned object, so one that is missing must have been freed. This applies
+        // only to sealed objects: a pending one is lost with its producer, pinned or not.
         const wasFreed = state === Code.FREED || (object.isPinned && object.isSealed);
         const notices = wasFreed ? freed : object.isVersion && this.#ended;
         if (notices) for (const { node } of object.interests) notices.getOrInsert(node, []).push(object.ref);

@@ -17,7 +17,7 @@ const NONE = new Uint32Array(0);
 interface Held {
   readonly home: Home;
   readonly key: string;
-  /** Has the object's slot on its home node. */
+  /** The slot in this ref is the object's slot on its home node, not the local one. */
   readonly ref: ObjectRef;
   /** The object's slot in the local store and its use there, as of the last changes read. */
   slot: number;
@@ -248,7 +248,8 @@ export class HeldReferences {
     await this.#peers.send(node, "/v1/cluster/references", request, { timeoutMs: REFERENCE_UPDATE_TIMEOUT_MS });
   }
 
-  // Updates remove records, but none is sent to a node that is gone or never existed, whose records would pile up.
+  // Records are normally removed when an update is sent to their home. A node that is gone or never existed gets no
+  // updates, so its records would leak.
   #forgetIfUnused(held: Held): void {
     const { home } = held;
     if (held.use !== undefined || held.reported !== undefined || held.arriving > 0) return;

@@ -8,7 +8,7 @@ export class TrackedObjects<T extends { readonly ref: ObjectRef }> {
   /** A slot has several records if they are of the same object, or if it was reused before a removal was noticed. */
   readonly #bySlot = new Map<number, T | Set<T>>();
   readonly #changed = new Set<T>();
-  /** Records that wait for the store's lock. */
+  /** Records whose `track` call is still waiting for the store's lock. */
   readonly #untracked = new Set<T>();
 
   constructor(store: GatedStore) {

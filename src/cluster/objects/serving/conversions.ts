@@ -13,7 +13,7 @@ const MAX_INLINE_BYTES = 16_384;
 /** Maximum total size of the cached results. The latest one is kept whatever its size. */
 const MAX_CACHED_BYTES = 256 * 2 ** 20;
 
-/** Returns an object's message in at most this format. */
+/** Returns an object's message in `format` or an earlier format. */
 export type Convert = (ref: ObjectRef, format: number) => Promise<Converted>;
 
 interface Conversion {
@@ -38,7 +38,7 @@ export class Conversions {
     this.#inThread = inThread;
   }
 
-  /** Returns a message in at most this format. It may share buffers with `value`. @throws as `convertMessage` */
+  /** Converts a message that is newer than `format`. May share buffers with `value`. @throws as `convertMessage` */
   async of(ref: ObjectRef, value: EncodedValue, format: number): Promise<EncodedValue> {
     if (formatOf(value.inband) <= format) return value;
     const converted =

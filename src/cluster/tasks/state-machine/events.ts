@@ -70,8 +70,8 @@ export type Message =
   | { type: "ping" | "pong" }
   // From the runner.
   /**
-   * A bid for `room` tasks of the group `lane`. With 0, it only says that the runner is busy, and gets no answer. With
-   * `isCrowdedOut`, which earlier releases ignore, that lasts until an actor stops.
+   * A bid for `room` tasks of the group `lane`. A `room` of 0 only reports that the runner is busy, and gets no reply.
+   * `isCrowdedOut`, which earlier releases ignore, means that the runner has no room until one of its actors stops.
    */
   | { type: "claim"; lane: string; offer: number; room: number; isCrowdedOut?: boolean | undefined }
   /** A generator has started, so the owner can fetch its values. */
@@ -80,7 +80,7 @@ export type Message =
   | { type: "done"; number: number; hasFailed: boolean; results: unknown }
   | { type: "return"; numbers: number[]; reason: ReturnReason; detail: string }
   | { type: "print"; client: number; lines: Printed }
-  /** From the actor of a job. Like `results`, the `body` of these and of commands is opaque. */
+  /** A report from the job's actor. `results` and `body` are opaque to the state machine, as is a command's `body`. */
   | { type: "report"; number: number; body: unknown; results?: unknown }
   // From the owner.
   /** For the actor of a job. */
@@ -107,7 +107,7 @@ export interface GuestClient {
   readonly owner: string;
   readonly number: number;
   guestCount: number;
-  /** It has disconnected, or its dialog has ended. */
+  /** Whether the client has disconnected, or the dialog with its node has ended. */
   hasEnded: boolean;
 }
 
@@ -193,7 +193,7 @@ export type Effect =
   | { type: "streaming"; job: Job; node: string }
   /** Stores the results, or records that they are on `node`. `results` is undefined if the task is still running. */
   | { type: "collect"; job: Job; node: string; results: unknown }
-  /** The scheduler's event "lost". If the job is still away afterwards, submit it again. The `unsent` commands never left this node. */
+  /** Sends "lost" to the scheduler. Resubmit the job if it is still "away". `unsent` commands never left this node. */
   | { type: "lose"; job: Job; failure: JobFailure; unsent?: readonly unknown[] }
   | { type: "print"; client: number; lines: Printed }
   | { type: "report"; job: Job; node: string; body: unknown; results: unknown }

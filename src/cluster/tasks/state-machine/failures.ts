@@ -10,12 +10,12 @@ export class Failures {
   #maxCount = 0;
   /** When the current retry became due. */
   #since = 0;
-  /** When the avoidance ends. It needs a limit, because the better nodes may stay busy, or even wait for this job. */
+  /** When the job stops avoiding nodes. Needed because the preferred nodes may stay busy, or wait for this job. */
   until = 0;
   /** The node on which the last attempt failed, until `count` records it. Undefined for this node. */
   reportedBy: string | undefined;
 
-  /** Counts the last attempt, once the next one is due. */
+  /** Records the failure of the last attempt. Called when the retry is due. */
   count(ownNode: string, now: number): void {
     const node = this.reportedBy ?? ownNode;
     this.reportedBy = undefined;
@@ -28,7 +28,7 @@ export class Failures {
     const counts = nodes.map(node => this.#countOf(node));
     this.#maxCount = Math.min(...counts);
     const best = counts.filter(count => count === this.#maxCount).length;
-    // If enough retries remain to try each of the better nodes later, this one need not wait long for them.
+    // Use the shorter wait if enough retries remain to try each of the preferred nodes later.
     const waitMs = job.retriesLeft >= best ? SPARE_RETRY_WAIT_MS : PARKED_TASK_TIMEOUT_MS;
     this.until = best === nodes.length ? 0 : this.#since + waitMs;
   }

@@ -121,7 +121,7 @@ function tick(state: State): void {
   else routeParked(state);
 }
 
-// Pings a node while something depends on it, and acts on its silence.
+// Pings a node while tasks, bids or messages depend on it. If it stops replying, expires grants and ends the dialog.
 function watch(state: State, dialog: Dialog): void {
   const { node, granted, guests, bids, batch } = dialog;
   const isInUse = granted.size + guests.size + bids.length > 0;
@@ -135,7 +135,7 @@ function watch(state: State, dialog: Dialog): void {
   if (isSilent(state, node)) owner.expireGrants(state, dialog);
   if (isSilent(state, node, state.config.lostMs) && !wasLost) {
     end(state, dialog, `node ${state.nameOf(node)} stopped answering`);
-    // The node stays silent until it answers in a new dialog.
+    // Carry `silentMs` over to the new dialog, so that the node counts as unresponsive until it replies.
     if (state.members.has(node)) {
       ping(state, dialogWith(state, node));
       dialogWith(state, node).silentMs = dialog.silentMs;

@@ -52,8 +52,8 @@ export function updateWindow(state: State, group: Group, count: number, first: J
   }
 }
 
-// The streams that need another offer. A shared stream is used only if each of its readers may take the tasks, because
-// any other reader would swallow the offers. Otherwise each node is addressed, since it is unknown which has room.
+// Returns the streams that need another offer. A shared stream is used only if all its readers may take the tasks,
+// since any other reader would swallow offers. Otherwise the nodes' own streams are used, as any of them may have room.
 function streamsFor(state: State, group: Group, size: number): string[] {
   const shared = sharedStreamOf(state, group);
   if (shared !== undefined) return Array.from({ length: size - group.offers.size }, () => shared);
@@ -72,9 +72,11 @@ function sharedStreamOf(state: State, group: Group): string | undefined {
   const isPlain = group.name === PLAIN_OVERFLOW;
   // A reader that holds an offer too large for it stops reading that shared stream, so prefer the nodes' own streams.
   if (!isPlain && (name === undefined || group.nodes.length <= MAX_OFFERS)) return undefined;
-  // If this node has the resource, it would read and repost its own offers in a loop. Only overflows limit that rate.
+  // If this node has the resource, it would read and repost its own offers in a loop. That is acceptable only for
+  // overflow groups, whose offers are rate-limited.
   if (!state.overflows.has(group.name) && name! in state.resources) return undefined;
-  // An idle node offers only what it cannot run itself, which may wait for as long as an actor lives.
+  // An idle node reads the shared stream, and so would consume its own offers. It offers only jobs that it cannot run
+  // itself, so that could continue for as long as an actor holds their slots.
   if (isPlain && isIdle(state)) return undefined;
   const readers = [...state.members.values()].filter(
     member => isAvailable(state, member) && (isPlain ? member.workers > 0 : name! in member.resources),

@@ -7,16 +7,16 @@ import { freeRoom } from "./room.ts";
 import { canRunHere, canTake, fits, giveToScheduler, isAvailable, isMovable, requirementsOf } from "./routing.ts";
 import { Group, overflowName, PLAIN_OVERFLOW, type State } from "./state.ts";
 
-/** How many jobs of a queue are searched for those that may move. */
+/** Maximum jobs scanned per queue for ones that can move to another node. */
 const MAX_SCANNED_JOBS = 1024;
 
-/** How many queues and groups are searched. Each job may have other requirements, and so a queue of its own. */
+/** Maximum queues and groups scanned. In the worst case, every job has different requirements and its own queue. */
 const MAX_SCANNED_QUEUES = 256;
 
 /** How many overflows, each with its own requirements, are offered at a time. */
 const MAX_OFFERED_GROUPS = 16;
 
-/** Before a job moves, it waits as long as its arguments would take at this rate, about that of gigabit Ethernet. */
+/** Assumed transfer rate, about gigabit Ethernet. A job waits for its arguments' transfer time before it may move. */
 const TRANSFER_BYTES_PER_MS = 100_000;
 
 /** The waiting jobs that have the same requirements. */
@@ -97,7 +97,8 @@ function* preferringOthers(state: State, { groups }: Backlog): Generator<Job> {
   for (const { busySince, jobs } of groups) yield* overdue(jobs.plainJobs(), state.now - busySince);
 }
 
-// The jobs that are worth moving away from their arguments, from a queue that has not been empty for `waitedMs`.
+// Yields the jobs that have waited long enough to justify transferring their arguments. `waitedMs` is how long their
+// queue has been non-empty.
 function* overdue(jobs: IteratorObject<Job>, waitedMs: number): Generator<Job> {
   const maxBytes = (waitedMs - OFFER_DELAY_MS) * TRANSFER_BYTES_PER_MS;
   if (maxBytes < 0) return;
@@ -105,7 +106,7 @@ function* overdue(jobs: IteratorObject<Job>, waitedMs: number): Generator<Job> {
     if ((job.call.sizes?.reduce((sum, bytes) => sum + bytes, 0) ?? 0) <= maxBytes) yield job;
 }
 
-// Runs jobs here that wait for another node, if this one has room. Returns whether there were any.
+// Moves jobs that are waiting for another node to the local scheduler, if it has room. Returns whether any moved.
 function takeBack(state: State, backlog: Backlog): boolean {
   const { firstThrottled, bytes } = state.scheduler;
   if (backlog.groups.length === 0 || state.isDraining) return false;

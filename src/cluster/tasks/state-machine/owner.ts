@@ -78,7 +78,7 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
   const member = state.members.get(dialog.node);
   const waiting = overflow === undefined ? group?.jobs.plainJobs() : overflowJobs(state, overflow);
   const jobs: Job[] = [];
-  // A grant that cannot be delivered would count as a lost attempt, so the first one is an empty probe.
+  // An undeliverable grant would count as a lost attempt, so grant no tasks until the runner has acknowledged a batch.
   const count = dialog.isConfirmed ? Math.min(room, MAX_BID) : 0;
   for (const job of waiting?.take(2 * MAX_BID) ?? []) {
     if (jobs.length === count) break;
@@ -87,7 +87,8 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
   const grants = jobs.map(job => grant(state, dialog, job));
   // A node whose bid is filled keeps its offer. An offer from a shared stream is reposted for the other readers.
   const isKept = jobs.length === room && group?.offers.get(offer)?.stream === nodeStream(dialog.node);
-  // With more nodes than offers, a served node's offer is retracted so that another gets one. It can bid without it.
+  // With more nodes than `MAX_OFFERS`, retract the offer anyway, so that another node gets one. A node whose bid was
+  // filled can bid again without an offer.
   if (group !== undefined && (!isKept || (room > 0 && group.nodes.length > MAX_OFFERS))) retract(state, group, offer);
   if (group !== undefined && overflow === undefined && (dialog.isConfirmed || room === 0)) {
     group.busySince = Math.min(group.busySince, state.now);
@@ -117,9 +118,9 @@ function grant(state: State, dialog: Dialog, job: Job): Grant {
 }
 
 function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {
-  // A task that needs several slots is not returned, or it would lose those that are being kept free for it.
+  // A multi-slot task gets no hold limit: returning it would forfeit the slots that the runner is reserving for it.
   const ms = job.cpus === 1 && isMovable(state, job) ? holdMs : undefined;
-  // A retry is returned by the time that it stops avoiding nodes, so that those can run it.
+  // A retry that is still queued must come back when it stops avoiding the nodes where it failed, so they can run it.
   const leftMs = Math.ceil((state.failures.get(job)?.until ?? 0) - state.now);
   return leftMs > 0 ? Math.min(leftMs, ms ?? leftMs) : ms;
 }

@@ -18,7 +18,7 @@ const PREFETCH_FACTOR = 16;
 /** Tasks of a few milliseconds are prefetched up to this many per worker, to cover the time of a round trip. */
 const BRIEF_TASKS_PER_WORKER = 4;
 
-/** The slots that no job here and no bid is about to use. Negative if jobs are queued. */
+/** The number of slots that are neither in use nor needed by a local job or a bid. Negative if jobs are queued. */
 export function freeSlots(state: State): number {
   const { usedSlots, heldSlots, ready, resources, config } = state.scheduler;
   const isNext = (job: Job) => resources.fits(job) && job.cpus <= config.slots - heldSlots;
@@ -53,7 +53,7 @@ export function freeRoom(state: State, { cpus = 1, resources = {} }: Requirement
   return Math.max(0, Math.floor(room));
 }
 
-/** Whether this node may take other nodes' excess tasks. It waits briefly, as a local task may need the slot. */
+/** Whether this node may take other nodes' overflow. It first stays idle briefly, in case a local task needs a slot. */
 export function isIdle({ idleSince, isHelping, now }: State): boolean {
   return now - idleSince >= (isHelping ? 0 : OFFER_DELAY_MS);
 }
@@ -65,15 +65,15 @@ export function roomFor(state: State, { offer, since }: HeldOffer): number {
   const cpus = slotsOf(offer);
   if (isOverflow(offer) && cpus > 0 && !isIdle(state)) return 0;
   let slots = freeSlots(state);
-  // Without a turn in the local queue, tasks that need this node would starve behind those of its own clients.
+  // Bid even when busy once the offer is old enough, or tasks that need this node would starve behind local ones.
   if (slots < cpus && !isOverflow(offer) && state.now - since >= BUSY_NODE_TURN_MS) slots = slotsForTurn(state, cpus);
   const taken = state.guests.size + reserved(state, () => 1);
   const room = Math.max(freeRoom(state, offer, slots), prefetchRoom(state, offer, taken));
   return Math.max(0, Math.min(room, MAX_BID, MAX_GUESTS - taken));
 }
 
-// The slots that guests don't use yet. Generators mostly wait, so they don't count. Neither do guests with fewer
-// `cpus`, which would starve a task that needs many.
+// The slots that a busy node may bid for: those not taken by actors, bids or guests. Generators are ignored because
+// they mostly wait, and guests with fewer `cpus` because they would starve a task that needs many.
 function slotsForTurn(state: State, cpus: number): number {
   let slots = state.slots - state.scheduler.heldSlots - reserved(state, slotsOf);
   for (const { grant, job } of state.guests) {
@@ -83,7 +83,7 @@ function slotsForTurn(state: State, cpus: number): number {
   return slots;
 }
 
-// A round trip takes longer than many short tasks. Bids for them start small, and double while they are filled.
+// How many short tasks to prefetch to hide the round-trip time. Bids start small, and double each time one is filled.
 function prefetchRoom({ scheduler, lastGrantSize, guests }: State, offer: Requirements, taken: number): number {
   if (scheduler.ready.size > guests.size || slotsOf(offer) > 1) return 0;
   let depth = 0;

@@ -176,7 +176,7 @@ function noNodeFor(state: State, job: Job): string {
   return `${needs}, which no live node has. ${advice}`;
 }
 
-/** Describes what a job is waiting for while it is away and not yet granted to a node. */
+/** Describes what a job is waiting for after it has entered the cluster's queue and before it is granted to a node. */
 export function awaitedBy(state: State, job: Job): string {
   const task = state.tasks.get(job);
   if (task === undefined || task.state === "locating") return "its arguments";

@@ -220,8 +220,8 @@ export function recall(state: State): void {
 }
 
 /**
- * Returns the guests that have not started: all while draining, and otherwise those that were prefetched in vain,
- * whose resources another task has taken, or whose `holdMs` is over.
+ * Gives unstarted guests back to their owners. A draining node gives back all of them. Otherwise it gives back those
+ * that were prefetched but got no worker in time, whose resources another task has taken, or whose `holdMs` expired.
  */
 export function giveBackSurplus(state: State): void {
   const { resources, usedSlots } = state.scheduler;

@@ -66,7 +66,7 @@ export interface Task {
   since: number;
   /** The node that holds its arguments. */
   preferred: string;
-  /** It was taken from the scheduler's queue or is a retry, and so goes to the front of that queue. */
+  /** Whether the job came from the scheduler's queue or is a retry. If so, it is requeued at the front. */
   readonly wasReady: boolean;
   /** See `Grant`. It doubles each time it expires, so the task eventually waits longer than any local one runs. */
   holdMs: number;
@@ -79,9 +79,9 @@ export class Group {
   readonly jobs = new JobQueue(() => true);
   /** The open offers by ID. */
   readonly offers = new Map<number, { readonly stream: string; readonly offer: Offer; readonly since: number }>();
-  /** When a bid first took only some of the tasks. For an overflow, since when such jobs have been queued. */
+  /** When a bid first left tasks in this group. For an overflow group, when its local backlog began. */
   busySince = Number.POSITIVE_INFINITY;
-  /** When the first of its retries stops avoiding other nodes. */
+  /** The earliest time at which a retry in this group stops avoiding the nodes where it has failed. */
   rerouteAt = Number.POSITIVE_INFINITY;
 
   /** With `isMovable`, the one node in `nodes` is only preferred, and others may take the tasks once it is busy. */
@@ -170,7 +170,7 @@ export class State {
   /** How often other nodes have failed to fetch a job's arguments. */
   readonly failedFetches = new WeakMap<Job, number>();
   readonly failures = new WeakMap<Job, Failures>();
-  /** The jobs whose option `near` names a node that lacks their `cpus` or `resources`, or whose actors hold those. */
+  /** Jobs whose `near` option is ignored, because that node lacks their `cpus` or `resources`, or actors hold them. */
   readonly unpinned = new WeakSet<Job>();
 
   // As a runner.
