@@ -11,18 +11,18 @@ const MAX_GROWTH = 8 * NUMBERS;
 export class EntryBytes {
   readonly #data: Buffer;
   #p = 0;
-  /** The offsets of the message's version byte, of the numbers, of what follows them, and of its end. */
+  /** Offsets in the message: its version byte, the start and end of the numeric fields, and its end. */
   #version = 0;
   #numbersAt = 0;
   #numbersEnd = 0;
   #end = 0;
 
-  /** `data` is where the entries are written. */
+  /** `data` is the scratch buffer in which entries are rewritten. */
   constructor(data: Uint8Array) {
     this.#data = Buffer.from(data.buffer, data.byteOffset, data.length);
   }
 
-  /** Copies a message, and returns its entry with null for the value. Returns undefined if it must be decoded. */
+  /** Copies a message and parses its entry, with null as the value. Returns undefined if it needs the full decoder. */
   read(bytes: Buffer, start: number, length: number): Entry | undefined {
     const data = this.#data;
     this.#end = bytes.copy(data, 0, start, start + length);
@@ -66,7 +66,7 @@ export class EntryBytes {
     return p + rest;
   }
 
-  /** For a rare encoding that this code does not parse, the position is out of range. */
+  /** Reads a MessagePack number. An unsupported encoding moves `#p` past the message, which makes `read` give up. */
   #number(): number {
     const data = this.#data;
     const at = this.#p + 1;

@@ -103,7 +103,7 @@ export class Invalidations {
     return FIRST_SLOT + this.tagSlots + (xxHash32(name) % (this.tagSlots / 4));
   }
 
-  /** Like `slotOfKey`, but skips hashing if nothing was invalidated after `since`; any later change then counts. */
+  /** Like `slotOfKey`, but avoids hashing: while the global sequence number is still `since`, returns its position. */
   guardOfKey(name: string, since: number): number {
     return since === this.sequence ? NUMBER : this.slotOfKey(name);
   }
@@ -126,7 +126,7 @@ export class Invalidations {
     return slots;
   }
 
-  /** Gives the namespaces of another table their slots here. Returns whether all tags now have the same slot in both. */
+  /** Allocates slots for the namespaces of `other`. Returns whether every tag now has the same slot in both tables. */
   adoptNamespaces(other: Invalidations): boolean {
     if (other.tagSlots !== this.tagSlots) return false;
     return other.namespaceSlots().every(slot => this.#slotOfHash(other.#words[slot - 1]!) === slot);

@@ -87,7 +87,8 @@ class StatsTable {
       const total = countersOf(before);
       // The row of a dead process keeps its counts until another thread takes it.
       for (let row = 1; row < ROWS; row++) add(total, countersOf(this.row(row)));
-      // A row that moved to row 0 meanwhile may have been missed, and Prometheus takes a lower total for a restart.
+      // Retry if a row was merged into row 0 meanwhile: we may have missed its counts, and Prometheus interprets a
+      // decreasing total as a restart.
       if (attempt === MAX_READS || closed().every((sum, i) => sum === before[i])) return total;
     }
   }

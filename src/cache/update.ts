@@ -22,7 +22,6 @@ export interface EntryUpdate {
   readonly tagSlots: readonly number[];
 }
 
-/** Implements `Cache.update`. */
 export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
   const { store, invalidations } = entries;
   const { name, key, levels, change } = update;
@@ -51,7 +50,7 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
   }
 }
 
-/** Returns undefined if the name no longer has the version `old`. */
+/** Stores the entry if the name is still bound to version `old`. Otherwise returns undefined. */
 function put(
   store: Store,
   name: string,

@@ -49,7 +49,7 @@ export class ChannelCalls implements Disposable {
   readonly name: string;
   readonly structures: SharedStructures;
   readonly segment: Segment;
-  /** This and `words` change if the channel moves to a larger structure. */
+  /** `token` and `words` change if the channel moves to a larger structure. */
   token!: number;
   /** The channel's shared memory. Receivers update the state of their messages in it directly. */
   words!: Int32Array;
@@ -80,8 +80,8 @@ export class ChannelCalls implements Disposable {
   }
 
   /**
-   * Opens a channel and makes it adopt `options` as far as it can, or creates it. `defaults` apply to a new channel, until
-   * a process states other options. @throws InvalidArgumentError, BadNameError, StoreFullError.
+   * Opens or creates a channel. An existing one adopts `options` where possible. `defaults` apply to a new channel
+   * until a process sets those options explicitly. @throws InvalidArgumentError, BadNameError, StoreFullError.
    */
   static open(
     structures: SharedStructures,
@@ -117,7 +117,6 @@ export class ChannelCalls implements Disposable {
     this.#followMove();
   }
 
-  /** The current options. */
   get options(): Required<ChannelOptions> {
     this.#tryFollowMove();
     if (this.words.length > 0) this.#options = optionsOf(this.words);
@@ -145,7 +144,7 @@ export class ChannelCalls implements Disposable {
   #openSuccessor(): void {
     const found = this.structures.open(StructureKind.channel, this.name, { bytes: 0, isPersistent: true });
     if (found === undefined) return;
-    // Otherwise the move has not taken effect, or the channel was destroyed and created again.
+    // The refs differ if the move has not taken effect, or if the channel was destroyed and created again.
     const isSuccessor = refAt(this.words, SUCCESSOR).equals(found.ref);
     const unused = isSuccessor ? this.#structure : found;
     if (isSuccessor) this.#use(found);
@@ -224,8 +223,8 @@ export class ChannelCalls implements Disposable {
   }
 
   /**
-   * Moves a message to `target` with a failure, or drops it: see `plasmid_channel_fail`. Returns 1, 0 if it is not held,
-   * FULL, ENDED, POSTPONED or an error code.
+   * Moves a message to `target` with a failure, or drops it: see `plasmid_channel_fail`. Returns 1, 0 if it is not
+   * held, FULL, ENDED, POSTPONED or an error code.
    */
   reject(receiver: number, row: number, target?: ChannelCalls, failure?: ObjectRef, isFallback = false): number {
     const ref = failure === undefined ? NO_FAILURE : packRefs([failure]);
@@ -245,7 +244,7 @@ export class ChannelCalls implements Disposable {
     return this.#core.plasmid_channel_move(this.#at, this.token, queued, target.token);
   }
 
-  /** Appends saved `plasmid_queued` rows while there is room. Returns the number of the last message restored from `save`. */
+  /** Appends saved `plasmid_queued` rows until full. Returns the number of the last message restored from `save`. */
   restore(save: number, dropped: number, rows?: Uint32Array): number {
     const load = new Uint32Array(ChannelLoad.size / 4);
     setU64(load, ChannelLoad.snapshot, save);
@@ -260,7 +259,7 @@ export class ChannelCalls implements Disposable {
     return this.check(this.#core.plasmid_channel_purge(this.#at, this.token));
   }
 
-  /** @throws LockTimeoutError if the channel will only end later, because a process that exits first never ends it. */
+  /** @throws LockTimeoutError if a stuck lock postpones the call, which would be lost if this process exited first. */
   end(): void {
     if (this.check(this.#core.plasmid_channel_end(this.#at, this.token)) === POSTPONED) this.state();
   }

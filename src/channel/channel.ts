@@ -46,7 +46,7 @@ const abandoned = new FinalizationRegistry<Inbox>(inbox => inbox.close());
 
 const stopConsumer = (consumer: Consumer) => consumer.stop();
 
-// Not a closure in `#iterate`, which would keep the iterator from being garbage collected.
+// Defined outside `#iterate`, because a closure there would keep the iterator from being garbage collected.
 const stopperOf = (inbox: Inbox) => () => {
   inbox.stop();
   return inbox.whenClosed();

@@ -11,7 +11,7 @@ import { encodeFailure, FailureTable } from "./failures.ts";
 import { type ChannelOptions, chosenOptions, type JobLimits } from "./options.ts";
 import { DEAD_LETTER_RETRY_MS } from "./timeouts.ts";
 
-/** The error of a message that has used up its attempts without any being recorded. */
+/** The error reported for a message that has used up its attempts with no error recorded. */
 const UNSETTLED = "the last attempt reported no error; its worker probably died or hung";
 
 /** Dead letters can only move between queues, so this option sets the mode of both channels. */
@@ -25,7 +25,7 @@ export class DeadLetters {
   /** Undefined if the messages are dropped. */
   #target: ChannelCalls | undefined;
   #targetFailures: FailureTable | undefined;
-  /** A failure without an error. */
+  /** A failure record without error details, used when the real one cannot be stored. */
   #spareFailure: ObjectRef | undefined;
   /** Holds the failures of messages that stay in the source channel until the dead-letter channel has room. */
   readonly #sourceFailures: FailureTable;
@@ -47,9 +47,9 @@ export class DeadLetters {
   }
 
   /**
-   * Moves a message whose last attempt has just failed with `error` to the dead-letter channel. If that has no room, the
-   * message stays in its own channel for a later try. Returns false if the receiver does not hold the message.
-   * With `isFallback`, a failure that the message already has takes precedence.
+   * Moves a message whose last attempt has just failed with `error` to the dead-letter channel. If that has no room,
+   * the message stays in its own channel for a later try. Returns false if the receiver does not hold the message. With
+   * `isFallback`, a failure that the message already has takes precedence.
    */
   reject(receiver: number, row: number, attempts: number, error: unknown, isFallback = false): boolean {
     this.#replaceIfDestroyed();
@@ -62,7 +62,7 @@ export class DeadLetters {
       code = move();
     }
     if (code === 0 || code === 1) return code === 1;
-    // After a postponed move, this takes effect only if the move fails.
+    // If the move was postponed, this retry takes effect only if the move later fails.
     if (!this.#source.retry(receiver, row, DEAD_LETTER_RETRY_MS)) return false;
     if (code === POSTPONED) return true;
     const [source, target] = [this.#source.name, this.#target?.name].map(name => JSON.stringify(name));

@@ -53,7 +53,7 @@ export interface Consumer extends Promise<void> {
 
 const STOP_OPTION_NAMES = new OptionNames<StopOptions>("stop", { timeout: "or Ms" });
 
-/** Adds `stop` to the promise of a loop. `onStop` ends the loop within a number of milliseconds. */
+/** Adds `stop` to the promise of an `each` loop. `onStop` must end the loop within `timeoutMs`. */
 export function consumerOf(finished: Promise<void>, onStop: (timeoutMs: number) => void = () => {}): Consumer {
   const stop = (options?: StopOptions) => {
     try {

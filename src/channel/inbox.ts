@@ -112,7 +112,7 @@ export class Inbox {
   #nextTimerMs = 0;
   readonly #onClose: (inbox: Inbox) => void;
 
-  /** With `limits`, a message stays in the channel, as running, until its job is settled. Without, taking it removes it. */
+  /** With `limits`, a taken message stays in the channel until its job is settled. Otherwise it is removed at once. */
   constructor(store: Store, calls: ChannelCalls, limits: JobLimits | undefined, onClose: (inbox: Inbox) => void) {
     this.#store = store;
     this.#calls = calls;
@@ -301,7 +301,7 @@ export class Inbox {
     this.#timed.delete(this.#keyOf(message));
   }
 
-  // A running message of a fanout channel has left its row.
+  // In a fanout channel, a running message no longer occupies its row, so the row cannot identify it.
   #keyOf(message: Received): unknown {
     return this.#fansOut ? message : message.row;
   }

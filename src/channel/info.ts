@@ -44,7 +44,7 @@ export function listChannels(store: Store): ChannelInfo[] {
     try {
       if (calls !== undefined) channels.set(calls.name, infoOf(calls));
     } catch (error) {
-      // It has just been destroyed.
+      // Skip a channel that was destroyed during the scan.
       if (!(error instanceof ChannelEndedError)) throw error;
     }
   }

@@ -133,12 +133,11 @@ export function optionsOf(words: Int32Array): Required<ChannelOptions> {
   return { capacity: words[0]!, mode: MODES[words[1]!]!, overflow: OVERFLOWS[words[2]!]! };
 }
 
-/** Returns the bits of the options that are stated. */
+/** Returns a bit mask of the options that were passed explicitly. */
 export function statedBits(options: ChannelOptions | undefined): number {
   return OPTION_KEYS.reduce((bits, key, i) => bits | (options?.[key] === undefined ? 0 : 1 << i), 0);
 }
 
-/** Returns the first bytes of a new channel. */
 export function initialBytes(words: readonly number[], stated: number): Uint8Array {
   const header = new Uint32Array(CHANNEL_UNCHOSEN_AT / 4 + 1);
   header.set(words);

@@ -156,7 +156,7 @@ class SendBatch implements Pending {
     if (this.#count > 0 && this.#copy === undefined) this.#saveFrom(0);
   }
 
-  /** The options of a wait for space. It ends with the send, or the store would keep space free for a dropped message. */
+  /** Options for waiting for space. `drop` aborts the wait, so the store stops reserving space for the message. */
   get spaceWait(): WaitOptions {
     this.#spaceWait ??= new AbortController();
     return { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#spaceWait.signal };
@@ -258,7 +258,6 @@ export class Outbox {
     return this.sendMany([value], delayMs, options, fullError);
   }
 
-  /** See `Channel.sendMany`. */
   sendMany(
     values: readonly unknown[],
     delayMs: number,

@@ -90,7 +90,7 @@ export function byDelivery(a: Queued, b: Queued): number {
   return a.wide(QueuedRow.dueMs) - b.wide(QueuedRow.dueMs) || a.wide(QueuedRow.order) - b.wide(QueuedRow.order);
 }
 
-/** See `plasmid_channel_query`. By default, it selects all messages. */
+/** The arguments of a `plasmid_channel_query`. By default, a query selects all messages. */
 export interface Query {
   readonly channel: ChannelCalls;
   readonly after?: number;
@@ -119,7 +119,7 @@ export function listAtOnce(store: Store, queries: readonly Query[], expected: nu
   const limit = Math.max(1, expected);
   const all = new Uint32Array(limit * ROW_WORDS);
   const total = segment.check(segment.core.plasmid_channel_list(segment.at, words, queries.length, all, limit));
-  // This ends, because the channels' capacities bound the total.
+  // The recursion terminates, because the channels' capacities bound the total.
   if (total > limit) return listAtOnce(store, queries, 2 * total);
   const rows = all.slice(0, total * ROW_WORDS);
   let next = 0;
@@ -135,7 +135,7 @@ export function listAtOnce(store: Store, queries: readonly Query[], expected: nu
   });
 }
 
-/** Lists a channel in short steps. Every message that stays in it meanwhile is in exactly one of them. */
+/** Lists a channel in small batches. A message that stays in the channel throughout appears in exactly one batch. */
 export function* listInSteps(store: Store, channel: ChannelCalls): Generator<Answer, void> {
   for (let start = 0, { rows } = channel; start < rows; start += ROWS_PER_CALL) {
     const query = { channel, start, end: start + ROWS_PER_CALL };
@@ -145,7 +145,6 @@ export function* listInSteps(store: Store, channel: ChannelCalls): Generator<Ans
   }
 }
 
-/** Returns the failure of the message in a row. */
 export function failureAt(store: Store, channel: ChannelCalls, row: number): Failure | undefined {
   using _ = new FailureTable(channel).open({ creates: false });
   return listAtOnce(store, [{ channel, start: row - 1, end: row }], 1)[0]!.messages[0]?.failure(store);

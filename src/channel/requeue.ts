@@ -27,7 +27,6 @@ export interface Requeued {
 
 const OPTION_NAMES = new OptionNames<RequeueOptions>("requeue", { to: 1, limit: 1 });
 
-/** See `Channel.requeue`. */
 export async function requeue(store: Store, channel: ChannelCalls, options?: RequeueOptions): Promise<Requeued> {
   checkOptionsStrict(options, '{ to: "jobs" }', OPTION_NAMES);
   const { to, limit = Infinity } = options ?? {};

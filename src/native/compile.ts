@@ -32,8 +32,8 @@ export const FLAGS = [
 ];
 
 /**
- * Relocations are read-only after loading, and the stack is not executable. The library is never unloaded, which Node.js
- * would do when a Worker ends, although the core's threads and signal handlers are still in use.
+ * Relocations are read-only after loading, and the stack is not executable. The library is never unloaded, which
+ * Node.js would do when a Worker ends, although the core's threads and signal handlers are still in use.
  */
 export const LINK_FLAGS = ["-Wl,-z,now", "-Wl,-z,relro", "-Wl,-z,noexecstack", "-Wl,-z,nodelete"];
 

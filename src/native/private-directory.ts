@@ -32,7 +32,7 @@ export function privateDirectory(directory: string, mayCreate = true): string | 
   }
 }
 
-/** Whether other users can replace neither this directory nor its contents. @throws on Windows, which has no user ids */
+/** Whether other users can replace neither this directory nor its contents. @throws on Windows, which has no uids */
 function isTrusted(real: string): boolean {
   const { uid, mode } = lstatSync(real);
   const isSticky = (mode & 0o1000) !== 0;

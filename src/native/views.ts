@@ -1,5 +1,5 @@
-// The lifetime of the buffers over leased memory. On Node.js, I/O may use the address of any buffer that it was given,
-// even after a transfer. So there, a buffer that the application has seen is released only when its object is collected.
+// Manages the lifetime of buffers over leased memory. On Node.js, I/O may keep using a buffer's address even after a
+// transfer, so a buffer that was exposed to the application is released only when it is garbage collected.
 
 import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../runtime/core/ffi.ts";
 import type { Symbols } from "./symbols.ts";
@@ -24,7 +24,7 @@ function identity(object: object): object {
   return object;
 }
 
-/** A private field, because a WeakMap entry costs the collector ten times as much, and outlasts young collections. */
+/** Stores a buffer's `Links` in a private field. WeakMap entries cost ten times the GC work, and survive minor GCs. */
 class Linked extends (identity as unknown as new (object: object) => object) {
   readonly #links: Links;
 
@@ -71,16 +71,16 @@ export function createView(core: Symbols, at: number, bytes: number, context: nu
   return adopt(wrap(core, at, bytes, context, isCounted), core, at, context);
 }
 
-/** Returns the store's bytes that a leased buffer is a copy of. Only in-process stores on Node.js create such copies. */
+/** If a leased buffer is a copy, returns the original bytes. Only in-process stores on Node.js create such copies. */
 export function originOf(buffer: ArrayBuffer): Uint8Array | undefined {
   const links = WRAPS_WASM_MEMORY ? undefined : Linked.of(buffer);
   return links?.core?.host?.bytesAt(links.at, buffer.byteLength);
 }
 
-/** A leased buffer whose bytes change in place. It may be a copy, so this type allows access only through `arrayOver`. */
+/** A leased buffer over mutable memory. It may be a copy, so this type allows access only through `arrayOver`. */
 export type LiveBytes = Pick<ArrayBuffer, "byteLength">;
 
-/** Returns an array over the store's own bytes. It must not be used after their release, which may not detach it. */
+/** Returns an array over store memory, never a copy. Don't use it after releasing `bytes`: it may stay attached. */
 export function arrayOver<A extends ArrayBufferView>(
   type: { readonly BYTES_PER_ELEMENT: number; new (buffer: ArrayBuffer, offset: number, length: number): A },
   bytes: LiveBytes,
@@ -93,7 +93,6 @@ export function arrayOver<A extends ArrayBufferView>(
   return Object.defineProperty(array, "lease", { value: bytes });
 }
 
-/** Whether a buffer holds a lease. */
 export function isLeased(buffer: ArrayBufferLike): boolean {
   return Linked.of(buffer)?.core !== undefined;
 }
@@ -122,13 +121,13 @@ export function aliasOf(
 }
 
 /**
- * Returns the bytes of a view in another buffer, which the application may transfer or keep without affecting the first.
- * Bun copies them unless they are leased.
+ * Returns a view's bytes in a separate ArrayBuffer, which the application may transfer or keep without affecting the
+ * original. On Bun, the bytes are copied unless they are leased.
  */
 export function handOut({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array<ArrayBuffer> {
   const links = Linked.of(buffer);
   if (!GUARDS_IO || links?.core === undefined || byteLength === 0) {
-    // Each caller gets its own. A buffer that lives briefly needs only a young collection.
+    // Each caller gets its own alias, because a short-lived buffer is freed by a young-generation collection.
     const alias = aliasOf(buffer, byteOffset, byteLength);
     return alias === undefined ? new Uint8Array(buffer, byteOffset, byteLength).slice() : new Uint8Array(alias);
   }
@@ -173,7 +172,7 @@ export function revoke(buffer: ArrayBuffer): boolean {
 }
 
 /**
- * Detaches a buffer that is no longer in use, and releases its bytes. On Node.js, the application must not have seen it.
+ * Detaches an unused buffer and releases its bytes. On Node.js, it must never have been exposed to the application.
  *
  * @returns false if Bun has I/O in flight on it
  */

@@ -7,14 +7,14 @@ import { decodeHeader, readWord, SaveFileError, START, type StoreHeader } from "
 import { SavedStore } from "./objects/saved-store.ts";
 import { checkRecord } from "./records.ts";
 
-/** What a pass over the whole file has found. */
+/** The result of `verify`. */
 export interface Verified {
   digest: string;
   cacheState: unknown;
   pinned: PinnedRecords;
 }
 
-/** How much of each end of a file identifies it. That includes the first header. */
+/** Bytes hashed at each end of a file for its fingerprint. Large enough to include the first header. */
 const END_BYTES = 2 ** 16;
 
 /** An open snapshot. It stays the same if a save replaces the file at its path. */

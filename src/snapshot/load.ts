@@ -95,7 +95,7 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
   }
 }
 
-/** Used if the store has already been loaded with `once`. */
+/** Skips a repeated load with `once`, and warns if the file has been replaced since. */
 function ignore(store: Store, path: string): LoadResult {
   using mark = Mark.ofPath(store, path);
   try {
@@ -122,7 +122,7 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
   const { origin, generation = 0 } = file?.header() ?? {};
   // A file that this same store has saved contains only older data.
   if (settings.once && origin === inspectorOf(store).id) {
-    // Earlier saves had no mark. If the file is a copy, one of them may have been later.
+    // Earlier saves were not recorded in a mark. A copied file may predate one of them, so treat it as outdated.
     mark.noteSaved(generation + Number(file!.savedAt() === 0), 0);
     mark.state = LoadState.DONE;
     return ignore(store, path);
@@ -134,7 +134,7 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
         if (error instanceof SaveFileError && error.cause === undefined) mark.state = LoadState.REFUSED;
         throw error;
       });
-    // Without `onObject`, the caller cannot remove objects that the mark counts as loaded.
+    // Omit `onObject`, so that the caller cannot remove objects that the mark counts as loaded.
     result = await loadVerified(store, file, { ...settings, onObject: undefined }, digest);
   }
   mark.noteLoaded(file);
@@ -159,7 +159,7 @@ async function loadVerified(
   return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries, pinned }, digest);
 }
 
-/** Also loads from a pipe, which cannot be verified in advance. With `digest`, it is resumable, and needs `takeTurn`. */
+/** Loads a file, or a pipe that can't be verified first. `digest` makes it resumable, and requires `takeTurn`. */
 export async function loadRecords(
   owner: Store,
   saved: SavedStore,
@@ -206,16 +206,16 @@ export async function loadRecords(
 const SPARE_OBJECTS = 16;
 
 /**
- * Enlarges a store to the limits of the saved one, unless a process has chosen others: after a reboot, the loader may be
- * one that states no settings. Failures are ignored, because the file may be from another machine. If the space is really
- * needed, the load reports a full store.
+ * Raises a store's limits to those of the saved store, unless they were set explicitly: after a reboot, the loading
+ * process may have opened it with defaults. Failures are ignored, because the file may be from another machine. If the
+ * space is really needed, the load reports a full store.
  */
 function makeRoom(store: Store, header: StoreHeader, fileBytes: number, records: number): void {
   const maintenance = maintenanceOf(store);
   // Objects are padded in the store, but not in the file.
   const neededBytes = 2 * fileBytes;
   if (!maintenance.growDefault(header.capacity) && neededBytes < header.capacity) maintenance.growDefault(neededBytes);
-  // Passing the other settings would make them final, so they are omitted if the file fits.
+  // Once set, `spill` and `maxObjects` cannot be changed, so set them only if the file would not fit otherwise.
   const { capacity, maxObjects, spillDirectories } = store.stats();
   const { spill } = header;
   if (spill && spillDirectories === 0 && Math.min(spill.bytes, neededBytes) > capacity) {

@@ -56,7 +56,7 @@ export class Mark implements Disposable {
     return new Mark(store, nameOf(path));
   }
 
-  /** The mark of a file's contents. Processes in different containers may know one file by different paths. @throws StoreFullError */
+  /** The mark of a file's contents, since its path may differ between containers. @throws StoreFullError */
   static ofContents(store: Store, digest: string): Mark {
     return new Mark(store, digest);
   }
@@ -106,7 +106,7 @@ export class Mark implements Disposable {
     return Atomics.load(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT);
   }
 
-  /** Returns the fingerprint of the file at the path, unless the store has loaded it, or it is the store's latest save. */
+  /** Returns the fingerprint of the file at `path`, or undefined if the store loaded it or it is its latest save. */
   mismatchAt(path: string): bigint | undefined {
     // Read the mark first, because a save changes it after the file.
     const [loaded, latest, latestAt] = [this.fingerprint, this.generation, 1000 * Atomics.load(this.#words, SAVED_AT)];
@@ -155,7 +155,7 @@ export async function takeTurn(store: Store, signal: AbortSignal | undefined, na
   return { [Symbol.dispose]: () => queue.release(claim) };
 }
 
-/** The ids of a file's shared objects, which outlive a loader that dies. They retain nothing. */
+/** Records the ids of a file's shared objects in the store, in case the loader dies. Doesn't retain the objects. */
 export class SharedRefs implements Journal, Disposable {
   readonly #store: Store;
   readonly #indexes: ReadonlyMap<number, number>;

@@ -26,14 +26,14 @@ export interface CounterRecord extends Common {
 /** Some consecutive messages of a channel. Each record repeats the channel's settings, so it needs no earlier one. */
 export interface ChannelRecord extends Common {
   type: "channel";
-  /** Only those that a process has chosen. */
+  /** The channel's options at the time of the save, including those left at their defaults. */
   options: ChannelOptions;
   /** When the channel was listed, in Unix milliseconds. */
   at: number;
   dropped: number;
   /** Only in the last record of a channel that has ended. */
   ended?: true;
-  /** The number of the first message here, and an upper bound for those in all records. Numbers start at 1. */
+  /** The number of this record's first message (from 1), and an upper bound on the channel's message count. */
   first: number;
   total: number;
   messages: SavedMessage[];
@@ -45,7 +45,7 @@ export interface SavedMessage {
   /** In Unix seconds. */
   sent: number;
   attempts?: number;
-  /** What remained of its delay at `at`, in milliseconds. */
+  /** The remaining delay at the time `ChannelRecord.at`, in milliseconds. */
   delay?: number;
   suspect?: true;
   failure?: Uint8Array;

@@ -52,7 +52,7 @@ export async function save<T>(
 }
 
 export interface SaveSettings extends SnapshotOptions {
-  /** An earlier message format, for a release that knows no records of counters and channels either. */
+  /** An older message format to write. Counters and channels are then omitted, as older releases cannot load them. */
   format?: number | undefined;
   /** Creates the directory if it is missing, and a new file that only this user can read. */
   isPrivate?: boolean;
@@ -135,7 +135,7 @@ function listed(names: readonly string[]): string {
   return shown.join(", ") + (names.length > shown.length ? " and more" : "");
 }
 
-/** Keeps the previous file if it may have data that the store has lost. A read may have discovered that before the save. */
+/** Preserves the previous file if the store has lost data, whether this save or an earlier read detected the loss. */
 function keepIfBetter(store: Store, path: string, missing: readonly string[] | undefined): void {
   const { id } = inspectorOf(store);
   const { quarantinedTotal } = store.stats();
@@ -147,7 +147,7 @@ function keepIfBetter(store: Store, path: string, missing: readonly string[] | u
   else if (missing) keep(path, xxHash64(`${id} ${missing.toSorted()}`), reason);
 }
 
-/** Gives the file at `path` a second name, which it keeps when it is replaced. Does so only once for each `id`. */
+/** Preserves the file at `path` as a hard link or copy before it is replaced, at most once for each `id`. */
 function keep(path: string, id: bigint, reason: string): void {
   const kept = `${path}.${id.toString(16)}.kept`;
   try {

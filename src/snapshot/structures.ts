@@ -9,15 +9,14 @@ import type { Restorer, StoreHeader, StructureCounts, StructureRecord, Structure
 import { Mark, takeTurn } from "./marks.ts";
 import type { ChannelRecord, CounterRecord } from "./records.ts";
 
-/** Not the lock of `once`, which the loader may hold already. */
+/** Separate from the lock that `once` takes, because the loader may already hold that one. */
 const LOCK_NAME = "plasmid load channels and counters";
 
-/** The records of channels and counters. */
 export const STRUCTURES: Structures = {
   records(store) {
     const save = Number(crypto.getRandomValues(new BigUint64Array(1))[0]! >> 12n) + 1;
-    // Channels come first, so the file has each job's inputs, and the results of each job that it lacks. Counters come
-    // last, so they include the ids of all objects and messages in the file.
+    // Channels are saved before objects, so the file has the inputs of every saved job, and the results of every job
+    // that had finished. Counters are saved last, so they cover the ids of all objects and messages in the file.
     return { before: channelRecords(store, save), after: counterRecords(store, save) };
   },
   count: countRecord,
@@ -30,9 +29,9 @@ function countRecord(fields: Record<string, unknown>, counts: StructureCounts): 
 }
 
 /**
- * Adds a file's messages and counts to what the store has, and does so once, however often the file is loaded. Two files of
- * one store overlap, as do a store and its own file. So all but the first restore only the structures that are missing,
- * and raise the counters that are behind the file's objects.
+ * Adds a file's messages and counter values to the store exactly once, however often the file is loaded. A second file
+ * from the same store, or a file that this store saved itself, would duplicate data, so it only restores missing
+ * structures. A second file also raises counters to their saved values, so that they don't lag behind its objects.
  */
 export class StructureLoader implements Restorer, Disposable {
   /** What has been restored so far. */
@@ -87,7 +86,8 @@ export class StructureLoader implements Restorer, Disposable {
     this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
     const mark = this.#held.use(Mark.ofOrigin(store, origin));
     const isOwn = origin === inspectorOf(store).id;
-    // A backup from before the store was recreated has another origin, but its counts and messages were inherited.
+    // A backup from before the store was recreated has a different origin, but the store has already inherited its
+    // counter values and messages. So also track the first save by store name.
     using lives = isOwn ? undefined : Mark.ofOrigin(store, `store ${name}`);
     this.#isFirstFile = lives !== undefined && (lives.isFirstSave(save) || !this.#replace) && mark.isFirstSave(save);
     this.#raisesCounters = this.#replace || !(isOwn || this.#isFirstFile);
@@ -95,7 +95,7 @@ export class StructureLoader implements Restorer, Disposable {
   }
 }
 
-/** Indexes of the journal's words. `STEP` is twice the number of the last added record, or one less while it is being added. */
+/** Indexes of the journal's words. `STEP` is 2n - 1 while record n is being added, and 2n afterwards. */
 const STEP = 0;
 const BEFORE = 1;
 
@@ -126,8 +126,8 @@ function addCounter(store: Store, record: CounterRecord, number: number, journal
 }
 
 /**
- * Whether a loader that died had already added its value. Counters take no lock and have no room for a mark,
- * so only the value can tell. That is certain unless others have changed it by half of `added` since.
+ * Guesses from a counter's value whether a loader that died had already added `added`; counters have no lock and no
+ * room for a flag. The guess is right unless other processes have since changed the value by half of `added` or more.
  */
 function seemsAdded(cell: BigInt64Array, before: bigint, added: bigint): boolean {
   const value = Atomics.load(cell, 0);

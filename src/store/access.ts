@@ -33,7 +33,6 @@ export type GatedStore = Pick<Store, "name" | "closed" | "wait">;
 
 const partsOf = (store: GatedStore): StoreInternals => (store as Store).internals;
 
-/** The store that a bound ref belongs to. */
 export function storeOfRef(ref: ObjectRef): Store | undefined {
   return (ref.home as StoreInternals | null)?.store as Store | undefined;
 }

@@ -159,7 +159,6 @@ export class Refs {
     return local;
   }
 
-  /** See `Origins.originOf`. */
   originOf(ref: RefId): Origin | undefined {
     return this.origins.originOf(ref);
   }
@@ -219,7 +218,7 @@ export class Refs {
     return true;
   }
 
-  // Only a parsed ref can be new to the server.
+  // Holds a remote object's entry in `RecentFrees`. Only parsed refs need this; the server knows about all others.
   #holdIfRemote(given: Target): void {
     const target = targetOf(given, this.#home);
     const origin = typeof target === "string" ? undefined : parsedOriginOf(target);

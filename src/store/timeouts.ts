@@ -10,13 +10,14 @@ export const UPDATE_RETRY_MS = 3000;
 export const TURN_MS = {
   /** An update queues for a turn once its failed attempts have taken this long. */
   wasted: 1,
-  /** It also queues after it has waited this long. If it queued at once, the queue of a busy name would never empty. */
+  /** An update also queues after waiting this long. If it queued at once, a busy name's queue would never drain. */
   patience: 50,
   /** A turn lasts this much longer than twice the update's longest attempt. */
   slack: 50,
   /**
-   * The minimum length of a turn after each step of a merge. A blocking step includes a wait for others to release old
-   * versions. An asynchronous merge stalls if its thread blocks, perhaps for the turn of a process that waits for this one.
+   * The minimum length of a turn after each step of a merge. It is long for a blocking merge, whose steps may wait for
+   * other processes to release old versions. It is short for an asynchronous merge, which stalls if its thread blocks,
+   * possibly on a turn held by a process that is itself waiting for this merge.
    */
   merge: { blocking: 5000, async: 500 },
   /** The longest pause between two polls. A waiter then notices a turn that has expired or whose process is dead. */
@@ -35,7 +36,7 @@ export const PART_FETCH_TIMEOUT_MS = 60_000;
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 
-/** Default time for which a synchronous put blocks for space, and for how long while others collect old versions. */
+/** Default time that a synchronous put blocks for space: normally, and while other processes collect old versions. */
 export const FULL_TIMEOUT_MS = { usual: 100, collecting: 3000 } as const;
 
 /** Maximum time for which a put waits for other processes to release old versions, while they make no progress. */

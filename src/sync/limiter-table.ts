@@ -19,8 +19,9 @@ export interface LimiterTable {
 }
 
 /**
- * A table is named after its window and size, as in release 0.3, so an application can change these at any time. Limiters
- * without `keys` share one with the first limiter that states them; a common overflow structure records which one.
+ * A table's name includes its window and size, as in release 0.3, so an application can change either at any time.
+ * Limiters without `keys` share a table with the first limiter that sets `keys`; a common overflow structure records
+ * which table that is.
  */
 export function openLimiterTable(
   structures: SharedStructures,
@@ -44,7 +45,7 @@ export function openLimiterTable(
     }
   }
 
-  // Whether a limiter with `keys` uses the common table. Counts in a table of its own size take precedence.
+  // Whether a limiter with `keys` uses the common table. It prefers an existing table of its own size, with its counts.
   function joins(header: Uint32Array): boolean {
     const isSameSize = header[LimitOverflow.groups / 4] === own;
     if (isSameSize || !hasTable(own)) Atomics.compareExchange(header, LimitOverflow.stated / 4, 0, own);
@@ -53,7 +54,7 @@ export function openLimiterTable(
 
   const own = keys === undefined || keys > MAX_TABLE_KEYS ? DEFAULT_GROUPS : Math.ceil(keys / GROUP.keys);
   const common = `${windowMs}+`;
-  // A separate overflow structure can outlast the common one that it conflicted with, and still has the counts.
+  // Look for this size's own overflow structure first: it keeps its counts after the conflicting common one is gone.
   let overflow = keys === undefined ? undefined : open(`${common}${own}`, 0);
   if (overflow === undefined) {
     overflow = open(common, 0) ?? openOverflow(common, hasTable(DEFAULT_GROUPS) ? DEFAULT_GROUPS : own);
@@ -66,7 +67,7 @@ export function openLimiterTable(
   try {
     return { table: open(`${windowMs}/${groups}`, groups * GROUP.bytes)!, overflow };
   } catch (error) {
-    // Otherwise a limiter with fewer keys would join the table that does not fit.
+    // Free the overflow structure, or it would direct a limiter with fewer keys to this table that does not fit.
     if (overflow !== undefined && isFull(error)) structures.free(overflow);
     throw error;
   }

@@ -176,7 +176,8 @@ export class RateLimiter {
     return code >= 0 ? code : this.#retry(code, action, key, uses);
   }
 
-  // Reopens, restores or spills, as the core asks. The last attempt is FINAL: the core then answers without that memory.
+  // Retries a call after reopening, restoring or spilling, depending on the error code. The last attempt sets FINAL,
+  // which makes the core answer without the memory that it asked for.
   #retry(failure: number, action: number, key: string, uses: number): number {
     const { segment } = this.#structures;
     const { core, at, counts } = segment;

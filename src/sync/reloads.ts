@@ -12,9 +12,9 @@ interface Held extends Disposable {
 export type Executor<P> = (resolve: (permit: P) => void, reject: (error: unknown) => void) => void;
 
 /**
- * One `acquire` or `tryAcquire` call. No code will release a permit that the old top-level code has acquired without
- * `using`, so it is released after the reload. Any other may protect work that is still running. It is taken away only
- * if newer code needs it, and after a grace period. Both wait for the jobs of the old loops.
+ * Tracks one `acquire` or `tryAcquire` call. A permit that top-level code acquired without `using` would leak, so it is
+ * released after a reload. Any other permit may protect running work, so it is revoked only if newer code needs it, and
+ * after a grace period. In both cases, the jobs of the old code's loops finish first.
  */
 export class Acquisition implements Resource {
   readonly key: string;
@@ -52,12 +52,13 @@ export class Acquisition implements Resource {
     return promise;
   }
 
-  /** Asks the holders of earlier loads for their permits. If the caller cannot wait, top-level code gives them up at once. */
+  // Requests the permits that code from before a reload still holds. If both the holder and the caller are top-level
+  // code and the caller cannot wait, they are released immediately.
   onRefused(canWait: boolean): void {
     for (const earlier of this.#reloads.outdated(this.key) as Acquisition[]) earlier.want(this.#isTopLevel, canWait);
   }
 
-  /** Public, because each load has its own copy of this class. */
+  /** Not private, because each reload creates a new copy of this class, which must call it on older instances. */
   want(isTopLevel: boolean, canWait: boolean): void {
     this.#wantedBy = isTopLevel ? "top level" : (this.#wantedBy ?? "other");
     if (isTopLevel && this.#isTopLevel && !canWait) this.#giveUp();
@@ -66,7 +67,7 @@ export class Acquisition implements Resource {
   onGranted<P extends Held>(permit: P): P {
     this.#permit = permit;
     if (!this.#isTopLevel) return permit;
-    // A `using` declaration reads this method at once.
+    // Detect a `using` declaration with a getter: it reads `Symbol.dispose` immediately.
     const dispose = permit[Symbol.dispose];
     const get = () => {
       this.#isTopLevel = false;

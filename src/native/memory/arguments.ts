@@ -14,7 +14,7 @@ export class Arguments {
   #end = 0;
   readonly #overflowBlocks: number[] = [];
   readonly #copied: { from: Uint8Array; at: number }[] = [];
-  /** The arrays that the pointers of a struct stand for, by byte offset. The core cannot reach them by an address. */
+  /** For each struct, the arrays that its pointer fields refer to, by offset. WebAssembly cannot address JS arrays. */
   readonly pointers: WeakMap<ArrayBufferView, Map<number, ArrayBufferView>> = new WeakMap();
 
   constructor(instance: Instance) {

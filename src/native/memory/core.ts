@@ -45,7 +45,8 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
       paths: () => instance.paths(),
       toArrayBuffer: (at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer) =>
         released.create(at + offset, bytes, context!, deallocator!),
-      // Bun would count the whole memory again for each of its earlier buffers that an array retains.
+      // Create a separate buffer. A view on the WebAssembly memory would retain its buffer after the memory grows, and
+      // Bun counts the full size of each such buffer.
       bytesAt: (at: number, count: number) =>
         base === undefined
           ? instance.bytesAt(at, count)

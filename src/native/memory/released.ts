@@ -65,7 +65,7 @@ export interface OwnedBuffers {
   drain(): void;
 }
 
-/** Uses native deallocators if Bun's C compiler is available. Without `base`, the memory's address, buffers are copies. */
+/** Uses native deallocators if Bun's C compiler is available. Buffers are copies if the address `base` is unknown. */
 export function ownedBuffers(instance: Instance, base: number | undefined): OwnedBuffers {
   if (base === undefined)
     return new RegisteredBuffers(instance, (at, bytes) => instance.bytesAt(at, bytes).slice().buffer);
@@ -126,7 +126,7 @@ interface Marker {
   weak?: WeakRef<Marker>;
 }
 
-/** Tracks buffers without native code. Unlike a deallocator, it does not follow a buffer's memory through a transfer. */
+/** Tracks buffers without native code. Unlike a deallocator, it cannot follow a buffer's memory across a transfer. */
 class RegisteredBuffers implements OwnedBuffers {
   readonly release = 1 as Pointer;
   readonly drop = 2 as Pointer;
@@ -136,7 +136,7 @@ class RegisteredBuffers implements OwnedBuffers {
   /** The argument of `releaseIn`, by marker. */
   readonly #live = new Map<WeakRef<Marker>, number>();
   readonly #registry = new FinalizationRegistry<WeakRef<Marker>>(weak => this.#end(weak));
-  /** Empty after a full collection. The registry reports that only in a later turn of the event loop. */
+  /** Cleared by a full collection, so `drain` can detect one before the registry's callbacks run in a later turn. */
   #canary = new WeakRef({});
   #created = 0;
 
@@ -147,7 +147,7 @@ class RegisteredBuffers implements OwnedBuffers {
 
   create(at: number, bytes: number, context: Pointer, deallocator: Pointer): ArrayBuffer {
     if (++this.#created % MAX_KEPT === 0) releaseKeptObjects();
-    // The lease also ends if the copy fails.
+    // Register the marker first, so that the lease is released even if `#wrap` fails to copy the bytes.
     const marker: Marker = {};
     marker.weak = new WeakRef(marker);
     this.#live.set(marker.weak, deallocator === this.drop ? -context : context);

@@ -44,7 +44,7 @@ export class SavedEntries implements Converter, Disposable {
   /** Bytes that can be stored before the free space is measured again. */
   #room = 0;
 
-  /** With `once`, everything that has happened in this cache is newer than the file. @throws SaveFileError */
+  /** With `once`, all writes and deletions in this cache take precedence over the file. @throws SaveFileError */
   constructor(store: Store, saved: unknown, { once, replace }: { once: boolean; replace: boolean }) {
     const state = saved === undefined ? undefined : checkState(saved);
     const { segment, gc } = attachmentOf(store);
@@ -72,7 +72,7 @@ export class SavedEntries implements Converter, Disposable {
     return name.startsWith("=") || parseEntryName(name) !== undefined;
   }
 
-  /** With `once`, nothing may be evicted: it could be a key's newer value, which the saved one would then replace. */
+  /** With `once`, loading must not evict: an evicted key could then be restored with its older, saved value. */
   hasRoom(bytes: number): boolean {
     if (!this.#once) return true;
     const cost = bytes + OBJECT_OVERHEAD_BYTES;
@@ -104,7 +104,7 @@ export class SavedEntries implements Converter, Disposable {
     const next = entry && this.#renewed(name, entry);
     if (next === undefined) return entry && false;
     const word = invalidations.guardOfKey(name, this.#since);
-    // An update takes no handle, which saves a call.
+    // With `isUpdate`, the core creates no handle, which saves the call to release it.
     const condition = { owner, isUpdate: true, structure: invalidations.token, word, max: this.#since };
     const ref = valuesOf(store).writer.tryPutSmall(this.#bytes.write(next.packed), name, ItemFlag.REPLACE, condition);
     if (ref !== undefined) objects.expire(ref, next.life);
@@ -127,7 +127,7 @@ export class SavedEntries implements Converter, Disposable {
     return !saved.isAlive(entry.since, entry.slots) || !saved.isAlive(entry.since, levels);
   }
 
-  /** Packs an entry for this cache, and returns its remaining milliseconds too. Returns undefined if it is left out. */
+  /** Repacks an entry for this cache, and returns it with its remaining lifetime in ms, or undefined to skip it. */
   #renewed(name: string, entry: Entry): { packed: unknown[]; life: number } | undefined {
     if (isFailedName(name) || this.#wasDeleted(name, entry)) return undefined;
     const { value, grace, slots, key } = entry;

@@ -1,9 +1,9 @@
 /**
  * Lists all channels for a save, in short steps, while messages arrive, leave, and move between channels.
  *
- * Whenever a message arrives in a channel, is delayed or becomes due, it gets a greater sequence number than any before. So
- * we note each channel's number, list the messages up to it in steps, and then list the later ones of all channels in one
- * critical section. A message that is in some channel at that moment is in one of the two lists.
+ * Whenever a message arrives in a channel, is delayed or becomes due, it gets a greater sequence number than any
+ * before. So we note each channel's number, list the messages up to it in steps, and then list the later ones of all
+ * channels in one critical section. A message that is in some channel at that moment is in one of the two lists.
  */
 
 import { ChannelCalls } from "../../channel/calls.ts";
@@ -15,12 +15,12 @@ import { unixMs } from "../../runtime/process/process.ts";
 import { inspectorOf, structuresOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 
-/** A message can move to a channel that is created meanwhile, so the last step is repeated if there is one. */
+/** Limit on repeats of the last step. It is repeated if a new channel appears, since messages may have moved there. */
 const MAX_REPEATS = 3;
 
 const EXPECTED_ARRIVALS = 256;
 
-/** Selects no message. */
+/** As the `after` of a query, this sequence number selects no messages. */
 const LAST_ORDER = Number.MAX_SAFE_INTEGER;
 
 export interface Listing {
@@ -29,7 +29,7 @@ export interface Listing {
   readonly hasEnded: boolean;
   /** The sequence number up to which `messages` were listed in steps. */
   order: number;
-  /** In no particular order. None in a fanout channel, whose messages belong to receivers that don't survive a reboot. */
+  /** Unordered. Empty for a fanout channel, whose messages belong to receivers that don't survive a reboot. */
   messages: Queued[];
   /** The channel's clock and the Unix time at the last step, in milliseconds. */
   nowMs: number;
@@ -70,7 +70,7 @@ export function* listForSave(store: Store, held: DisposableStack): Generator<und
     for (const { messages } of arrivals) holdFailures(messages);
   } while (repeats++ < MAX_REPEATS && (yield* openNew(store, listings, held)));
 
-  // What the steps saw of a message that has moved since, or in a row that has been reused, is out of date.
+  // Drop stale results of the incremental scan: messages that have since moved, or whose row has been reused.
   const moved = new Set(arrivals.flatMap(({ messages }) => messages.map(({ key }) => key)));
   for (const { listing, messages, nowMs, at } of arrivals) {
     const reused = new Set(messages.map(message => message.word(QueuedRow.row)));
@@ -105,7 +105,7 @@ function* openNew(store: Store, listings: Map<string, Listing>, held: Disposable
         unixMs: 0,
       });
     } catch (error) {
-      // It has just been destroyed.
+      // Skip a channel that was destroyed during the scan.
       if (!(error instanceof ChannelEndedError)) throw error;
     }
   }

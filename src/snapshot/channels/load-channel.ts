@@ -22,14 +22,14 @@ import { type ChannelRecord, INLINE_BYTES, type SavedMessage } from "../records.
 const ROOM_TIMEOUT_MS = 5000;
 const ROOM_POLL_MS = 2;
 
-/** Keeps the name of an overflow channel valid. */
+/** Truncates the channel name within an overflow channel's name, so that the result is not too long. */
 const MAX_PREFIX_LENGTH = 150;
 
 const NO_ROOM = "the channel had no room for it when a snapshot was loaded";
 
 /**
- * Appends the saved messages of one channel. The core skips those that were restored before. From the first that finds no
- * room, they become dead letters in an overflow channel, so that none is lost and their order is kept.
+ * Appends the saved messages of one channel; the core skips those already restored. Once a message doesn't fit, it and
+ * all later ones become dead letters in an overflow channel, so that none is lost or reordered.
  */
 export class ChannelLoader implements Disposable {
   readonly name: string;
@@ -51,7 +51,7 @@ export class ChannelLoader implements Disposable {
     this.#overflowName = `${name.slice(0, MAX_PREFIX_LENGTH).toWellFormed()}-overflow-${suffix}`;
     using existing = onlyIfMissing ? ChannelCalls.find(structures, name) : undefined;
     if (existing !== undefined) return;
-    // The saved options are only defaults, so that the application can state others. An existing channel must adopt them.
+    // A new channel gets the saved options as defaults that the application can override. An existing one adopts them.
     const channel = ChannelCalls.open(structures, name, undefined, options);
     for (const key of OPTION_KEYS) if (options[key] !== channel.options[key]) channel.adopt({ [key]: options[key] });
     this.#target = new Target(store, channel, record, signal);
@@ -107,13 +107,12 @@ export class ChannelLoader implements Disposable {
   }
 }
 
-/** A channel that gets saved messages. */
 class Target {
   readonly channel: ChannelCalls;
   readonly #store: Store;
   readonly #signal: AbortSignal | undefined;
   readonly #failures: FailureTable;
-  /** The channel's clock now, and the time since the save. Read once, so that rounding cannot reorder delayed messages. */
+  /** The channel's clock, and the time since the save. Read once, so that rounding cannot reorder delayed messages. */
   readonly #nowMs: number;
   readonly #elapsedMs: number;
 
@@ -192,7 +191,7 @@ class Target {
   }
 }
 
-/** Groups small messages as a sender would, so that they need no more objects than before. An object has one send time. */
+/** Bundles small messages as a sender would, so they need no extra objects. A bundle's messages share a send time. */
 function bundlesOf(messages: readonly SavedMessage[]): SavedMessage[][] {
   const groups: SavedMessage[][] = [];
   let bytes = Infinity;

@@ -8,7 +8,7 @@ import type { StructureRecord } from "../format/save-format.ts";
 import { type ChannelRecord, INLINE_BYTES, type SavedMessage } from "../records.ts";
 import { type Listing, listForSave } from "./list-channels.ts";
 
-/** A record ends once it reaches one of these. A load adds its messages in one critical section. */
+/** Size limits at which a record is flushed, because a load adds all of its messages in one critical section. */
 const RECORD_MESSAGES = 256;
 const RECORD_BYTES = 2 ** 18;
 
@@ -17,7 +17,7 @@ export function* channelRecords(store: Store, save: number): Generator<Structure
   for (const listing of yield* listForSave(store, held)) yield* recordsOf(store, listing, save);
 }
 
-// Messages are read by their objects, so it doesn't matter where they have moved. Those that are gone have been consumed.
+// Messages are read by object ref, so they are found even after a move. If the object is gone, they were consumed.
 function* recordsOf(store: Store, listing: Listing, save: number): Generator<StructureRecord, void> {
   const { channel, dropped, unixMs: at } = listing;
   const all = listing.messages.splice(0).sort(byDelivery);
@@ -34,7 +34,7 @@ function* recordsOf(store: Store, listing: Listing, save: number): Generator<Str
   for (const queued of all) {
     const value = unlessGone(() => inlineValueOf(store, queued));
     if (value === undefined) continue;
-    // A record with an object is left out if that is gone, so it holds no other message.
+    // A message saved as an object gets its own record, because the whole record is skipped if that object is gone.
     if (value === null && batch.length > 0) yield flush();
     const message = { ...(value && { value }), ...detailsOf(store, queued, listing.nowMs) };
     batch.push(message);

@@ -112,7 +112,7 @@ export class ByteWriter {
     return this.#written + this.used;
   }
 
-  /** Accepts the bytes if that needs no waiting. */
+  /** Buffers the bytes, or returns false if the buffer has no room for them. */
   tryWrite(bytes: Uint8Array): boolean {
     if (this.used + bytes.length > BUFFER_BYTES) return false;
     this.buffer.set(bytes, this.used);

@@ -6,14 +6,14 @@ export function isPinned(header: ObjectHeader | StructureHeader): boolean {
 }
 
 /**
- * The pinned records of a file, and the objects that they contain. They are loaded before the others, which would fill the
- * store, so that the pinned ones end up scattered and leave no gap for a large one.
+ * The pinned records of a file, and the objects that they contain. They are loaded first. Otherwise evictable objects
+ * would fill the store, and the pinned ones would fragment the heap until a large one no longer fits.
  */
 export class PinnedRecords {
   /** The number of all records, and of those that are pinned or contained in a pinned one. */
   total = 0;
   count = 0;
-  /** Numbers the objects that several records may contain from 0, by their numbers in the file. */
+  /** For objects that several records may contain: maps the object's number in the file to a dense index from 0. */
   readonly shared = new Map<number, number>();
   /** One bit for each object, by number. */
   #bits = new Uint8Array(1024);

@@ -4,7 +4,7 @@ import { type Pace, PIECE_BYTES } from "./pace.ts";
 import { decodeHeader, type Header, readWord, SaveFileError } from "./save-format.ts";
 import { SmallRecord } from "./small-record.ts";
 
-/** Enough for an object with 50 million refs. Without a limit, a damaged length would read the whole file into memory. */
+/** Enough for an object with 50 million refs. Keeps a corrupt length from reading the whole file into memory. */
 const MAX_HEADER_BYTES = 2 ** 28;
 
 /** Reads the records of a saved file: `header`, then the message if it has one, then `end`. @throws SaveFileError */
@@ -39,7 +39,7 @@ export class RecordReader {
     return decodeHeader(this.#buffered(length) ?? (await this.#take(length)), this.at);
   }
 
-  /** Offers the next record to `take`, if it is small and needs no waiting. Passes over it unless `take` returns false. */
+  /** Passes the next record to `take` if it is small and already buffered. Consumes it if `take` returns true. */
   trySmall(take: (record: SmallRecord) => boolean): boolean {
     const { buffered, taken } = this.#from;
     const end = this.#small.read(buffered, taken);
@@ -65,7 +65,7 @@ export class RecordReader {
     }
   }
 
-  /** Passes over the last `length` bytes of the message, and verifies the checksum as `end` does. */
+  /** Skips the last `length` bytes of the message, and verifies the checksum as `end` does. */
   async skipToEnd(length: number, pace: Pace): Promise<void> {
     if (this.#buffered(length) !== undefined) return await this.end();
     const scratch = new Uint8Array(Math.min(length, PIECE_BYTES));

@@ -1,8 +1,8 @@
 /**
  * Replaces a file atomically: the contents go to a partial file next to it, which is renamed once it is complete.
  *
- * Writers need no lock, so a paused one delays nobody. Before its rename, a writer removes the partial files that existed
- * when it began. Their renames then fail, so a slow writer never replaces the file of one that began later.
+ * Writers need no lock, so a paused one delays nobody. Before its rename, a writer removes the partial files that
+ * existed when it began. Their renames then fail, so a slow writer never replaces the file of one that began later.
  */
 
 import {

@@ -21,9 +21,9 @@ export interface StoreHeader {
   maxObjects: number;
   /** The random id of the saved store, which changes whenever the store is created again. */
   origin?: string;
-  /** Whether the saved store began by loading this path with `once`. Its successor must do the same before it saves. */
+  /** Set if the saved store loaded this path with `once`. A recreated store must also load it before saving to it. */
   once?: true;
-  /** Grows with each save of one store to one path, which shows a file that was put back from a backup. */
+  /** Increases with each save of one store to one path, so that a file restored from a backup can be detected. */
   generation?: number;
   /** Identifies the directory and the name that the file was saved to. */
   place?: number;
@@ -77,17 +77,16 @@ export interface StructureCounts {
 /** Produces the records for a save. `store` has been opened with `openMessages`. */
 export interface Structures {
   /**
-   * The records that come before the objects, and those after them. Both yield undefined during long stretches without a
-   * record. A record's objects are saved before the next is requested.
+   * The records that come before the objects, and those after them. Both yield undefined during long stretches without
+   * a record. A record's objects are saved before the next is requested.
    */
   records(store: Store): Record<"before" | "after", Iterable<StructureRecord | undefined>>;
-  /** Adds a record to `counts`. */
   count(fields: Record<string, unknown>, counts: StructureCounts): void;
 }
 
 /** Restores the records of one file, in order. `number` counts all records of the file, from 1. */
 export interface Restorer {
-  /** Returns false if it left the record out. Gets a record again if the previous loader died during that record. */
+  /** Returns false if the record was skipped. If a loader dies during a record, the next loader repeats the call. */
   restore(record: StructureRecord, number: number): boolean | Promise<boolean>;
 }
 
@@ -159,10 +158,10 @@ export function readWord(bytes: Uint8Array, at = 0): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }
 
-/** `format` is that of an object's message. */
+/** `format` is the format version of the object's message. */
 export function encodeHeader(encoder: StandardWriter, header: Header, format = 1): Uint8Array {
   if (format === 1) return encoder.encode(header);
-  // With another key, an earlier release refuses the record. Otherwise it would load an object that it cannot decode.
+  // Rename the key, so that an older release rejects the record instead of loading an object that it cannot decode.
   const { inband, ...others } = header as ObjectHeader;
   return encoder.encode({ ...others, [`inband${format}`]: inband });
 }

@@ -27,7 +27,7 @@ export interface ObjectSettings {
   journal?: Journal | undefined;
 }
 
-/** Where a loader notes the objects that several records may contain, so that its successor need not store them again. */
+/** Records the loaded objects that several records may contain, so that a resumed load need not store them again. */
 export interface Journal {
   /** Returns a ref that retains the object, unless it has not been stored or is gone. */
   get(number: number): ObjectRef | undefined;
@@ -41,7 +41,7 @@ export interface Converter {
   hasRoom(bytes: number): boolean;
   /** `ref` is a temporary copy of the saved object. Returns false if it is left out. */
   convert(name: string, ref: ObjectRef): boolean;
-  /** The same for a message without buffers or refs. Returns undefined if it needs `convert`. */
+  /** Like `convert`, for a message without buffers or refs. Returns undefined if the caller must use `convert`. */
   convertSmall(name: string, bytes: Buffer, start: number, length: number): boolean | undefined;
 }
 
@@ -51,7 +51,7 @@ export const SPACE_TIMEOUT_MS = 2000;
 /** The options of an object that has no name or pins, and is freed as soon as nothing retains it. */
 const TRANSIENT: PutOptions = {};
 
-/** Loads the objects of a saved file. Each async method is called after a record's header, and reads the rest of the record. */
+/** Loads the objects of a saved file. Call an async method after reading a record's header; it reads the rest. */
 export class ObjectLoader implements Disposable {
   /** Whether the current record is left out if it does not fit, instead of waiting for space and then failing. */
   isOptional = false;
@@ -60,7 +60,8 @@ export class ObjectLoader implements Disposable {
   readonly #pace: Pace;
   readonly #replace: boolean;
   readonly #settings: ObjectSettings;
-  /** By number: the objects that any later record may contain, and those that only one does. Null if one did not fit. */
+  // Loaded objects by number, or null if they did not fit. Any later record may contain an object in `#shared`, but
+  // only one record contains an object in `#sole`.
   readonly #shared = new Map<number, ObjectRef | null>();
   readonly #sole = new Map<number, ObjectRef | null>();
 
@@ -77,7 +78,10 @@ export class ObjectLoader implements Disposable {
     return this.#sole.size > 0;
   }
 
-  /** Returns false if the object was left out, and undefined for a dead ref and for what an earlier loader has stored. */
+  /**
+   * Returns true if the object was stored, and false if it was skipped. Returns undefined if it counts as neither: the
+   * record is a dead ref, or an earlier, interrupted load has already stored the object.
+   */
   async load(header: ObjectHeader, number: number): Promise<boolean | undefined> {
     const { name } = header;
     const { converter, keepsExisting } = this.#settings;
@@ -98,7 +102,7 @@ export class ObjectLoader implements Disposable {
     return isLoaded;
   }
 
-  /** Like `load`, without waiting. Returns undefined if the object needs `load`. */
+  /** Synchronous fast path of `load`. Returns undefined if the caller must fall back to `load`. */
   loadSmall(record: SmallRecord): boolean | undefined {
     const { name, bytes, start, inband, pin } = record;
     const { converter, keepsExisting, onObject } = this.#settings;
@@ -132,7 +136,7 @@ export class ObjectLoader implements Disposable {
   /** Releases the objects that only this record contains. */
   endContainer(header: ObjectHeader | StructureHeader): void {
     if (this.#sole.size === 0) return;
-    // If the record is not itself contained, any others belong to a container that disappeared during the save.
+    // After a top-level record, release all of `#sole`: leftovers belong to containers that vanished during the save.
     for (const child of "isContained" in header ? (header.contains ?? []) : this.#sole.keys()) {
       this.#release(this.#sole.get(child));
       this.#sole.delete(child);

@@ -27,7 +27,7 @@ import {
 } from "../format/save-format.ts";
 import { writeSmallRecord } from "../format/small-record.ts";
 
-/** Names that are not small records are saved in batches of this size, each in the order of its slots. */
+/** Named objects that don't fit a small record are saved in batches of this size, each sorted by slot. */
 const BATCH = 1024;
 
 const MAX_REPORTED_NAMES = 1000;
@@ -119,7 +119,7 @@ class Saver {
   readonly #data: Buffer;
   readonly #pace: Pace;
   readonly #copier: ObjectCopier<number>;
-  /** By object id: the roots that others contain, which may be written early, with their container. */
+  /** Names and pins of the roots that other objects contain, by id. These may be written early, with a container. */
   readonly #bindings = new Map<string, Binding>();
   /** The named ones among the contained roots. A name must not be written twice, even if it is rebound meanwhile. */
   readonly #containedByName = new Map<string, { id: string; isWritten: boolean }>();
@@ -145,7 +145,7 @@ class Saver {
     );
   }
 
-  /** Counts the objects that are left out, and collects the names and pins of those that others contain. */
+  /** Counts the objects that won't be saved, and collects the names and pins of roots that other objects contain. */
   async survey(): Promise<{ left: number; hasUnnamedRoots: boolean }> {
     let left = 0;
     let hasUnnamedRoots = false;
@@ -245,7 +245,7 @@ class Saver {
     return this.#to.used + DATA_BYTES + ObjectRow.size > this.#to.buffer.length;
   }
 
-  /** Writes a named or pinned object as a small record, if it is one. The scan has just brought it into the CPU's cache. */
+  /** Writes a root as a small record, if possible, while the scan still has it in the CPU cache. */
   #trySmall(rows: ObjectRows, row: number): boolean {
     const name = {
       bytes: rows.bytes,
@@ -295,7 +295,7 @@ class Saver {
     return true;
   }
 
-  /** Returns the number of an object's record, unless it is left out. Without `copyRoot`, others may contain it. */
+  /** Saves an object and returns its number, or undefined if skipped. Omit `copyRoot` if records may contain it. */
   async #copy(
     ref: ObjectRef,
     label: string,

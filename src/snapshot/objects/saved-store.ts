@@ -24,15 +24,15 @@ export interface LoadSettings extends ObjectSettings {
   restorer?: Restorer;
   /** The result of `verify`. Without it, all records are loaded in the order of the file. */
   pinned?: PinnedRecords | undefined;
-  /** How far earlier loaders have come. The records of a second pass are numbered on from those of the first. */
+  /** The number of records that earlier loaders have completed, counted across both passes. */
   completed?: number;
-  /** Called with each later value for `completed`. */
+  /** Called with the new value of `completed` whenever it advances. */
   onCompleted?: (records: number) => void;
   /** Called between slices. It may throw to stop the load. */
   onPause?: (objects: number) => void;
 }
 
-/** Returns whether it has dealt with a record. */
+/** Returns true if it has handled the record. */
 type Visit = (header: ObjectHeader | StructureHeader, number: number) => boolean;
 
 /** A saved file that is read once: by either `verify` or `load`. */
@@ -90,8 +90,8 @@ export class SavedStore {
   }
 
   /**
-   * Loads the file into a store opened with `openMessages`, and returns the number of objects. Each checksum is verified
-   * before the object becomes visible.
+   * Loads the file into a store opened with `openMessages`, and returns the number of objects. Each checksum is
+   * verified before the object becomes visible.
    *
    * @throws SaveFileError, and the errors of `Store.put`
    */
@@ -106,7 +106,8 @@ export class SavedStore {
     };
     const finish = (header: ObjectHeader | StructureHeader, step: number) => {
       objects.endContainer(header);
-      // Objects that wait for their container don't outlive this process, so a successor must load them again.
+      // Don't checkpoint while objects await their container: they are freed if this process dies, so a resumed load
+      // must store them again.
       if (step > completed && !objects.awaitsContainer) onCompleted?.(step);
       return true;
     };
@@ -139,8 +140,8 @@ export class SavedStore {
   }
 
   /**
-   * Calls `visit` for each record up to the last, and `read` for those that it declines. For an object, `read` must read
-   * the rest of the record. Runs of small records are visited without an `await`, and must not block on `gate`.
+   * Calls `visit` for each record up to the last, and `read` for those that it declines. For an object, `read` must
+   * read the rest of the record. Runs of small records are visited without an `await`, and must not block on `gate`.
    */
   async #each(
     pace: Pace,

@@ -17,13 +17,13 @@ import { type StoreStats, statsOf } from "./stats.ts";
 const CONTAINER_BATCH = 256;
 const MAX_CONTAINERS = 1000;
 const MAX_WAIT_ROWS = 1024;
-/** Reading an object takes a handle for each of its refs. */
+/** Bounds the cost of `partsOf`, because reading an object takes a handle for each of its refs. */
 const MAX_INSPECTED_REFS = 1024;
 
 /** What a process waits for: an object or a name, space, or events. */
 export type Wait = (typeof Waits)[number];
 
-/** Describes a store and its objects without changing them. Long scans are generators, so that other work can run between steps. */
+/** Describes a store and its objects, read-only. Long scans are generators, so other work can run between steps. */
 export class Inspector {
   readonly #segment: Segment;
   readonly #refs: Refs;
@@ -35,7 +35,6 @@ export class Inspector {
     this.#codec = codec;
   }
 
-  /** See `Origins.id`. */
   get id(): string {
     return this.#refs.origins.id;
   }
@@ -120,7 +119,6 @@ export class Inspector {
     return objectsOf(this.#segment, undefined, scan);
   }
 
-  /** See `pagesOf`. */
   pages(scan?: Scan): Generator<ObjectRows, void> {
     return pagesOf(this.#segment, scan);
   }

@@ -42,7 +42,7 @@ export class Maintenance {
     return this.#segment.checkLock(this.#segment.byRef.touch(ref)) === 0;
   }
 
-  /** Like `Store.check`, but keeps the lock until it has verified everything. Repairs what it finds only if `repairs`. */
+  /** Like `Store.check`, but holds the lock throughout. Repairs the damage that it finds only if `repairs` is set. */
   verify(repairs = false): void {
     const { core, at } = this.#segment;
     this.#segment.check(repairs ? core.plasmid_check_at_once(at) : core.plasmid_verify(at));

@@ -124,7 +124,6 @@ export class ObjectRows {
   }
 }
 
-/** Which objects to visit. */
 export interface Scan {
   /**
    * The core skips the objects whose names start with none of these. It may compare only the first part of a pattern,
@@ -164,7 +163,6 @@ export function* pagesOf(
   } while (cursor[0] !== 0);
 }
 
-/** Yields the objects of a scan. */
 export function* objectsOf(segment: Segment, sites?: CallSites, scan?: Scan): Generator<ObjectInfo, void> {
   for (const rows of pagesOf(segment, scan)) for (let row = 0; row < rows.count; row++) yield rows.info(row, sites);
 }

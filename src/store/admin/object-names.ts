@@ -26,7 +26,8 @@ export function* namePagesOf(segment: Segment, scan?: Scan): Generator<ListedNam
 
 /**
  * Yields the names that `patterns` selects, in bounded memory. A name that stays bound is yielded exactly once, even if
- * its object is replaced meanwhile. Up to `BATCH` names come in slot order, without those that the caller's loop adds.
+ * its object is replaced meanwhile. If at most `BATCH` names match, they are yielded in slot order, and names that the
+ * caller adds while iterating are not included.
  */
 export function* objectNamesOf(segment: Segment, patterns: readonly string[]): Generator<string, void> {
   const snapshot = snapshotOf(segment, patterns);
@@ -38,8 +39,8 @@ export function* objectNamesOf(segment: Segment, patterns: readonly string[]): G
 }
 
 /**
- * Scans by slot, which reads memory in sequence and is several times as fast as by name. Gives up on more than a batch,
- * and if anything is stored meanwhile: that may move a name to a slot that the scan has passed.
+ * Scans by slot, which reads memory sequentially and is several times faster than by name. Returns undefined if over
+ * `BATCH` names match, or after a concurrent put, which may have moved a name to a slot that was already scanned.
  */
 function snapshotOf(segment: Segment, patterns: readonly string[]): ListedName[] | undefined {
   const stamp = () => segment.check(segment.core.plasmid_scan_stamp(segment.at));

@@ -123,7 +123,7 @@ export class NodeAccess {
     this.#segment.check(this.#segment.byRef.request(ref, 1));
   }
 
-  /** Requests objects, and waits until each has arrived or ended. @throws (rejects) the reason for a failed fetch */
+  /** Requests objects, and waits until each has arrived or is gone. @throws (rejects) the reason for a failed fetch */
   async fetch(refs: readonly RefId[], signal: AbortSignal): Promise<void> {
     let missing = refs;
     const poll = () => {
@@ -182,7 +182,7 @@ export class NodeAccess {
     return SpilledFile.open(this.#segment, ref);
   }
 
-  /** Adds to each local ref the home of its object. */
+  /** Converts local refs to `RemoteRef`s by looking up each object's home node. */
   remoteRefsOf(refs: readonly RefId[]): RemoteRef[] {
     const self = this.#deps.refs.origins.id;
     const home = packHome();
@@ -367,7 +367,7 @@ export class NodeAccess {
     this.#whenUnlocked(() => this.#segment.byRef.free(ref));
   }
 
-  /** Confirms that a remote object's home node was notified of its free, which releases the object's local slot. */
+  /** Confirms that the home node was notified that a remote object was freed. This releases its local slot. */
   confirmFree(ref: RefId): void {
     this.#whenUnlocked(() => this.#segment.byRef.track(ref, PeerPin.FREE_DELIVERED));
   }

@@ -28,7 +28,6 @@ export interface CurrentOptions {
   retireAfter?: Duration;
 }
 
-/** Reads the value of each version. */
 export interface VersionReader {
   /** Decodes `message` if it is given, and takes over its leases. */
   share(ref: ObjectRef, message?: LeasedMessage): SharedValue;
@@ -76,7 +75,7 @@ export class Current<T = unknown> implements Listener {
   /** A ref that keeps the object of `#shared` in the store; `NO_REF` if there is no value. */
   #kept: ObjectRef = NO_REF;
   #shared = NO_VALUE;
-  /** Replaces `#shared` until the value is read. Its leases preserve the last value if the object is freed before that. */
+  /** The leased message, until the first read decodes it into `#shared`. It stays valid if the object is freed. */
   #unread: LeasedMessage | undefined;
   /** The error from reading the latest version, if any. */
   #error: unknown;
@@ -169,7 +168,7 @@ export class Current<T = unknown> implements Listener {
         break;
       }
     }
-    // The leases of a freed object would keep its space.
+    // Once the name is unbound, decode even with `isLazy`, or the message's leases would hold a freed object's space.
     if (this.#unread !== undefined && !(isLazy && this.#versions.isBound)) this.#decode(this.#unread);
     if (this.#error !== undefined) throw this.#error;
   }

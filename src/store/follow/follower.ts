@@ -66,7 +66,7 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
   readonly #endsUnbound: boolean;
   #found: ObjectRef | undefined;
   #ended = false;
-  /** With `retireAfter`, the follower listens between the calls of `next`, or a slow loop would delay the retirement. */
+  /** Set with `retireAfter`, where the follower also listens between `next` calls, so a slow loop retires on time. */
   readonly #unlisten: (() => void) | undefined;
   /** Whether the listener has to find out when the version that `next` returned is replaced. */
   #isWatching = false;
@@ -202,7 +202,8 @@ export class Follower<T = unknown> implements AsyncIterableIterator<T>, AsyncDis
       if (this.#isWatching) this.#waits.poll();
       return value;
     } catch (error) {
-      // The error may be transient, so retry this version on the next call. One that has lost a part stays bound.
+      // The error may be transient, so retry this version on the next call, unless it is damaged. An ObjectLostError
+      // for an object that still exists means that one of its parts is lost.
       const isDamaged = error instanceof ObjectLostError ? this.#store.contains(ref) : error instanceof DecodeError;
       if (!isDamaged) this.#versions.repeat();
       throw error;

@@ -5,16 +5,17 @@ import type { SharedValue } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { now } from "../../runtime/time/clock.ts";
 
-/** If versions last at least this long, one full collection for each takes only a small share of the time. */
+/** Versions that live this long are held strongly, because one full collection per version is then cheap enough. */
 export const BRIEF_MS = 5000;
 
 /**
- * On Node.js, the shared value of a name that changes often. Views that were kept for the life of the version would grow
- * old, and need a full collection. So the value is held weakly, and decoded again once no caller has any of its arrays.
+ * On Node.js, the shared value of a name that changes often. Views held for a version's whole life would be promoted to
+ * the old generation, which only a full collection frees. So the value is held weakly, and decoded again if it was
+ * collected after callers dropped all of its arrays.
  */
 export class BriefValue implements SharedValue {
   readonly #segment: Segment;
-  /** They hold the leases. The application never sees them, so they can be released at once. */
+  /** The buffers that hold the leases. The application never sees them, so they can be released immediately. */
   readonly #buffers: readonly ArrayBuffer[];
   readonly #decode: (buffers: ArrayBuffer[]) => SharedValue;
   readonly #briefUntil = now() + BRIEF_MS;
@@ -45,7 +46,7 @@ export class BriefValue implements SharedValue {
   }
 
   #hold(decoded: SharedValue, buffers: readonly ArrayBuffer[]): SharedValue {
-    // A caller that compares the value with one that it has kept must find the same object.
+    // Keep the value alive while any of its arrays is, so that its identity is stable for callers that compare it.
     for (const buffer of buffers) retainWith(buffer, decoded);
     this.#decoded = now() < this.#briefUntil ? weakRef(decoded) : { deref: () => decoded };
     return decoded;

@@ -20,14 +20,14 @@ import { Readiness } from "../wait/readiness.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
-/** Collected parts are dropped from the cache whenever it has doubled, from this size on. */
+/** Minimum cache size at which garbage-collected parts are swept out. Later sweeps run when the size has doubled. */
 const MIN_SWEPT_PARTS = 256;
 /** Smaller parts are copied. They are replaced often, and leases would keep each until a garbage collection. */
 const MIN_LEASED_BYTES = 1 << 20;
 /** The limit on those copies for one value. If it has many parts, each gets an equal share. */
 const MAX_COPIED_BYTES = 8 << 20;
 
-/** Above this share of the store, the parts that a read has leased may leave no gap for the next one. */
+/** A value above this fraction of the capacity may never fit, because its own leased parts fragment the heap. */
 const MAX_RESTORED_SHARE = 0.5;
 
 interface CachedPart {
@@ -36,7 +36,6 @@ interface CachedPart {
   readonly privatized: number;
 }
 
-/** The components of a Store that read an object. */
 export interface Readers {
   readonly segment: Segment;
   readonly codec: ObjectCodec;
@@ -182,7 +181,7 @@ export class PartReader {
     return found;
   }
 
-  // Blocks until a part can be read. A full store may have dropped its copy, and kept the object that needs it.
+  // Blocks until a part can be read. A full store may evict its copy of a remote part but keep the containing object.
   #fetch(ref: ObjectRef, mode: ReadMode): Found | Spilled {
     for (const deadline = now() + PART_FETCH_TIMEOUT_MS; now() < deadline; ) {
       try {

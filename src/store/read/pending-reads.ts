@@ -40,7 +40,7 @@ interface PendingRead {
   readonly restore: Restore;
   /** The spilled object that `restore` is loading from disk. */
   spilled: ObjectRef | undefined;
-  /** The objects that were restored before that: the target, and its parts. */
+  /** The objects that this read restored before `spilled`. They may include the target and its parts. */
   readonly restored: ObjectRef[];
   /** The result of the last attempt, which retains the parts that it read. */
   incomplete: Absent | Spilled | undefined;
@@ -281,7 +281,7 @@ export class PendingReads {
 
   #beginRestore(read: PendingRead, ref: ObjectRef): number | undefined {
     if (read.restored.some(earlier => earlier.equals(ref))) {
-      // The object and its parts displace each other. Only a blocking read holds all of them at once.
+      // It was spilled again to make room for the rest of the value. Only a blocking read holds all parts at once.
       read.restore.end();
       return Code.STORE_FULL;
     }

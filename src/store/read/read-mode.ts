@@ -1,6 +1,6 @@
 import type { ObjectRef } from "../../object/ref.ts";
 
-/** How `Resolver.resolve` reads an object. LEASE and COPY must come last: only lower modes reuse an earlier read's buffers. */
+/** How `Resolver.resolve` reads an object. LEASE and COPY must be last: only lower modes reuse cached buffers. */
 export const ReadMode = {
   /** Restores a spilled object synchronously, and waits for parts that are on another node. */
   BLOCKING: 0,

@@ -6,8 +6,8 @@ import { REMOTE_FREE_HOLD_MS } from "../timeouts.ts";
 const MAX_HELD = 1024;
 
 /**
- * Retains the local entries of other nodes' objects for a while after they were freed, for a server of release 0.4, which
- * would miss an entry that was created and removed between two of its scans. For later servers, the core retains them.
+ * Briefly retains the local entries of remote objects after they are freed. A server of release 0.4 would otherwise
+ * miss an entry that was created and removed between two of its scans. For later servers, the core retains them.
  */
 export class RecentFrees {
   readonly #held: ObjectRef[] = [];

@@ -113,7 +113,7 @@ export class SharedStructures {
     return structure !== undefined;
   }
 
-  /** Calls `read` with a structure's bytes, even in a full store. Returns undefined if it does not exist. @throws as `open` */
+  /** Calls `read` with a structure's bytes, even in a full store. Returns undefined if missing. @throws as `open` */
   peek<T>(kind: StructureKind, name: string, read: (buffer: LiveBytes) => T): T | undefined {
     const structure = this.open(kind, name, { bytes: 0, isPersistent: false, isPassive: true });
     const result = structure && read(structure.buffer);
@@ -171,7 +171,6 @@ export class SharedStructures {
     return this.#reclaimer.reclaimAsync(attempt, bytes, options);
   }
 
-  /** Polls all pending waits. */
   poll(): void {
     this.#waits.poll();
   }

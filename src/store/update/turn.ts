@@ -12,7 +12,7 @@ import { aborted, type WaitOptions, within } from "../wait/wait-options.ts";
 /** The `block_ms` of `plasmid_turn_wait` for an asynchronous update. */
 const ASYNC = -1;
 
-/** An update that has lost this many attempts in its own turn may give up. */
+/** The number of attempts that must fail during an update's own turn before it may time out. */
 const MAX_LOST_TURNS = 10;
 
 /** The asynchronous updates of one Store that are queued for a name. Only the first has a ticket, and polls. */
@@ -23,7 +23,6 @@ interface LocalQueue {
   wake?: () => void;
 }
 
-/** What the turns of one Store share. */
 export class Turns {
   readonly queues = new Map<string, LocalQueue>();
 
@@ -79,7 +78,7 @@ export class Turn implements Disposable {
     return isAsync ? this.#isNext(ASYNC, TURN_MS.merge.async) : this.#isNext(0, TURN_MS.merge.blocking);
   }
 
-  /** Records a failed attempt. @throws TimedOutError if turns don't help, and `limitMs` have been wasted. */
+  /** Records a failed attempt. @throws TimedOutError after both `MAX_LOST_TURNS` and `limitMs` of failed attempts. */
   lost(limitMs: number): void {
     const ms = now() - this.#attemptAt;
     this.#wastedMs += ms;
@@ -141,7 +140,7 @@ export class Turn implements Disposable {
     queue.last = last;
     void last.then(() => queue.last === last && queues.delete(this.#name));
     try {
-      // An update that has a ticket already is ahead of the others, which would wait for it.
+      // An update with a ticket skips the local queue: those updates are behind it in the core, and would wait for it.
       if (this.#ticket === 0) await within(before, "waiting for other updates", options, deadline, segment.name);
       this.#enqueue();
       for (const begin = now(); !this.#isNext(ASYNC); )

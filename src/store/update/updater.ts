@@ -29,10 +29,9 @@ import {
 
 const OPTIONS = '{ pin: "name" }';
 
-/** Thrown to stop a put if another update would do the same merge, or has made it useless. */
+/** Thrown to abort a put when another update is ahead, and would repeat its merge or has already invalidated it. */
 const OVERTAKEN = Symbol("overtaken");
 
-/** The components of a Store that an update uses. */
 interface Deps {
   readonly segment: Segment;
   readonly refs: Refs;
@@ -139,7 +138,7 @@ export class Updater {
     const recreate = typeof value === "object" ? (value as Recreatable | null)?.[RECREATE]?.(old.value) : undefined;
     if (recreate === undefined) return;
     const version = { name, ref, recreate };
-    // Reuse the holder, because the engine retains the target of each new weak reference until the turn ends.
+    // Reuse the holder, because the engine retains the target of each new WeakRef until the event loop turn ends.
     const holder = this.#last?.deref();
     if (holder === undefined) this.#last = weakRef(version);
     else Object.assign(holder, version);
@@ -183,7 +182,7 @@ export class Updater {
     await nextTurn();
   }
 
-  // Reads a spilled version without blocking. Returns undefined if the name has lost that version meanwhile.
+  // Reads a spilled version without blocking. Returns undefined if it is gone and no longer bound to the name.
   async #restored(
     name: string,
     { ref }: Version,

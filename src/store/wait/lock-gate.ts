@@ -70,7 +70,7 @@ export class LockGate<S = unknown> {
     return this.#waiting(1, work);
   }
 
-  /** Suspends `briefly` for work that is not repeated after a LockTimeoutError. */
+  /** Runs `work` with normal lock waits, even inside `briefly`. For work that isn't retried on a LockTimeoutError. */
   patiently<T>(work: () => T): T {
     return this.#waiting(0, work);
   }
@@ -141,12 +141,12 @@ export class LockGate<S = unknown> {
     }
   }
 
-  /** Like `unlessStuck`, and never blocks the application to find that out. */
+  /** Like `unlessStuck`, but gives up as soon as it finds the lock stuck, instead of blocking the application. */
   ifUnlocked<R>(work: (store: S) => Synchronous<R>): R | undefined {
     return this.briefly(() => this.unlessStuck(work));
   }
 
-  /** Runs `work` even if the lock is stuck, for work that rarely needs it. `onError` turns any error into the result. */
+  /** Runs `work` even if the lock is stuck, for work that rarely needs it. `onError` maps any error to a result. */
   orElse<R>(work: (store: S) => Synchronous<R>, onError: (error: unknown) => R): R {
     try {
       return work(this.#store) as R;

@@ -15,7 +15,6 @@ export interface Pollable {
   poll(): boolean;
 }
 
-/** The processor, as the poller sees it. */
 export interface Cores {
   hasSpare(time: number): boolean;
   /** Lets another thread run on this core, if one is ready. */
@@ -35,7 +34,7 @@ const quickWorkMs = (): number => timeouts.pollMs;
 const MIN_STREAK = 8;
 const MAX_STREAK = 3 * MIN_STREAK;
 
-/** A message that arrives in time earns one credit. Without credit, the thread stops polling for a while. */
+/** Credits lost when polling times out; a message in time earns one. Below zero, the thread backs off from polling. */
 const MISS_COST = 4;
 const MAX_CREDIT = 32;
 const REST_MS = { initial: 1, max: 256 };
@@ -141,7 +140,7 @@ export class Poller {
 
 let spareCore: import("./spare-core.ts").SpareCore | undefined;
 
-/** This thread's poller. Tests may simulate the clock of clock.ts, on which a slice would never end. */
+/** This thread's poller. It uses the real clock, because a slice would never end on a test's simulated one. */
 export const poller: Poller = new Poller(realClock, {
   hasSpare(time) {
     spareCore ??= new (require("./spare-core.ts") as typeof import("./spare-core.ts")).SpareCore();

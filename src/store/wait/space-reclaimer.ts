@@ -135,7 +135,7 @@ export class SpaceReclaimer {
    * Later waiters just retry, and only if they need less than everyone ahead of them.
    */
   reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
-    // The poll of another wait may be calling this.
+    // Restore normal lock waits, because the caller may be the poll of another wait, running inside `briefly`.
     return this.#waits.lock.patiently(() => this.#reclaimAsync(attempt, bytes, options));
   }
 

@@ -13,7 +13,7 @@ const MAX_ROUNDS = 3;
 
 /** Lets a writer reuse the space of collectable objects instead of taking new pages from the system. */
 export class SpaceReuse {
-  /** The total size of the writes that have been announced. */
+  /** The total bytes passed to `collect`. */
   requestedBytes = 0;
   readonly #segment: Segment;
   readonly #gc: Governor;
@@ -39,7 +39,7 @@ export class SpaceReuse {
     this.#written += bytes;
     if (this.#written < MIB) return false;
     this.#written = 0;
-    // Notice that a reader which was blocked has caught up.
+    // Refresh `#unreleased`, in case a reader that was blocked has since released its objects.
     if (this.#unreleased > 0 && bytes >= this.#unreleased / 16) this.expectsRelease();
     this.#gc.poll();
     if (!this.#mayBenefit(bytes)) return false;
@@ -66,7 +66,7 @@ export class SpaceReuse {
     }
   }
 
-  /** Whether others may release collectable objects on request. With `isLast`, stops expecting those held now. */
+  /** Whether other processes may release collectable objects on request. `isLast` gives up on those they hold now. */
   expectsRelease(isLast = false): boolean {
     const held = this.#gc.bytesHeld(HeldBy.RUNNING);
     this.#unreleased = isLast ? held : Math.min(this.#unreleased, held);

@@ -21,7 +21,7 @@ export function cpuQuota(system = "/"): number {
 export class SpareCore {
   readonly #system: string;
   readonly #hasSeveral: boolean;
-  /** Of the whole machine, like the count of runnable threads. */
+  /** The number of cores in the whole machine, because the count of runnable threads is also machine-wide. */
   readonly #coreCount: number;
   #sampledAt = Number.NEGATIVE_INFINITY;
   /** The time of the first sample in the current series of saturated ones. */

@@ -87,7 +87,7 @@ export class WakeLoop implements WakeTarget, Pollable {
   }
 
   setPolled(isPolled: boolean): void {
-    // The count stays as it is: a process that has just increased it may yet see the mark, and skip its datagram.
+    // Don't refresh `#wakeCount`: a process that just incremented the count may see this flag and skip its datagram.
     this.segment.core.plasmid_set_polled(this.segment.at, +isPolled);
   }
 

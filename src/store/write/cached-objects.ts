@@ -50,8 +50,8 @@ export class CachedObjects {
   }
 
   /**
-   * Like `names`, but no step takes long: it yields undefined if it found nothing. May miss or repeat a name whose object
-   * is replaced.
+   * Like `names`, but no step takes long: it yields undefined if it found nothing. May miss or repeat a name whose
+   * object is replaced.
    */
   *nameSteps(pattern: string): Generator<string | undefined, void> {
     for (const page of namePagesOf(this.#segment, { patterns: [pattern] })) {

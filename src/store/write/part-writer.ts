@@ -40,8 +40,9 @@ export class PartWriter {
   }
 
   /**
-   * Adds the refs to `object.parts`, which the caller must release even if this fails. `put` returns undefined if a part
-   * doesn't fit. If it returns null, this stops and returns false, and a later call starts over with what has been stored.
+   * Stores the parts and adds their refs to `object.parts`, which the caller must release even on failure. `put`
+   * returns undefined if a part doesn't fit, or null to make `write` stop and return false. A later call then starts
+   * over, reusing the parts that are already stored.
    */
   write(object: EncodedObject, put: Put<ObjectRef | undefined | null>, onLongWork?: () => void): boolean {
     const steps = this.#steps(object);
@@ -70,8 +71,8 @@ export class PartWriter {
   }
 
   /**
-   * Returns the objects in which an object's parts were last seen, or undefined if it has other refs, or a part must be
-   * built or checked first. Those refs retain nothing, so the put may find one gone.
+   * Returns the last known refs of an object's parts, or undefined if the object has other refs, or a part must be
+   * built or checked first. The refs don't retain the parts, so the put may find that one is gone.
    */
   lastSeen({ references }: EncodedObject): ObjectRef[] | undefined {
     if (this.#segment.core.plasmid_node(this.#segment.at, HOME) === 1) return undefined;
@@ -144,7 +145,8 @@ export class PartWriter {
     return undefined;
   }
 
-  // Only a copy that is in use keeps its original. Other nodes could not fetch a part that its home has removed.
+  // Whether `ref` is an unused copy of a remote part. Such a copy doesn't retain the original, so the home node may
+  // have removed it, and other nodes could then not fetch it.
   #isStray(ref: ObjectRef): boolean {
     const { core, at } = this.#segment;
     if (core.plasmid_node(at, HOME) !== 1) return false;
@@ -168,7 +170,7 @@ function roomIn(segment: Segment): number {
   return Math.min(capacity - used, quota > 0 ? quota - charged : Infinity) + holderRows(segment)[0]!.draft.bytes;
 }
 
-/** Encodes the object again, with other parts. The caller's value may have changed since, so this starts from the message. */
+/** Re-encodes the object with different parts. Works from the message, as the caller's value may have changed. */
 function substitute(object: EncodedObject, table: readonly object[]): void {
   const { SubstitutingDecoder } =
     require("../../collections/versions/flatten.ts") as typeof import("../../collections/versions/flatten.ts");

@@ -16,7 +16,7 @@ export interface PutCondition {
   /** Index of a 64-bit word in that structure. The condition fails if the word's value exceeds `max`. */
   readonly word: number;
   readonly max: number;
-  /** Called before long work on the value's parts, such as a merge, and between its steps. It may throw to stop the put. */
+  /** Called before and between the steps of long work on the value's parts, like a merge. Throw to stop the put. */
   readonly onLongWork?: () => void;
 }
 

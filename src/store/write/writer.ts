@@ -26,7 +26,7 @@ import type { PartWriter } from "./part-writer.ts";
 import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
 
-/** A put from this size on may first wait for old versions to be collected. */
+/** A put of at least this size may first wait for old versions to be collected. */
 const MIN_COLLECTING_BYTES = 4096;
 /** A smaller `putAsync` never waits for other processes to release old versions. */
 const MIN_AWAITED_BYTES = 2 ** 20;
@@ -127,9 +127,9 @@ export class Writer {
   }
 
   /**
-   * Stores an update whose only refs are parts that the store has, as most updates of a collection are, without taking a
-   * handle on each. Like a plain value, it need not be read back, so its ref has no token. Returns undefined on any failure
-   * but a conflict.
+   * Fast path for an update whose only refs are parts already in the store, as in most updates of a collection. It
+   * takes no handles on the parts. Like a plain value, the result need not be read back, so its ref has no token.
+   * Throws on a conflict, and returns undefined on any other failure.
    */
   #tryUpdate(object: EncodedObject, name: string, condition: PutCondition | undefined): BareRef | undefined {
     const isSmall = object.buffers.length === 0 && object.inband.length < MIN_AWAITED_BYTES;
@@ -233,14 +233,13 @@ export class Writer {
     return this.#putByDeadline(object, options, deadline, keepsBuffers);
   }
 
-  /** Stores the parts of an object that has any. */
   writeParts(object: EncodedObject, condition?: PutCondition): void {
     if (object.parts === undefined) return;
     using _ = this.#holdPrevious(condition);
     this.#partWriter().write(object, (part, wait) => this.#putPart(part, wait), condition?.onLongWork);
   }
 
-  // The wait of a synchronous put is brief anyway.
+  // Brief and full waits use the same timeout here, because a synchronous put only waits briefly anyway.
   #putPart(part: EncodedObject, wait: Wait): ObjectRef | undefined {
     try {
       return wait === "none" ? this.#putIfFits(part) : this.#putObjects([part])[0];
@@ -334,7 +333,7 @@ export class Writer {
     return code < 0 ? undefined : this.#adoptFirst(items, code);
   }
 
-  /** Stores the message in the exchange buffer if that works at once. The result retains nothing. */
+  /** Stores the message that is in the exchange buffer, without waiting for space. The ref doesn't retain it. */
   tryPutSmall(bytes: number, name: string | undefined, flags: number, condition?: PutCondition): ObjectRef | undefined {
     const item = this.#smallItem;
     item.set(bytes, name === undefined ? 0 : this.#refs.writeName(name), flags);
@@ -367,7 +366,7 @@ export class Writer {
       return this.#core.plasmid_put_many(this.#at, items.words, 1);
     };
     const lock = this.#lock;
-    // Don't overtake the puts that wait for a stuck lock. In a server none do, because it reports that at once.
+    // Don't overtake puts that are waiting for a stuck lock. A server's puts never wait for it; they fail at once.
     let code = lock.error === undefined || lock.isServer ? lock.briefly(attempt) : Code.LOCK_TIMEOUT;
     const awaitsLock = code === Code.LOCK_TIMEOUT && !lock.isServer;
     if (awaitsLock || SpaceReclaimer.isOutOfSpace(code)) {
