@@ -41,7 +41,7 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    * @example `Channel.destroy(store, "jobs");`
    */
   static destroy(store: Store, name: string): boolean;
-  /** The channel's current options. One that nobody has chosen changes when a process states it. */
+  /** The channel's current options. An option that was left at its default changes when a process first sets it. */
   get options(): Readonly<Required<ChannelOptions>>;
   /** The number of messages in the channel, including delayed ones and leased ones that are not done yet. */
   get length(): number;

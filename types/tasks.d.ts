@@ -140,8 +140,8 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   /** A name under which `lookup` finds the actor. Default: none. */
   name?: string;
   /**
-   * Maximum restarts after a crash or the loss of its node, or `Infinity`. Each waits as a task's retry does, and reruns
-   * the constructor, then `onRestart` if defined. Default: 0.
+   * Maximum restarts after a crash or the loss of the actor's node, or `Infinity`. Each restart is delayed like a
+   * task's retry, and runs the constructor again, then `onRestart` if defined. Default: 0.
    */
   restarts?: number;
   /** Maximum concurrent calls, for async methods. Default: 1, so calls run in order. */
@@ -149,13 +149,13 @@ export interface ActorOptions<A extends unknown[] = unknown[]> extends ActorPool
   /** Outlives the process that created it, until it is disposed or its pool closes. Needs a `name`. Default: false. */
   detached?: boolean;
   /**
-   * The number of workers that it reserves for its life. With this option, `resources` or `near`, the actor is placed as
-   * a task would be, on any node. Default: 0.
+   * The number of workers that the actor reserves for its lifetime. If this option, `resources` or `near` is set, the
+   * actor is scheduled like a task, and may run on any node. Default: 0.
    */
   cpus?: number;
-  /** The amounts of named resources that it holds for its life. Default: none. */
+  /** The amounts of named resources that the actor holds for its lifetime. Default: none. */
   resources?: Readonly<Record<string, number>>;
-  /** In a cluster, starts it on the node that holds this object. Default: none. */
+  /** In a cluster, starts the actor on the node that holds this object. Default: none. */
   near?: ObjectRef;
 }
 

@@ -206,7 +206,7 @@ class Store:
         default: the argument of `change` if the name is unbound.
         pin: as for `put`, if the name has no pin yet.
 
-        Raises the errors of `put` and `peek`; TimedOutError if plain puts spoil every attempt for 3
+        Raises the errors of `put` and `peek`; TimedOutError if plain puts keep conflicting for 3
         seconds.
         """
         if not callable(change):

@@ -137,7 +137,7 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     });
   }
 
-  /** The channel's current options. One that nobody has chosen changes when a process states it. */
+  /** The channel's current options. An option that was left at its default changes when a process first sets it. */
   get options(): Readonly<Required<ChannelOptions>> {
     return this.#calls.options;
   }

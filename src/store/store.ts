@@ -291,7 +291,7 @@ export class Store implements Disposable {
    * the current value, or undefined if the name is unbound. It runs again if another writer got there first, so it
    * should have no side effects. If it throws, nothing changes. The name keeps its pin.
    *
-   * @throws the error of `change`; as `put` and `peek`; TimedOutError if plain puts spoil every attempt for 3 seconds.
+   * @throws the error of `change`; as `put` and `peek`; TimedOutError if plain puts keep conflicting for 3 seconds.
    * @example `const visits = store.update<number>("visits", (count = 0) => count + 1, { pin: "name" });`
    */
   update<T>(name: string, change: (old: T | undefined) => T, options?: UpdateOptions): T {
