@@ -45,7 +45,7 @@ test("the published run has the current floors and goals (bun perf floors --upda
   expect(boundsOf(run)).toEqual(boundsOf(publishedRunWith(readFloors())));
 });
 
-test("no floor is above its goal or holds without its mechanism, and no goal is met on every processor", () => {
+test("no floor exceeds its goal or is met with its optimization off, and no goal is met on every processor", () => {
   expect(floorProblems(readFloors())).toEqual([]);
 
   const good: Floor = { bench: "a", what: "b", floor: 1, goal: 3, lowest: { x: 2, y: 4 }, without: { polling: 0.8 } };

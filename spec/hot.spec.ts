@@ -87,7 +87,7 @@ async function checkLoops(form: string): Promise<void> {
 }
 
 test("after three saves, only the newest code gets messages, versions and events", () => checkLoops("sources"), 60_000);
-longOnly(test.each(["bundled", "installed"]))("the same holds if the package is %s", checkLoops, 120_000);
+longOnly(test.each(["bundled", "installed"]))("only the newest code runs if the package is %s", checkLoops, 120_000);
 
 test("a loop stops even if the new code throws or no longer imports the package", async () => {
   await using hot = await start();
@@ -168,7 +168,7 @@ longOnly(test)(
 );
 
 longOnly(test)(
-  "what a global variable holds is kept, and a kept channel serves the new code",
+  "loops and locks in global variables survive a reload, and a retained channel delivers to the new code",
   async () => {
     await using hot = await start();
     const body = `

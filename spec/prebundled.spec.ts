@@ -272,7 +272,7 @@ describe("the code cache", () => {
     expect(await outputOf(PROGRAM)).toBe("patched\n2");
   });
 
-  test("is filled for a package without source maps, and loses the files of an attempt that was killed", async () => {
+  test("is filled for a package without source maps, which also removes a killed attempt's files", async () => {
     using cache = ownCache();
     const map = join(installed, "src", "prebundled", `${codecChunk()}.map`);
     const original = readFileSync(map);

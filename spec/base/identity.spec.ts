@@ -53,7 +53,7 @@ test("a handle without a name equals only itself, and can't be cloned", async ()
   expect(failures.map(failure => failure.path)).toEqual(["$"]);
 });
 
-test("handles of one name are equal only in one store, and their clones keep the name", () => {
+test("handles with the same name are equal only within one store, and their clones keep the name", () => {
   const [store, other] = [freshStore(), freshStore()];
   const opens: ((store: Store) => { name: string })[] = [
     store => Channel.open(store, "a"),

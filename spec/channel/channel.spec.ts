@@ -480,7 +480,7 @@ test("a message that waits for space in the store does not delay other senders",
   expect(await take(other, 1)).toEqual([large]);
 });
 
-test.each(["times out", "is aborted", "is closed"])("the store keeps no space for a send that %s", async how => {
+test.each(["times out", "is aborted", "is closed"])("a waiting send that %s leaves no space reserved", async how => {
   const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
   using channel = Channel.open<unknown>(store, "jobs");
   store.put(new Uint8Array(2_500_000), { pin: true });

@@ -62,7 +62,7 @@ test("a channel grows with its leased, fetched and delayed messages, and release
   store.check();
 });
 
-test("a holder that missed the growth of a channel sees that it was destroyed", async () => {
+test("a handle that was opened before a channel grew still detects that it was destroyed", async () => {
   const store = freshStore();
   using early = Channel.open<number>(store, "jobs");
   Channel.open(store, "jobs", { capacity: 2000 }).close();

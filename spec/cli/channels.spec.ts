@@ -46,7 +46,7 @@ test("channels lists channels and shows their messages, with control characters 
   expect(listChannels(store).map(({ ready }) => ready)).toEqual([0, 2, 1]);
 });
 
-test("channels requeues and purges, but creates no channel and ignores no option", async () => {
+test("the channels command requeues and purges, and rejects unknown channels and inapplicable options", async () => {
   const store = freshStore();
   await failEmails(store, [1, 2], new Error("bad"));
   using failed = Channel.open(store, "failed");

@@ -61,7 +61,7 @@ describe("put --key", () => {
   });
 
   test.skipIf(python === undefined)(
-    "gives advice for CSV that builds the map when it is pasted into a shell",
+    "suggests a shell command for CSV input that builds the map when pasted as is",
     async () => {
       using folder = temporaryFolder("csv");
       const store = freshStore();
@@ -230,7 +230,7 @@ describe("put --merge and rm --key", () => {
     expect(store.objects().find(({ name }) => name === "map")?.pins).toBe(1);
   });
 
-  test("match keys of another type, also the names of an object in an envelope", async () => {
+  test("convert keys to the map's key type, including the property names of an object at --path", async () => {
     const store = freshStore();
     const put = (input: string, ...flags: string[]) => output(["put", "map", ...flags, "--store", store.name], input);
     const envelope = '{"next":null,"data":{"byId":{"19":[1,2],\n"__proto__":{}},"more":{"a":1}}}';

@@ -58,7 +58,7 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
   const untilGone = () =>
     until(async () => (await Promise.all(cluster.nodes.map(reportOf))).every(({ actors }) => actors.length === 0));
 
-  test("is placed by its resources or near an object, and stays at home without those", async () => {
+  test("is placed by `resources` or `near`, and stays on its creator's node without either option", async () => {
     const log = newFile();
     await using plain = await Model.create({ args: [log] });
     const weights = pool.store.put(new Float64Array(100_000).fill(3));
@@ -141,7 +141,7 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     expect((await errorOf(model.get())).message).toContain("stopped by an operator");
   }, 60_000);
 
-  test("leaves a draining node only if it has restarts, and fails no call by that", async () => {
+  test("moves off a draining node only if `restarts` allows it, and the move fails no call", async () => {
     const log = newFile();
     const half = { args: [log] as [string], resources: { gpu: 0.5 } };
     const near = pool.store.parse(cluster.nodes[1]!.store.put(new Uint8Array(100_000)).export());
@@ -210,7 +210,7 @@ test.skipIf(withoutDirectory)(
 );
 
 test.skipIf(withoutDirectory)(
-  "a node that stops lets its actor's running call finish, and the others run on the next node",
+  "a stopping node lets its actor's running call finish, and later calls run on the actor's new node",
   async () => {
     await using cluster = await startCluster([1, 1]);
     await using _pool = await connect(cluster.nodes[0]!);

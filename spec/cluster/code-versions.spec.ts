@@ -60,7 +60,7 @@ describe.skipIf(withoutDirectory)("nodes with their own copies of the code", () 
     expect([direct, submitted![0]]).toEqual([there, 1]);
   }, 120_000);
 
-  test("refuse tasks after an edit that only a worker has noticed, and say so until it is undone", async () => {
+  test("refuse tasks after an edit that only a worker has noticed, and report it until it is reverted", async () => {
     expect(await readOn(second)).toEqual([1, apps[1].path]);
     edit(apps[1], "plain", 0);
     for (let i = 0; i < 3; i++) expect(await readOn(second)).toEqual([1, apps[0].path]);
@@ -94,7 +94,7 @@ describe.skipIf(withoutDirectory)("nodes with their own copies of the code", () 
     await until(async () => (await missingOn("n2")) === undefined);
   }, 120_000);
 
-  test("recompute a result with its version, even after a restart, or say why they cannot", async () => {
+  test("recompute a result with its original code version, even after a restart, or report why not", async () => {
     const near = scene.putOn(second);
     const [kept, gone] = ["kept", "gone"].map(name => taskOf(name, "block").with({ near }).submit()) as ObjectRef[];
     await scene.untilIdle();

@@ -76,7 +76,7 @@ describe.skipIf(withoutDirectory)("a drain loses nothing", () => {
     120_000,
   );
 
-  test("if the adopting server is killed with a name, before the node that needs the objects has reached it", async () => {
+  test("if a server is killed after adopting a name, before the node that needs the objects reaches it", async () => {
     const { cluster, refs, check } = await prepare(PATIENT);
     await using _ = cluster;
     const [a, b, c] = cluster.nodes as [TestNode, TestNode, TestNode];

@@ -43,7 +43,7 @@ describe.skipIf(withoutDirectory)("an error in the task queue", () => {
   afterAll(() => stack.disposeAsync(), 60_000);
 
   test.each(["prepare", "start"])(
-    "in the step %p of a guest returns it to its owner",
+    "in step %p of another node's task returns the task to its owner",
     async step => {
       const { perform } = Guests.prototype;
       let isPlanted = true;

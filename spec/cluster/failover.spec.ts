@@ -4,7 +4,7 @@ import { until } from "../support/until.ts";
 import { SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
 
 test.skipIf(withoutDirectory)(
-  "replaced and withdrawn names stay so when the directory goes back to an old dump while their node restarts",
+  "restoring the directory from an old dump does not undo the replacements and withdrawals of a restarting node",
   async () => {
     await using cluster = await TestCluster.start(2, SMALL_STORE);
     const { directory } = cluster;

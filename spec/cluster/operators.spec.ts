@@ -78,7 +78,7 @@ describe.skipIf(withoutDirectory)("in a cluster", () => {
     await expect(pool.get(ref)).rejects.toThrow(`"gatedOnceStarted" was cancelled by an operator on node ${name}`);
   });
 
-  test("a name stops an actor on another node, and an ID does not", async () => {
+  test("an actor on another node can be stopped by name, but not by ID", async () => {
     const counter = await tasks.Counter.create({ name: "far", detached: true });
     const { id } = (await reportOf(home)).actors[0]!;
     expect(await (await remove(gpu, `actors/${id}`)).text()).toContain("An ID is valid only on the actor's own node");

@@ -85,7 +85,7 @@ describe.skipIf(withoutDirectory)("another node's objects are freed", () => {
     await untilFreed(texts);
   }, 60_000);
 
-  test("if the local server dies before their home has returned", async () => {
+  test("if the local server dies before their home node has restarted", async () => {
     const texts = putPinned(8);
     await home.stop();
     await freeAndDie(texts);

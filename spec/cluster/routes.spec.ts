@@ -27,7 +27,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
   }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
 
-  test.each(["timeout=5ms", "timeout=5", "timeoutMs=5"])("a wait for a name ends with ?%s", async parameter => {
+  test.each(["timeout=5ms", "timeout=5", "timeoutMs=5"])("a wait for a name times out with ?%s", async parameter => {
     const response = await node.server.fetch(`/v1/cluster/names/missing?wait&${parameter}`);
     expect(await response.json()).toMatchObject({ error: { code: "ERR_PLASMID_TIMED_OUT" } });
   });

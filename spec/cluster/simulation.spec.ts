@@ -117,7 +117,7 @@ describe("placement", () => {
     expect(starts[4]).toBeWithin(550, 750);
   });
 
-  test.each<Sketch["options"]>([{}, { cpus: 2 }, GPU])("a busy node gives a turn to tasks with %j", options => {
+  test.each<Sketch["options"]>([{}, { cpus: 2 }, GPU])("a busy node does not starve remote tasks with %j", options => {
     const own = times(40, { owner: 1, near: 1, ms: 70 });
     const nodes = [node(), node({ slots: 2, ...GPU })];
     const { starts, maxGuests } = run(nodes, [...own, ...times(3, { near: 1, options, at: 100 })]);
@@ -138,7 +138,7 @@ describe("placement", () => {
   test.each([
     ["could move", false, 2100],
     ["are pinned", true, 5000],
-  ])("a task gets its turn while all nodes have long tasks of their own, which %s", (_, isPinned, maxMs) => {
+  ])("a task is not starved while all nodes have long tasks of their own that %s", (_, isPinned, maxMs) => {
     const own = [0, 1].flatMap(owner => times(7, { owner, near: isPinned ? owner : undefined, ms: 900, at: 200 }));
     const { starts, places } = run(TWO, [{ near: 1 }, ...own, { needs: [0], at: 300 }]);
     expect(places[15]).toBe("B");
@@ -155,7 +155,7 @@ describe("placement", () => {
     expect(run([node({ slots: 2 }), node()], sketches, [], { latencyMs: 0.1 }).places).toContain("B");
   });
 
-  test("a task that needs many slots gets a turn among guests that need few", () => {
+  test("a task that needs many slots is not starved by guest tasks that need few", () => {
     const narrow = Array.from({ length: 16 }, (_, i) => ({ near: 1, ms: i === 0 ? 150 : 300 }));
     const { starts } = run([node(), node({ slots: 2 })], [...narrow, { options: { cpus: 2 }, at: 100 }]);
     expect(starts[16]).toBeLessThan(800);
@@ -236,7 +236,7 @@ describe("placement", () => {
     ["an owner without the resource", {}, {}, true],
     ["an owner with the resource", GPU, {}, true],
     ["a node that has too little", {}, { resources: { gpu: 0.5 } }, false],
-  ])("all nodes get tasks even if they outnumber a group's offers, beside %s", (_, owner, other, isShared) => {
+  ])("all eligible nodes get tasks even if they outnumber a group's offers, with %s", (_, owner, other, isShared) => {
     const nodes = [node(owner), node(other), ...Array.from({ length: 33 }, () => node(GPU))];
     const { places, seen, starts } = run(nodes, times(33, { options: GPU, ms: 250, bytes: 0 }));
     expect([new Set(places).size, seen.has("stream resource")]).toEqual([33, isShared]);
@@ -274,13 +274,13 @@ describe("order", () => {
     expect(run(TWO, sketches).order).toEqual([1, 2, 4, 3]);
   });
 
-  test("a node leaves a slot that has just become free to its own clients", () => {
+  test("a node gives its own clients the first chance at a slot that has just become free", () => {
     const own = [0, 1, 2, 3].map(i => ({ owner: 1, at: 100 + 56 * i }));
     const sketches = [{ near: 1 }, { near: 0, ms: 1000 }, own[0]!, { ms: 300, at: 110 }, ...own.slice(1)];
     expect(run(TWO, sketches).order.at(-1)).toBe(4);
   });
 
-  test("prefetched tasks keep their order when they go back", () => {
+  test("prefetched tasks keep their order when they are returned to their owner", () => {
     const sketches = [...times(20, INSTANT), SLOW, ...times(20, INSTANT)].map(one => ({ ...one, near: 1 }));
     const { order, seen } = run(TWO, sketches);
     expect(order).toEqual(order.toSorted((a, b) => a - b));
@@ -297,19 +297,19 @@ describe("order", () => {
     const later = [{ stalls }, {}, {}, { client: 2 }].map(one => ({ ...one, near: 1, at: 260 }));
     const sketches = [{ near: 1, ms: 1500 }, ...later];
 
-    test("holds up its client for 1 s", () => {
+    test("delays its client's later tasks by 1 s", () => {
       const { starts } = run(NODES, sketches);
       expect(starts[2]).toBeWithin(1250, 1350);
       expect(starts[4]).toBeLessThan(350);
     });
 
-    test("holds up nothing once it is cancelled", () => {
+    test("stops delaying other tasks once it is cancelled", () => {
       const { starts } = run(NODES, sketches, [incident(400, "cancel", 0, 0, 2), incident(500, "cancel", 0, 0, 1)]);
       expect(starts[3]).toBeWithin(490, 600);
     });
   });
 
-  test("a guest whose argument list is late keeps its slot for 1 s", () => {
+  test("a guest task whose argument list is delayed keeps its slot for 1 s", () => {
     const { starts } = run(TWO, [
       { near: 1, stalls: "arriving" },
       { near: 0, ms: 3000 },
@@ -361,7 +361,7 @@ describe("cost", () => {
     expect(counts.setTick).toBeLessThan(500);
   });
 
-  test("a queue for a busy node costs an offer every 2 s", () => {
+  test("tasks that are queued for a busy node cause one offer every 2 s", () => {
     const { counts } = run(THREE, [
       ...[0, 1, 2].map(near => ({ near, ms: 5000 })),
       ...times(5, { near: 1 }),
@@ -371,7 +371,7 @@ describe("cost", () => {
     expect(counts.send).toBeLessThan(150);
   });
 
-  test("a queue that any node could take costs busy nodes no messages", () => {
+  test("queued tasks that any node could run cause no messages while all nodes are busy", () => {
     const { counts } = run(TWO, [{ ms: 4200 }, { owner: 1, ms: 4300 }, {}]);
     expect(counts.send).toBeLessThanOrEqual(2);
   });
@@ -402,7 +402,7 @@ describe("a broken node", () => {
     [1, 1, "AB"],
     [2, 1, "AAB"],
     [2, 2, "AAB"],
-  ])("is avoided beyond 10 s only without a spare retry (retries: %d, cpus: %d)", (retries, cpus, places) => {
+  ])("gets a retry after 10 s unless it is the task's last one (retries: %d, cpus: %d)", (retries, cpus, places) => {
     const sketches = [
       { owner: 1, near: 1, ms: 11_500, options: { cpus } },
       { options: { idempotent: true, retries, cpus } },
@@ -447,7 +447,7 @@ describe("a node that is silent", () => {
     expect(places[2]).toBe("B");
   });
 
-  test("gets no more tasks after 5 s, and those that need it as soon as it answers", () => {
+  test("gets no new tasks after 5 s, and gets the tasks that only it can run as soon as it responds again", () => {
     const sketches = [
       { near: 1, ms: 500 },
       { near: 1, at: 300 },
@@ -480,7 +480,7 @@ describe("a node that is silent", () => {
     expect(ends[0]).toBeWithin(10_000, 12_500);
   });
 
-  test("loses its tasks as soon as its next server has joined", () => {
+  test("has its running tasks reported as lost as soon as its restarted server joins", () => {
     const sketches = [ENDLESS, { options: GPU, at: 300 }];
     const { failures, ends, starts } = run([node(), node(GPU)], sketches, [incident(200, "crash", 1, 7000)]);
     expect(failures[0]).toBe('node B was restarted or cut off while it ran task "task1"');
@@ -570,7 +570,7 @@ describe("a task that no node can take", () => {
     expect(counts.list).toBeLessThanOrEqual(2);
   });
 
-  test("fails with the reasons of three nodes that have what it needs", () => {
+  test("fails with an error that explains why each of three nodes with the required resource cannot run it", () => {
     const others = [{}, { defect: "noWorkers" }, { defect: "wrongSecret" }, { version: 0 }, { version: 2 }] as const;
     const nodes = [node(), ...others.map((change, index) => node({ ...(index > 0 && GPU), ...change }))];
     expect(run(nodes, [{ ...NEEDY, module: "b" }]).failures).toEqual([
@@ -579,7 +579,7 @@ describe("a task that no node can take", () => {
     ]);
   });
 
-  test("fails with the reason if its own node exchanges no tasks, or has it only in a bundle", () => {
+  test("fails with the reason if its own node cannot exchange tasks, or has the task's code only as a bundle", () => {
     const { failures, ends } = run(NODES, [NEEDY], [incident(0, "missingAcl", 0, 5000)]);
     expect(failures[0]).toContain("this node exchanges no tasks, because the ACL lacks commands");
     expect(ends[0]).toBeLessThan(10);
@@ -757,7 +757,7 @@ describe("faults that the simulator has found", () => {
     expect(maxGuests[1]).toBe(3);
   });
 
-  test("the offer of an owner that is not listed opens no dialog, and holds up no stream", () => {
+  test("an offer from an unknown node opens no dialog, and does not block the offer stream", () => {
     const { state } = simulate(1, { change: scenarioFrom(TWO, []) }).nodes[1]!.server.queue;
     handle(state, { type: "offers", stream: "any", offers: [{ owner: "Z", id: 1, lane: "", priority: 0 }] }, state.now);
     const effects = handle(state, { type: "dispatch" }, state.now + 100);
@@ -809,12 +809,12 @@ describe("an actor", () => {
     expect(outcomes).toEqual([id, id, id, id]);
   });
 
-  test("runs a caller's later calls beside one that waits, if it has the concurrency", () => {
+  test("runs a caller's later calls while an earlier one waits for an argument, if `concurrency` allows", () => {
     const actor = { concurrency: 2, calls: [{ tasks: [0] }, {}] };
     expect(runActors(TWO, [actor], [SLOW]).outcomes).toEqual(["A", "A"]);
   });
 
-  test("keeps a call that has waited for an argument when a later one crashes", () => {
+  test("still runs a call that waited for an argument after a later call crashes the actor", () => {
     const actor = { restarts: 1, calls: [{ tasks: [0] }, { caller: 2, ms: 900, crashes: true }] };
     expect(runActors(TWO, [actor], [SLOW]).outcomes).toEqual(["A", "gone"]);
   });
@@ -830,7 +830,7 @@ describe("an actor", () => {
     ["is cut off", incident(300, "partition", 0, 45_000), "gone"],
     ["is drained", incident(300, "drain", 1, 3000), "B"],
     ["is restarted", incident(300, "restart", 1, 20_000), "B"],
-  ])("moves when its node %s, and so do the calls that have not left", (_, loss, running) => {
+  ])("moves to another node with its unsent calls when its node %s", (_, loss, running) => {
     const { places, outcomes } = runActors(
       GPUS,
       [{ place: ON_B, restarts: 1, calls: calls(4, { ms: 150 }) }],
@@ -864,7 +864,7 @@ describe("an actor", () => {
     expect([...places, runs[0]!.node]).toEqual(["A", "", "B"]);
   });
 
-  describe("does not keep waiting", () => {
+  describe("does not block", () => {
     const LONG = { until: 3000 };
 
     test.each([0, 1])("a task that is `near` the actor's node %d and needs the resource that the actor holds", near => {
@@ -898,7 +898,7 @@ describe("an actor", () => {
     expect(runs[6]!.at).toBeGreaterThan(2000);
   });
 
-  test("that delays a task for long does not make the idle owner read its own offers", () => {
+  test("that delays a task for a long time does not make the task's idle owner read its own offers", () => {
     const actor = { until: 3000, place: { cpus: 1, near: 1 } };
     const sketch = { module: "b", version: 2, near: 1, at: 200 };
     expect(runActors([node(), node({ version: 2 })], [actor], [sketch]).runs[0]!.at).toBeGreaterThan(3000);

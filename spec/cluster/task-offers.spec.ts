@@ -120,7 +120,7 @@ test("a refused task is returned even while the bundle of another task gets no r
   expect([refused.state, bundled.node]).toEqual(["assigned", "other"]);
 });
 
-test("a task whose version its node lacks runs only on a node that has it, or fails with the reason", () => {
+test("a task whose code version is missing locally runs only on a node that has it, or fails with the reason", () => {
   const net = new Net(1);
   net.other.prepare = guest =>
     (guest.grant.call as TaskCall).version === "v1"

@@ -89,7 +89,7 @@ describe("every node runs as many as it has room for", () => {
     expect(loadOf(net)).toEqual([1, 0, 0]);
   });
 
-  test("behind tasks that cannot move, or that it has no room for", () => {
+  test("if they are queued behind tasks that are pinned or do not fit on it", () => {
     const net = netOf({ slots: 1, resources: { gpu: 1, disk: 1 } }, withGpu(0.5, 2));
     for (let i = 0; i < 3; i++) pin(net.home, "home", gpu(0.5));
     for (const options of [{ resources: { disk: 1 } }, gpu(1), gpu(0.5), {}]) submit(net.home, 2, options);
@@ -98,7 +98,7 @@ describe("every node runs as many as it has room for", () => {
     expect(net.other.running.filter(({ call }) => call.near)).toEqual([]);
   });
 
-  test("behind tasks whose module it has refused", () => {
+  test("if they are queued behind tasks whose module it has refused", () => {
     const net = netOf(PLAIN, PLAIN);
     const { prepare } = net.other;
     net.other.prepare = guest =>
@@ -199,7 +199,7 @@ describe("a retry", () => {
     expect(jobs.map(({ state }) => state)).toEqual(Array(20).fill("done"));
   });
 
-  test("takes turns among nodes that all fail, as often as the call asks for", () => {
+  test("is spread evenly over nodes that all fail, until `retries` is used up", () => {
     const net = netOf(PLAIN, PLAIN);
     const job = net.home.submit("other", retries(4));
     expect(attemptsOf(net, ["home", "other"])).toEqual(["other", "home", "home", "other", "home"]);

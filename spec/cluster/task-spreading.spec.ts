@@ -73,7 +73,7 @@ describe.skipIf(withoutDirectory)("on three nodes with a GPU each", () => {
     expect(await pool.run(throws, putOn(cluster.nodes[1]!, call))).toBe(servers[0]);
   }, 60_000);
 
-  test("a task that fails everywhere has as many attempts as it asks for", async () => {
+  test("a task that fails on every node uses exactly its configured number of attempts", async () => {
     const call = brokenOn(0, 1, 2);
     await expect(pool.run(throws, call)).rejects.toThrow(TaskError);
     expect(nodesOf(call).sort()).toEqual([0, 1, 2]);

@@ -78,7 +78,7 @@ describe.skipIf(withoutDirectory)("a node", () => {
     }
   });
 
-  test("follows a published name by its changes, whichever node derives them", async () => {
+  test("fetches only the changes when it follows a published name, whichever node makes them", async () => {
     await publish(a, "followed", newVersion());
     const currents = await Promise.all(
       [a, b].map(({ store }) => store.current<Catalog>("followed", { anywhere }).ready),
@@ -132,7 +132,7 @@ describe.skipIf(withoutDirectory)("a node", () => {
     expect(server).toBe(b.server.child.pid);
   });
 
-  test("counts a version as arrived only with its parts, and fetches dropped ones again for every kind of read", async () => {
+  test("treats a version as ready only once its parts arrive, and any read refetches dropped parts", async () => {
     const ref = b.store.parse<Catalog>(a.store.put(newVersion()).export());
     await b.store.wait([ref]);
     const parts = partsOf(b.store, ref);

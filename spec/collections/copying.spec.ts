@@ -51,7 +51,7 @@ function expectNoClassNeeded(work: (layout: Layout) => Layout): void {
 }
 
 describe("copying", () => {
-  test("keeps any entries of several collections", () => {
+  test("preserves arbitrary entries from several collections", () => {
     fc.assert(
       fc.property(fc.array(fc.array(fc.tuple(key, value), { maxLength: 3 }), { maxLength: 3 }), lists => {
         const maps = [...lists, ...lists].map(entries => SharedMap.from(entries));
@@ -113,7 +113,7 @@ describe("copying", () => {
 });
 
 describe("conversion to version 1", () => {
-  test("keeps any entries", () => {
+  test("preserves arbitrary entries", () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(key, value), { maxLength: 4 }), fc.boolean(), (entries, sorted) => {
         const map = SharedMap.from([...entries, ["new", Object.freeze([])]], { sorted });

@@ -88,7 +88,7 @@ test(
 test.each([
   ["strings", "x".repeat(100_000)],
   ["buffers", new Uint8Array(100_000)],
-])("a merge doesn't copy the same %s again and again", (_, large) => {
+])("a merge rejects overlapping entries instead of copying the same %s repeatedly", (_, large) => {
   const entries = Array.from({ length: 2000 }, (_, i) => [i, i === 0 ? large : null] as const);
   const [base, layer] = layersOf<SharedMap>(SharedMap.from([["a", 1]]), map => map.with(entries));
   for (const numbers of layer!.entries.slice(0, 2) as Uint32Array[]) numbers.fill(numbers[0]!);
@@ -129,7 +129,7 @@ test(
   600_000,
 );
 
-test("a part that has parts is refused, so that a read can't visit one object again and again", () => {
+test("a part with parts of its own is rejected, so that a read cannot visit the same object repeatedly", () => {
   const store = freshStore();
   using messages = openMessages(store.name, { directory });
   let ref: ObjectRef = messages.put({ inband: encode({}), buffers: [], references: [] });

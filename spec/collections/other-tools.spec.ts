@@ -102,7 +102,7 @@ test("code that mistakes a list for an array gets an error", () => {
 });
 
 describe("JSON", () => {
-  test("has the contents", async () => {
+  test("includes the entries of maps, sets and lists", async () => {
     expect(await Response.json(oneOfEach()).text()).toBe('[{"a":1},[1],[1]]');
     expect(JSON.stringify(SharedMap.from([[1, 2n ** 64n]]))).toBe("[[1,18446744073709551616]]");
     expect(JSON.stringify(SharedMap.from([["__proto__", new Set([1n])]]))).toBe('{"__proto__":[1]}');

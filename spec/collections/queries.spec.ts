@@ -103,7 +103,7 @@ describe("array keys", () => {
     expect([[...map], map.get(long), map.has(given)]).toEqual([[[long, 1]], 1, false]);
   });
 
-  test("are steps of a path into a nested map", () => {
+  test("can be used as steps of a getIn path into a nested map", () => {
     const sales = SharedMap.from([[["DE", 2024], { total: 7 }]]);
     const outer = copyOf(SharedMap.from({ shop: { sales } }));
     expect([2024, 2025].map(year => outer.getIn("shop", "sales", ["DE", year], "total"))).toEqual([7, undefined]);
@@ -183,7 +183,7 @@ describe("ordered queries", () => {
     expect(() => SharedMap.from({}).countWithPrefix("")).toThrow("countWithPrefix() needs a sorted SharedMap");
   });
 
-  test("ignore the further arguments of an array's callback", () => {
+  test("ignore the index and array arguments that array methods pass to a callback", () => {
     const set = SharedSet.from(["a", "b"], { sorted: true });
     using _ = spyOn(process, "emitWarning").mockReturnValue();
     expect([...set.withPrefix("a", 0 as never), ...set.range("b", undefined, [] as never)]).toEqual(["a", "b"]);

@@ -25,7 +25,7 @@ describe("compact rows", () => {
     expect(sizeOf(create)).toBeLessThan(sizeOf(order) + 5);
   });
 
-  test.each(Object.entries(ROWS))("%s: read as from a message, also by generated code", (_, create) => {
+  test.each(Object.entries(ROWS))("%s: decode as in a message, including in generated code", (_, create) => {
     const list = copyOf(SharedList.from(Array.from({ length: 70 }, (_, i) => create(i))));
     expect(layoutOf(list).version).toBe(2);
     for (const [i, read] of list.values().toArray().entries()) expectSame(read, copyOf(create(i)));
@@ -44,7 +44,7 @@ describe("compact rows", () => {
     );
   });
 
-  test("a collection that needs no new form keeps version 1, unless a nested one does", () => {
+  test("a collection stays at format version 1 unless it or a nested one needs a version 2 encoding", () => {
     const cyclic = Object.freeze({ all: [] as unknown[] });
     cyclic.all.push(cyclic);
     const versionOf = (value: unknown) => layoutOf(SharedList.from([value, value])).version;
@@ -69,7 +69,7 @@ describe("repeated objects", () => {
     expect([whole.a === whole.inner.c, inner.b === inner.c, whole.a === inner.b]).toEqual([true, true, false]);
   });
 
-  test("survive in any number", () => {
+  test("round-trip with 255, 256 or 257 of them in one row", () => {
     for (const length of [255, 256, 257]) {
       const dates = Array.from({ length }, (_, i) => new Date(i));
       const value = [dates, dates.toReversed()];
@@ -125,7 +125,7 @@ describe("class instances", () => {
     expect(() => list.at(1)).toThrow(DecodeError);
   });
 
-  test("an unknown class can be kept, and encodes back", () => {
+  test("instances of an unknown class can be kept as OpaqueValues and encoded again", () => {
     const kept = (decode(encode(unregistered()), { unknown: "keep" }) as SharedList).slice();
     expect(kept.map(one => one instanceof OpaqueValue)).toEqual([true, true, true]);
     expectSame(decode(encode(kept), { resolve: () => Gone }), [new Gone(), new Gone(), Object.freeze(new Gone())]);

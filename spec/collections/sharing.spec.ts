@@ -55,7 +55,7 @@ test("a writer that never reads its versions back adds only its changes, too", (
   expectChanges(store.peek(versions[49]!), 50);
 });
 
-test("collections beside a derived one are shared as well, wherever they are in the value", () => {
+test("unchanged collections in the same value as a derived one are also shared, at any position", () => {
   const store = freshStore();
   const [before, after] = [SharedSet.from(newCatalog().keys()), SharedList.from(newCatalog().values())];
   let shop = { before, nested: new Map([["en", [newCatalog()]]]), after };
@@ -195,7 +195,7 @@ test("the ref of a deleted entry may be freed before the version is put", () => 
   expect(versions.map(version => store.peek(store.put(version))!.size)).toEqual([COUNT, COUNT - 1]);
 });
 
-test("a version beside a Blob is shared, and one that occurs twice in a tree is merged once", async () => {
+test("a version in a value with a Blob is shared, and one that occurs twice in a tree is merged once", async () => {
   const store = freshStore();
   const catalog = store.peek(store.put(change(newCatalog(), 1), NAMED))!;
   const before = storedBytes(store);
@@ -312,7 +312,7 @@ test("a cache updates a collection, and evicts it with its parts", () => {
   expect([cache.has("large"), cache.has("en")]).toEqual([true, false]);
 });
 
-test("a collection that was never derived is shared once a field beside it is updated", () => {
+test("a collection that was never derived is shared between versions once a sibling field is updated", () => {
   const store = freshStore();
   store.put({ catalog: newCatalog(), n: 0 }, NAMED);
   const next = () => store.put({ ...store.peek<{ catalog: Catalog }>("catalog")!, n: 1 }, NAMED);

@@ -140,7 +140,7 @@ test("concurrent updates share one merge", async () => {
 test.each([
   ["strings", (i: number) => String(i).padEnd(200_000)],
   ["large arrays inside records", (i: number) => ({ list: [1, { data: new Uint8Array(200_000).fill(i) }] })],
-])("the space of a few large %s returns when they are deleted or replaced", async (_, large) => {
+])("the space of a few large %s is reclaimed when they are deleted or replaced", async (_, large) => {
   const store = freshStore({ capacity: "64MiB" });
   const entries = Array.from({ length: 40 }, (_, i) => [`large-${i}`, large(i)] as const);
   store.put(SharedMap.from<string, unknown>([...products(2000), ...entries]), NAMED)[Symbol.dispose]();
@@ -150,7 +150,7 @@ test.each([
   expect(await collected(() => storedBytes(store) < 1.3 * live)).toBe(true);
 });
 
-test("a tail holds the objects of its refs, and its versions share the tables below it", () => {
+test("a tail keeps the objects that it refers to alive, and its versions share the underlying tables", () => {
   const store = freshStore();
   store.put(SharedMap.from<string, unknown>(products(COUNT)), NAMED);
   for (let n = 0; n < 40; n++) {
@@ -165,7 +165,7 @@ test("a tail holds the objects of its refs, and its versions share the tables be
   }
 });
 
-test("a base that cannot fit evicts nothing for its slices", () => {
+test("putting a base that cannot fit, even in slices, evicts nothing", () => {
   const catalog = SharedMap.from(products(COUNT)).without(["sku-1"]);
   const store = freshStore({ capacity: 2 * catalog.byteLength, fullTimeoutMs: 0 });
   const bytes = Math.ceil(store.stats().capacity / 16);

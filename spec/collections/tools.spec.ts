@@ -86,7 +86,7 @@ test("cp gives another store plain collections, with the objects that their entr
   expect([target.getSync(contained), target.stats().objects]).toEqual([["old", "new", "own"], 4]);
 });
 
-test("get reads a version, and ls relates it to its parts", () => {
+test("plasmid get reads a version, and plasmid ls labels its parts with its name", () => {
   const store = freshStore();
   const catalog = newVersion();
   store.put(catalog, named("catalog"));

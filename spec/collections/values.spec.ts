@@ -61,7 +61,7 @@ describe("whole values", () => {
     );
   });
 
-  test("any fields survive inlined code", () => {
+  test("arbitrary field values round-trip through inlined code", () => {
     inlineShapesOf({ first: 0, second: 0, third: 0 });
     const field = fc.oneof(
       plain,

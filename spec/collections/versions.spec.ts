@@ -80,7 +80,7 @@ function missingKeys({ steps }: History, entries: [Key, unknown][]): Key[] {
 describe("every version of a random history", () => {
   const runs = { numRuns: scaled(25, 400) };
 
-  test("of a map is that of a Map", () => {
+  test("of a SharedMap matches a Map with the same changes", () => {
     const store = freshStore({ capacity: "64MiB" });
     const property = fc.property(history, given => {
       const from = (entries: [Key, unknown][]) => SharedMap.from(entries, { sorted: given.sorted });
@@ -100,7 +100,7 @@ describe("every version of a random history", () => {
     fc.assert(property, runs);
   }, 120_000);
 
-  test("of a set is that of a Set", () => {
+  test("of a SharedSet matches a Set with the same changes", () => {
     const store = freshStore({ capacity: "64MiB" });
     const padding = Array.from({ length: 500 }, (_, i) => `padding ${i}`);
     const property = fc.property(history, given => {

@@ -289,7 +289,7 @@ for (const release of LATER_RELEASES) {
 
     if (!release.isAtLeast("0.3")) {
       longOnly(test.skipIf(withoutDirectory))(
-        "a drain does not hand objects over to the old node, and fails if that needs one",
+        "a drain does not hand objects over to the old node, and fails if the old node holds a ref to one",
         async () => {
           await using redis = await startDirectory();
           using oldStores = new TestFolder();

@@ -278,7 +278,7 @@ for (const release of LATER_RELEASES) {
       }, 60_000);
 
     slow(test.each(["this version", "the release"]))(
-      "a server of %s has workers, actors and clients of the other",
+      "a server of %s works with the other version's workers, actors and clients",
       async owner => {
         const [serverCopy, appCopy] = owner === "this version" ? [root, sharing.path] : [sharing.path, root];
         using app = createApp(appCopy, { "app.js": APP, "actors.js": ACTOR_APP });

@@ -12,7 +12,7 @@ for (const section of Object.keys(SECTIONS) as Section[]) {
     for (const { name, surfaceFile } of RELEASES) {
       const recorded = readSurface(surfaceFile)[section];
       if (recorded === undefined) continue;
-      test(`nothing of ${name} is missing`, async () => {
+      test(`everything that was public in ${name} still exists`, async () => {
         current ??= new Set(await SECTIONS[section](root));
         expect(recorded).not.toBeEmpty();
         expect(recorded.filter(fact => !current!.has(fact))).toEqual([]);

@@ -72,7 +72,7 @@ test("array keys read back from JSON Lines, and from JSON if their elements exis
   await expect(read('{"k":[["DE"]]}')).rejects.toThrow("a number or an array of those");
 });
 
-test("an array holds the members, unless it is a pair or a line of a list", async () => {
+test("a top-level array is read as the members, unless it is a key-value pair or one line of a list", async () => {
   expect((await read('["a",{"k":"a"}]\n[1,{"k":1}]\n')).members).toEqual(entriesOf("a", 1));
   expect((await read('[ ["a",1], [2,3] ]', {})).members).toEqual([
     ["a", 1],
@@ -143,7 +143,7 @@ test.each<[string | Uint8Array, string]>([
   ["k\n1\n2\n", "probably CSV. convert to OUT.jsonl"],
   ["v;k\n[draft] a;1\n", "probably CSV with semicolons. convert to OUT.jsonl"],
   ["PAR1\x15\x04\0PAR1", "a Parquet file. convert to OUT.arrow"],
-])("other input gets advice (%#)", async (input, advice) => {
+])("input in the wrong shape or format fails with advice (%#)", async (input, advice) => {
   await expect(read(input)).rejects.toThrow(advice);
 });
 

@@ -291,7 +291,7 @@ describe("a bundle for Node.js that inlines the package", () => {
     return file;
   };
 
-  test.each(["esm", "cjs"] as const)("as %s, loads the installed copy, or names the settings", async format => {
+  test.each(["esm", "cjs"] as const)("as %s, loads the installed copy, or suggests bundler settings", async format => {
     const file = await bundle(format, 'import { useStore } from "./use-store.js"; console.log(useStore());');
     const alone = join(folder.path, `alone.${format === "esm" ? "mjs" : "cjs"}`);
     cpSync(file, alone);

@@ -28,7 +28,7 @@ test.each([
   ["auto", [...PRESSURE, ...OTHERS]],
   ["on-pressure", PRESSURE],
   ["never", []],
-] as const)("the mode %s allows exactly its causes", (mode, allowed) => {
+] as const)("the mode %s collects only for the causes that it allows", (mode, allowed) => {
   const facts = { mode, held: promoted(500, 1024) };
   const isAllowed = (cause: Cause) => Math.min(delay("young", cause, facts), delay("full", cause, facts)) < Infinity;
   expect([...PRESSURE, ...OTHERS].filter(isAllowed)).toEqual([...allowed]);
@@ -80,7 +80,7 @@ test("old versions that take half of the store get the shortest pause", () => {
   ).toEqual([200, 100]);
 });
 
-test("a request waits for the pause after a collection, unless there are new old versions", () => {
+test("a request waits out the pause after a collection, unless more versions have been replaced since", () => {
   expect(delay("full", "request", { ...justCollected, held: promoted(25, 94, 25) })).toBe(1000);
   expect(delay("full", "request", { ...justCollected, held: promoted(0.1, 94) })).toBe(1000);
   expect(delay("full", "request", { ...justCollected, held: promoted(25, 94), hasYoungHelped: true })).toBe(0);

@@ -81,7 +81,7 @@ test("input above the memory limit ends the process with exit code 1", async () 
   await output("destroy main");
 });
 
-test("without Bun, serve has its help, and says what to install", async () => {
+test("without Bun, serve --help works, and serve reports what to install", async () => {
   expect(await output("--help")).toContain("plasmid serve");
   expect(await output("serve --help")).toContain("--workers");
   const refused = { code: 1, output: expect.stringMatching(/^plasmid serve needs Bun .*\n.*npm install bun\n/) };
@@ -92,7 +92,7 @@ test("without Bun, serve has its help, and says what to install", async () => {
 test.each([
   ["on the PATH", "tools"],
   ["in node_modules", "node_modules/.bin"],
-])("serve becomes the Bun that is %s", async (_, place) => {
+])("serve replaces its process with the Bun executable %s", async (_, place) => {
   const directory = join(project.path, place);
   mkdirSync(directory);
   using _bun = { [Symbol.dispose]: () => rmSync(directory, { recursive: true }) };

@@ -44,7 +44,7 @@ test.each([
   ["with --no-addons", "", ["--no-addons"], {}, /Remove --no-addons/],
   ["with --permission", "", PERMISSION, {}, /add --allow-addons/],
 ])(
-  "%s, opening a store throws a PlatformError with advice, and warns of nothing",
+  "%s, opening a store throws a PlatformError with advice, and prints no warning",
   async (_, setUp, flags, env, advice) => {
     const output = await outputOf(setUp + OPEN, flags, env);
     expect(output).toMatch(/^true the codec works: .*\n$/);

@@ -35,7 +35,7 @@ async function start(name: string, before: string, code: string): Promise<Child>
   return new Child([node, "--no-warnings", script, name, directory]);
 }
 
-test("every wait keeps the process alive, and nothing does afterwards", async () => {
+test("every kind of wait keeps the process alive, and the process exits after the last one", async () => {
   const store = freshStore({ capacity: "4MiB" });
   using cache = Cache.open(`${store.name}/cache`, { directory, capacity: "4MiB", lifetime: "last-close" });
   using channel = Channel.open<number>(store, "channel", { capacity: 1 });

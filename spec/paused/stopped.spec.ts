@@ -145,7 +145,7 @@ test("pending waits neither block nor fail, and can be aborted", async () => {
   expect([values, acquired.held, job!.value]).toEqual([[0, 1, 2], true, "message"]);
 });
 
-test("closing a channel returns at once beside a subscription, and a job that is done stays done", async () => {
+test("closing a channel does not block while a subscription is open, and a finished job stays finished", async () => {
   const store = freshStore(NEVER);
   await using events = store.subscribe();
   const [jobs, own] = [0, 1].map(() => Channel.open<number>(store, "jobs"));

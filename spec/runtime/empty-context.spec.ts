@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 
-test("the empty context has no value of the code that loaded the module, or of an earlier call", () => {
+test("the empty context inherits no AsyncLocalStorage value from the importing code or an earlier call", () => {
   const code = `
     const storage = new (require("node:async_hooks").AsyncLocalStorage)();
     storage.enterWith("entered");

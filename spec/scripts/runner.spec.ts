@@ -132,7 +132,7 @@ test("delays depend on the seed, and interrupt a process while it runs and whene
   expect((await outputOf(child)).stdout).toBe("paused\n");
 });
 
-test("the summary tells tests that are left to verify:full from those that lack a program", async () => {
+test("the summary distinguishes tests deferred to verify:full from those skipped for a missing program", async () => {
   const outcome = await outcomeOf(`
     import { longOnly } from ${JSON.stringify(join(root, "spec/support/long-only.ts"))};
     test("passes", () => {});

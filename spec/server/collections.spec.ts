@@ -259,7 +259,7 @@ describe("a request that changes entries", () => {
     expect(await failure(await get("/none?entry=a", {}, "PUT"))).toEqual([404, "ERR_PLASMID_NOT_FOUND"]);
   });
 
-  test("?key is refused where it could mean either", async () => {
+  test("?key is refused where it could mean either an entry or a key field", async () => {
     await loadArrow();
     const [array, line] = ['[{"admin":"ada"}]', '{"id":1,"admin":"ada"}\n'];
     const json = { "content-type": "application/json" };

@@ -89,7 +89,7 @@ test("the variables of Kubernetes Services and Docker links are ignored, whateve
   }
 });
 
-test("settings still apply, and mistakes are still reported, beside the variables of a Service", () => {
+test("settings still apply, and unknown variables are reported, when Kubernetes Service variables are set", () => {
   const collect = (variables: object) =>
     collectSettings({}, undefined, { ...serviceVariables("plasmid-cluster", "10.96.0.7", 80), ...variables });
   expect(collect({ PLASMID_CLUSTER_NAME: "blue" }).get("cluster-name")!.value).toBe("blue");

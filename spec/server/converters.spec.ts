@@ -224,7 +224,7 @@ test("a long text keeps its large integers exact", () => {
   expect((parseJson(Buffer.from(`["${long}",9007199254740993]`)) as unknown[])[1]).toBe(9007199254740993n);
 });
 
-test("a task connection is told which limit closes it", async () => {
+test("a task connection that exceeds a limit gets an error that names the limit before it is closed", async () => {
   using own = new TestFolder();
   await using tasks = await ServeProcess.start(own.path, ["--workers", "1", "--modules", own.path]);
   const headers = () => ({ host: "localhost", [PROTOCOL_HEADER]: String(TASK_PROTOCOL) });
@@ -237,7 +237,7 @@ test("a task connection is told which limit closes it", async () => {
   expect(messages.at(-1)).toEqual({ error: { code: "ERR_PLASMID_BODY", message: expect.stringContaining("262144") } });
 });
 
-test("a task request may have any number of refs, but not of other values", () => {
+test("a task request may have any number of refs, but only a limited number of other values", () => {
   expect(() => checkRequestLine(`{"needs":${arrayOf("[1,-2,3,4,5]", 500_000)}}`)).not.toThrow();
   for (const [element, count] of [
     ["{}", 200_000],

@@ -28,11 +28,11 @@ test("plasmid --version prints the version alone to stdout, and the layout and m
   expect(await run(["--version"])).toEqual({ code: 0, out: `${version}\n`, err });
 });
 
-test.each(["--version --json", "--json -v"])("plasmid %s prints all three to stdout", async line => {
+test.each(["--version --json", "--json -v"])("plasmid %s prints the version, layout and format as JSON", async line => {
   expect(await run(line.split(" "))).toEqual({ code: 0, out: `${JSON.stringify(actual())}\n`, err: "" });
 });
 
-test("the server reports them in /healthz and /metrics, and its version in the OpenAPI document", async () => {
+test("/healthz and /metrics report the version, layout and message format, and OpenAPI the version", async () => {
   const expected = actual();
   await using server = await TestServer.start();
   expect(await (await server.fetch("/healthz")).json()).toEqual({ status: "ok", pid: process.pid, ...expected });

@@ -58,7 +58,7 @@ test.each([1000 * HOUR, -1000 * HOUR])(
   },
 );
 
-test("once respects what was set or deleted before it, and a plain load restores what is missing", async () => {
+test("a load with `once` preserves earlier sets and deletes, and a plain load restores missing keys", async () => {
   using path = snapshotPath();
   const [from, to] = [freshCache(), freshCache()];
   from.clear();
@@ -93,7 +93,7 @@ test("values pass through a loader that does not know their classes", async () =
   expect(to.get("price")).toStrictEqual(new Other());
 });
 
-test("a smaller cache leaves out what does not fit, and entries whose tags it could not delete", async () => {
+test("a load into a smaller cache skips entries that do not fit, or that it could not delete by tag", async () => {
   using path = snapshotPath();
   using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
   const [from, to] = [freshCache(), freshCache(0, "2MiB")];
@@ -133,7 +133,7 @@ test("a load decodes no small value, and a delete during the load is not undone"
   expect(loaded.map(key => to.namespace("a").get(key))).toEqual(loaded.map(rowsOf));
 });
 
-test("a load with once into a cache that fills up brings back no value that has been replaced", async () => {
+test("a load with `once` does not restore replaced values, even if the cache fills up", async () => {
   using path = snapshotPath();
   const open = (name: string) => Cache.open<string>(name, { capacity: "2MiB", lifetime: "last-close", directory });
   using saved = open(`${freshName()}-saved`);

@@ -290,7 +290,7 @@ test("a restored dead-letter channel keeps all of its failures when it grows", a
   expect((await messagesIn(next, "failed")).map(({ failure }) => Number(failure?.error))).toEqual(numbers(1100));
 });
 
-test("messages that find no room become dead letters of an overflow channel, and none is dropped", async () => {
+test("messages that do not fit become dead letters in an overflow channel, and none is dropped", async () => {
   const store = freshStore();
   await Channel.open(store, "jobs").sendMany(numbers(600));
   using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
@@ -305,7 +305,7 @@ test("messages that find no room become dead letters of an overflow channel, and
   expect([await valuesIn(next, "jobs"), jobs.dropped]).toEqual([numbers(599).slice(299), 0]);
 });
 
-test("a load waits for the room that a running receiver makes", async () => {
+test("a load into a full channel waits for an active receiver to free space", async () => {
   const store = freshStore();
   using jobs = Channel.open(store, "jobs");
   await jobs.sendMany(numbers(5));
@@ -317,7 +317,7 @@ test("a load waits for the room that a running receiver makes", async () => {
   expect(await received).toEqual(numbers(5));
 });
 
-test("a load waits a limited time for a receiver that makes no room, and can be aborted meanwhile", async () => {
+test("a load stops waiting for a full channel's stalled receiver after a time limit, or when aborted", async () => {
   using path = snapshotPath();
   const [store, next] = [freshStore(), freshStore()];
   await Channel.open(store, "jobs").sendMany(numbers(5));

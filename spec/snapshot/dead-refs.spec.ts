@@ -90,7 +90,7 @@ test("a cache entry keeps its dead ref", async () => {
   expectDead(target, to.get("page")![0]);
 });
 
-test.each(["save", "load"])("objects that are freed during the %s leave their container whole", async when => {
+test.each(["save", "load"])("objects that are freed during the %s leave their container intact", async when => {
   using path = snapshotPath();
   using warned = warnings();
   const [from, to] = [freshStore({ maxObjects: 10_000 }), freshStore({ maxObjects: 10_000 })];
@@ -109,7 +109,7 @@ test.each(["save", "load"])("objects that are freed during the %s leave their co
   to.check();
 });
 
-test("a pending result becomes a dead ref, and all that reach it are reported as incomplete", async () => {
+test("a pending result becomes a dead ref, and everything that refers to it is reported as incomplete", async () => {
   using path = snapshotPath();
   using warned = warnings();
   const [from, to] = [fill(freshStore(), 1), freshStore()];

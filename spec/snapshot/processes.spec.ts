@@ -99,7 +99,7 @@ test("a save that runs out of disk space leaves the previous file", async () => 
 }, 60_000);
 
 test.each(["12MiB", "64MiB"])(
-  "a loader that states no settings grows the store, which then adopts %s",
+  "a load grows a store that was opened with default settings, and the store can still adopt a capacity of %s",
   async capacity => {
     using path = snapshotPath();
     const from = freshStore({ capacity: "32MiB" });

@@ -34,7 +34,7 @@ function stopping(after = 0) {
   };
 }
 
-test("a store survives with its objects, refs, collections and counters, and progress is reported", async () => {
+test("save and load preserve objects, refs, collections and counters, and save reports its progress", async () => {
   using path = snapshotPath();
   const file = join(path.folder, "new", "shop.save");
   let store = fill(freshStore());
@@ -112,7 +112,7 @@ test("with once, one caller loads and the others wait, under any path to the fil
   expect([store.contains("n1"), new Counter(store, "served").value]).toEqual([false, 5n]);
 });
 
-test("once treats a missing file as loaded, and skips a file that the same store has saved", async () => {
+test("a load with `once` treats a missing file as loaded, and skips a file that the same store saved", async () => {
   using path = snapshotPath();
   using _ = warnings();
   const [store, other] = [freshStore(), fill(freshStore(), 1)];

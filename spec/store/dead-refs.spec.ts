@@ -21,7 +21,7 @@ describe.each([5, 5000])("a map of %d entries with the ref of a freed object", c
   test.each([
     ["in an entry", (users: Users) => users.with([[0, { name: "changed" }]])],
     ["in a deleted entry", (users: Users) => users.without([1])],
-  ])("%s takes updates through several merges", async (_, first) => {
+  ])("%s can be updated across several merges", async (_, first) => {
     const store = freshStore();
     const photo = store.put("photo");
     store.put(usersOf(count, photo), { name: "users", pin: "name" });

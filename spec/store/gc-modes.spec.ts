@@ -49,7 +49,7 @@ test.each(["on-pressure", "never"] as const)("with %s, a large old version cause
   expect([forced(store), view.length]).toEqual([0, 20 * MIB]);
 });
 
-test.each(["auto", "on-pressure", "never"] as const)("with %s, a put that fails has collected if allowed", async gc => {
+test.each(["auto", "on-pressure", "never"] as const)("with gc: %s, a put collects if allowed, then fails", async gc => {
   const store = freshStore({ capacity: "1MiB", gc });
   using fullGc = spyOn(Bun, "gc");
   store.put(new Uint8Array(700_000), { pin: true });

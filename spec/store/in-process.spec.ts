@@ -205,7 +205,7 @@ describe("an in-process store", () => {
     ["undefined", "4194304,1048576"],
     ["1e6", "1000000,1000000,1000000"],
   ])(
-    "is limited to 1 GiB, and an error reports that no further store fits, with maxObjects %s",
+    "is limited to 1 GiB, and opening more stores than fit in the process throws, with maxObjects %s",
     async (given, limits) => {
       const program = `${IN_PROCESS}
       const open = i => Store.open("large-" + i, { capacity: "64GiB", maxObjects: ${given} });

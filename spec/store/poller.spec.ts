@@ -172,13 +172,13 @@ describe("a spare core", () => {
     [Number.POSITIVE_INFINITY, { ...V1, "sys/fs/cgroup/cpu/b/cpu.cfs_quota_us": "-1\n" }],
     [1.99, { ...V1, "sys/fs/cgroup/cpu/b/cpu.cfs_quota_us": "199000\n" }],
     [2, { ...V1, "sys/fs/cgroup/cpu/b/cpu.cfs_quota_us": "200000\n" }],
-  ])("needs two cores, and a quota of two: %d", (quota, files) => {
+  ])("requires two cores and a CPU quota of at least 2 (quota: %d)", (quota, files) => {
     using system = systemWith(files);
     expect(cpuQuota(system.path)).toBe(quota);
     expect([1, 4].map(cores => new SpareCore(system.path, cores).exists(0))).toEqual([false, quota >= 2]);
   });
 
-  test("is missing while more threads than cores stay runnable", () => {
+  test("is unavailable while runnable threads persistently outnumber the cores", () => {
     using system = systemWith({});
     const spare = new SpareCore(system.path, 2);
     const exists = [4, 5, 4, 5, 5, 5, 9, 4].map((runnable, i) => {

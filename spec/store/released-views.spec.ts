@@ -42,7 +42,7 @@ describe("after a transfer", () => {
     "a resizable ArrayBuffer": () => new ArrayBuffer(100, { maxByteLength: 200 }),
   };
   for (const [kind, create] of Object.entries(arrays)) {
-    test(`of ${kind}, current and a shared cache entry are whole`, () => {
+    test(`of ${kind}, store.current and a shared cache entry still return intact values`, () => {
       const store = freshStore();
       using cache = Cache.open<unknown>(freshName(), {
         directory,
@@ -72,7 +72,7 @@ describe("after a transfer", () => {
     });
   }
 
-  test("of one of many arrays, current is whole", () => {
+  test("of one of many arrays, `current` still returns an intact value", () => {
     const store = freshStore();
     publish(
       store,
@@ -120,7 +120,7 @@ describe("after a transfer", () => {
       store.peek(store.put(store.peek(store.put(SharedMap.from({ a: filled(1, MIB) })))!.with([["b", filled(2)]])))!,
     "a nested map": store => store.peek(store.put(SharedMap.from({ files: files() })))!.get("files")!,
   };
-  test.each(Object.keys(collections))("of a value of %s, the map is whole", kind => {
+  test.each(Object.keys(collections))("of a value of %s, the map is intact", kind => {
     const map = collections[kind]!(freshStore());
     for (const key of ["a", "b", "a"]) transfer(map.get(key)!);
     expect([map.get("a"), map.get("b"), map.with([["c", filled(3)]]).get("b")]).toEqual([
@@ -130,7 +130,7 @@ describe("after a transfer", () => {
     ]);
   });
 
-  test("of the buffers of a stored map's encoding, the map is whole", () => {
+  test("of the buffers of a stored map's encoding, the map is intact", () => {
     const store = freshStore();
     const map = store.peek(store.put(files()))!;
     const encoder = new Encoder({ bufferThreshold: 1 });

@@ -159,7 +159,7 @@ test("versions that are waiting to retire cause no forced collection", () => {
   expect(store.stats()).toMatchObject({ forcedCollections: 0, forcedYoungCollections: 0 });
 });
 
-test("a garbage collection still releases a version before its time", async () => {
+test("a garbage collection can still release a version before retireAfter has elapsed", async () => {
   const store = freshStore();
   const current = store.current<Float64Array>("n", { retireAfter: "1h" });
   for (let version = 1; version <= 20; version++) {

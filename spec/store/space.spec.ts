@@ -245,7 +245,7 @@ test("a put succeeds if it cannot delay the first waiter", async () => {
   store.check();
 });
 
-test.each(["times out", "is aborted", "is closed"])("no space is kept for a put that %s", async how => {
+test.each(["times out", "is aborted", "is closed"])("a waiting put that %s leaves no space reserved", async how => {
   const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
   const other = sameStore(store);
   store.put(new Uint8Array(2_500_000), { pin: true });

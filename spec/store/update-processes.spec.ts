@@ -33,7 +33,7 @@ function countOf(store: Store, writer: string): number {
   return store.peek<Counts>("n")?.[writer] ?? 0;
 }
 
-test("no update is lost, slow ones finish beside fast ones, and killed updaters leave nothing", async () => {
+test("no update is lost, fast updates do not starve slow ones, and killed updaters leak no objects", async () => {
   const store = freshStore();
   store.update("n", count("first"), { pin: true });
   const start = (writer: string) => startProcess(updateQuickly, store.name, directory, writer);
@@ -66,7 +66,7 @@ async function hangInTurn({ plasmid, say }: Io, name: string, directory: string)
   await Bun.sleep(3_600_000);
 }
 
-test.each(["SIGKILL", "SIGSTOP"] as const)("updates wait for a turn until its process gets %s", async signal => {
+test.each(["SIGKILL", "SIGSTOP"] as const)("updates wait until the process holding the turn gets %s", async signal => {
   const store = freshStore();
   const holder = startProcess(hangInTurn, store.name, directory);
   await holder.line();

@@ -104,7 +104,7 @@ describe.each(FORMS)("%s", (form, update, limitMs) => {
     expect([script.polls, script.endedTickets]).toEqual([[poll, poll], []]);
   });
 
-  test.each([TURN_MS.patience - 20, TURN_MS.patience + 50])("waits for another's turn of %d ms", async turnMs => {
+  test.each([TURN_MS.patience - 20, TURN_MS.patience + 50])("waits out another update's %d ms turn", async turnMs => {
     using script = new Script();
     script.isNext = ({ atMs }) => atMs >= turnMs;
     const calls: number[] = [];
@@ -197,7 +197,7 @@ test("queued asynchronous updates leave the queue when they are aborted or time 
   expect([script.tickets.length, script.endedTickets]).toEqual([3, script.tickets]);
 });
 
-test("of a Store's queued asynchronous updates only the first polls, and the end of a turn wakes it", async () => {
+test("only the first of a Store's queued asynchronous updates polls, and it is woken when a turn ends", async () => {
   using script = new Script();
   const { segment, refs, gc } = script.store.internals;
   const turns = new Turns(segment, refs, gc);

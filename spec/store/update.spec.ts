@@ -286,7 +286,7 @@ describe("updateAsync", () => {
     expect(calls).toBeLessThan(2000);
   });
 
-  test("finishes a slow function beside fast ones", async () => {
+  test("does not let fast updates starve a slow one", async () => {
     const store = freshStore();
     let isDone = false;
     let count = 0;

@@ -58,7 +58,7 @@ test("a limiter is evicted with its shards once its uses have expired", async ()
   store.check();
 });
 
-test("a limiter without uses has no pin", () => {
+test("a limiter that has recorded no uses is not pinned", () => {
   const store = freshStore();
   const limiter = new RateLimiter(store, "api", DAILY);
   limiter.peek("ada");

@@ -40,7 +40,7 @@ function takeAll(limiter: RateLimiter, users: number, prefix = "user"): Record<s
 const shardsOf = (store: Store) =>
   [...store.objects()].filter(({ structure, bytes }) => structure?.kind === "limiter" && bytes > 40 && bytes < MIB);
 
-test("a limiter without keys grows, at the documented cost, and every key keeps its exact count", () => {
+test("a limiter without `keys` grows at the documented memory cost, and every key keeps its exact count", () => {
   const users = scaled(50_000, 400_000);
   const store = freshStore({ capacity: "128MiB", checksum: true });
   const limiter = new RateLimiter(store, "api", OPTIONS);
@@ -86,7 +86,7 @@ test("a crowded limiter warns once, reports the crowding to all its users, and r
   expect([takeAll(limiter, 1000), limiter.stats().overflows]).toEqual([{ 4: 1000 }, crowded]);
 });
 
-test("keys that cannot fit in the store cause a warning at once", () => {
+test("a `keys` option that is too large for the store causes a warning at construction", () => {
   new RateLimiter(freshStore(), "api", { ...OPTIONS, keys: 10_000_000 });
   expect(warnings()).toEqual([expect.stringContaining("for 10000000 keys, but the capacity is 16")]);
 });
@@ -152,13 +152,13 @@ test.each([16, 1000, 8192, 100_000])("a limiter without `keys` shares counts wit
   }
 });
 
-test("a limiter without the option keys grows beyond the number that another has passed", () => {
+test("a limiter without `keys` grows beyond the `keys` of another limiter with the same name", () => {
   const store = freshStore();
   new RateLimiter(store, "api", { ...OPTIONS, keys: 16 });
   expect(takeAll(new RateLimiter(store, "api", OPTIONS), 20_000)).toEqual({ 4: 20_000 });
 });
 
-test("after the default table did not fit, a smaller one does", () => {
+test("a limiter can be created with a small `keys` after the default table failed to fit", () => {
   const store = freshStore({ capacity: "1MiB" });
   expect(() => new RateLimiter(store, "api", OPTIONS)).toThrow("is full");
   expect(new RateLimiter(store, "api", { ...OPTIONS, keys: 100 }).take("ada").ok).toBe(true);

@@ -191,7 +191,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     expect(await params.get()).toEqual(range(MAX_OBJECTS / 2));
   });
 
-  test("disposing of an actor ends more held calls than the object table holds", async () => {
+  test("disposing of an actor rejects all held calls, even more than fit in the object table", async () => {
     const params = await Params.create();
     const calls = [params.wait(newFile()), ...range(2 * MAX_OBJECTS).map(i => params.apply(i))].map(errorOf);
     await params[Symbol.asyncDispose]();
@@ -241,7 +241,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
 
   if (kind === "a pool without workers") return;
 
-  test("an actor's cpus are not free for tasks, and a task that needs them starves no other", async () => {
+  test("tasks cannot use an actor's cpus, and a task that waits for them does not block other tasks", async () => {
     const model = await Model.create({ args: [newFile()], cpus: 1 });
     const wide = units.with({ cpus: 2 }).submit();
     expect(await pool.map(units, range(20) as never[])).toHaveLength(20);
@@ -387,7 +387,7 @@ test("closing a pool rejects pending actor calls with ActorDiedError, not with a
   for (const error of await Promise.all(errors)) expect(error).toBeInstanceOf(ActorDiedError);
 });
 
-test("a stopping server gives actor calls as long to finish as tasks", async () => {
+test("a stopping server gives actor calls the same grace period as tasks", async () => {
   await using server = await ServeProcess.start(stores.path, ["--workers", "1", "--modules", import.meta.dir]);
   await using _pool = await connect();
   const [log, gate] = [newFile(), newFile()];

@@ -34,7 +34,7 @@ test.each([
   expect(await pool.run(tasks.catchDeath.with({ cpus }), childCpus)).toBe("WorkerDiedError");
 });
 
-test("a task that was sent ahead does not start next to one that has begun to wait", async () => {
+test("a prefetched task does not start in a worker whose current task has begun to wait", async () => {
   await using warm = await openWarm();
   const { pool, log } = warm;
   const [waiting, crashing] = [tasks.waitFor.submit("go", log), die.submit()];
@@ -43,7 +43,7 @@ test("a task that was sent ahead does not start next to one that has begun to wa
   expect(await pool.get(waiting)).toBeNumber();
 });
 
-test("a task whose argument arrives does not start next to one that has begun to wait meanwhile", async () => {
+test("a task whose argument arrives late does not start in a worker where another task is now waiting", async () => {
   await using warm = await openWarm();
   const { pool, log, starts } = warm;
   const argument = pool.store.internals.pending.promise();

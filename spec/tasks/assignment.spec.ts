@@ -12,7 +12,7 @@ const open = (workers: number) =>
   Pool.open(freshName(), { ...OPTIONS, workers, resources: { gpu: 2, bytes: 2 ** 40 } });
 const GPU = { resources: { gpu: 1 } };
 
-test.each([0, 1])("tasks, items and generators know their attempt and units with %d workers", async workers => {
+test.each([0, 1])("tasks, map items and generators see their attempt and resources with %d workers", async workers => {
   await using pool = await open(workers);
   const onGpu = (attempt: number) => ({ node: undefined, attempt, resources: { gpu: [0] } });
   expect(await pool.run(tasks.report, 1)).toEqual({ node: undefined, attempt: 1, resources: {} });

@@ -118,7 +118,7 @@ describe("the version of a module", () => {
     expect(relativeHashOf(versionOf(join(folder.path, "main.ts")))).toBe(hashOf(main, "b", 'import "pkg"'));
   }, 60_000);
 
-  test("is that of its bundle, although this process has resolved an earlier one", async () => {
+  test("matches its bundle, even if this process has already resolved an earlier version", async () => {
     using folder = temporaryFolder("graph");
     const files = { "node_modules/pkg": "->../one", "one/index.js": value(111), "two/index.js": value(222) };
     write(folder.path, { "main.ts": 'export { default } from "pkg";', ...files });
@@ -159,7 +159,7 @@ describe("a server's code", () => {
     expect([check("b.ts", 0), check("a.ts")].flat()).toEqual([1, 6, 1, 8]);
   });
 
-  test("allows the targets that a link has had, and nothing else", () => {
+  test("may come only from the current and earlier targets of a symlink", () => {
     using folder = temporaryFolder("served");
     const at = (name: string) => join(folder.path, name);
     const files = { "1/m.ts": value(1), "2/m.ts": value(2), "22/m.ts": value(3), "2/out.ts": "->../22/m.ts" };

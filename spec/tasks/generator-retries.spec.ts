@@ -62,12 +62,12 @@ async function expectOneRerun(pool: PoolClient, interrupt: () => Promise<unknown
   ]);
 }
 
-test.each([0, 1])("in a pool with %d workers", async workers => {
+test.each([0, 1])("generators are retried in a pool with %d workers", async workers => {
   await using pool = await Pool.open(freshName(), { capacity: "16MiB", lifetime: "last-close", directory, workers });
   await expectRetries(pool, workers > 0);
 });
 
-test("in a server's pool, and when the server is killed", async () => {
+test("generators are retried in a server's pool, including after the server is killed", async () => {
   using folder = new TestFolder();
   await using servers = new AsyncDisposableStack();
   const serve = async () => servers.use(await ServeProcess.start(folder.path, ["main", ...SERVE]));
@@ -78,7 +78,7 @@ test("in a server's pool, and when the server is killed", async () => {
 }, 120_000);
 
 test.skipIf(withoutDirectory)(
-  "on another node, and when that node is killed and restarted",
+  "generators are retried on another node, including after that node is killed and restarted",
   async () => {
     await using cluster = await TestCluster.start(2, SERVE);
     const [first, second] = cluster.nodes as [TestNode, TestNode];

@@ -92,7 +92,7 @@ test("getSync can wait for a task that is held", async () => {
 }, 60_000);
 
 longOnly(test)(
-  "a task may wait for a held task in a way that its arguments do not show",
+  "a task can wait for a held task that is not among its arguments",
   async () => {
     await using pool = await open("meeting", 2);
     const root = fold(Array.from({ length: 24 }, (_, i) => meeting.submit(i, 24)).reverse());

@@ -154,7 +154,7 @@ describe.skipIf(withoutDirectory)("a node with many names and copies", () => {
     expect(await countFields()).toBe(BATCH);
   });
 
-  test("renews its heartbeat while it rewrites them after a rollback", async () => {
+  test("renews its heartbeat while it restores its directory entries after a rollback", async () => {
     let returns = 0;
     await using node = await start("e", { names: namesAt(5), onReturned: () => returns++ });
     const heartbeat = `${other.prefix}lease:${"e".repeat(16)}`;
@@ -171,7 +171,7 @@ describe.skipIf(withoutDirectory)("a node with many names and copies", () => {
   });
 });
 
-test.skipIf(withoutDirectory)("an ACL without SSCAN and UNLINK still lets such a node restart and leave", async () => {
+test.skipIf(withoutDirectory)("a node with many names restarts and leaves without SSCAN and UNLINK", async () => {
   await using server = await startDirectory();
   await server.command("ACL", "SETUSER", "default", "-sscan", "-unlink");
   const options = () => ({ node: someNode({ id: "a".repeat(16) }), timeoutMs: PATIENT_MS });

@@ -66,7 +66,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     expect(s.events).toEqual(["a lost name"]);
   });
 
-  test.concurrent("does not take a reader back to an older binding while the newer one's node reconnects", async () => {
+  test.concurrent("does not return a stale binding while the node with the newer one reconnects", async () => {
     await using s = await scene();
     const reader = await s.join("c");
     await s.redis.settle(s.b, reader);
@@ -91,7 +91,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     expect(s.events).toEqual(["a lost name"]);
   });
 
-  test.concurrent("refuses a withdrawn name at once if its former node reconnects last", async () => {
+  test.concurrent("does not let a withdrawn name's former node republish it by reconnecting last", async () => {
     await using s = await scene();
     await s.b.publish("name", "v2", { replace: true });
     await s.b.unpublish("name");
@@ -110,7 +110,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await s.expectName(undefined, s.a, await s.join("b", { names: s.b.publishedNames, history: s.b.nameHistory }));
   });
 
-  test.concurrent.each(["v1", "v3"])("loses to a later replace by %s, whose node missed 100 writes", async ref => {
+  test.concurrent.each(["v1", "v3"])("lets a later replace with %s win on a node that missed 100 writes", async ref => {
     await using s = await scene();
     for (let i = 0; i < 100; i++) await s.b.publish("name", `v2.${i}`, { replace: true });
     await s.failOver(s.b);
@@ -143,7 +143,7 @@ describe.skipIf(withoutDirectory)("a failover to a replica that lacks writes", (
     await until(async () => String(await server.command("HGET", `${s.b.prefix}cluster`, "name:name")).endsWith(" v2"));
   });
 
-  test("does not depend on the nodes' times of day", async () => {
+  test("is not affected by clock skew between the nodes", async () => {
     await using s = await scene();
     setSystemTime(Date.now() + 5 * 3_600_000);
     const c = await s.join("c").finally(() => setSystemTime());

@@ -81,7 +81,7 @@ test("a holder reads and sends only the refs that have changed", async () => {
   expect((await update()).sent).toEqual([]);
 });
 
-test("a request to free a remote object waits in the store until its home is reached or gone", async () => {
+test("a request to free a remote object stays in the store until its home node is reachable or gone", async () => {
   const { store, access, peer, update } = await startNode();
   function free(i: number) {
     using ref = store.parse(`plasmid:${idOf(i)}@${i + 1}/${PEER}`);

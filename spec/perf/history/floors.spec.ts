@@ -31,7 +31,7 @@ describe("a row's standing", () => {
     expect([2, 1.1, 0.9].map(ratio => standing(row(ratio)))).toEqual(["above", "near", "below"]);
   });
 
-  test("is below only if no repeat has reached the floor", () => {
+  test("is below the floor only if no repeat has reached it", () => {
     const repeats = [
       [{ ratio: 0.9 }, {}],
       [{ ratio: 0.9 }, { ratio: 1 }],
@@ -59,7 +59,7 @@ describe("a row's standing", () => {
 });
 
 describe("derived floors", () => {
-  test("follow the worst run of the worse processor, with a wider margin if there is only one", () => {
+  test("use the worst run on the worst processor, with a wider margin if only one processor was measured", () => {
     const one = updatedFloors([], [runOn("x", row(3)), runOn("x", row(2))]);
     expect(one).toEqual([{ ...FLOOR, floor: 0.6, lowest: { x: 2 } }]);
     const both = updatedFloors(one, [runOn("y", row(4))]);
@@ -73,7 +73,7 @@ describe("derived floors", () => {
     expect(updatedFloors([], [runOn("x", row(2), other)])).toMatchObject([{ peer: "a peer", lowest: { x: 2 } }]);
   });
 
-  test("stay above the ratio without a mechanism, and below the ratio with it", () => {
+  test("lie between the ratios measured with and without an optimization", () => {
     const floorWith = (more: Partial<Floor>) => updatedFloors([{ ...FLOOR, ...more }], [runOn("x", row(2))])[0]!.floor;
     expect([0.1, 1.2, 1.6, 3].map(lost => floorWith({ without: { a: lost, b: 0 } }))).toEqual([0.6, 1.4, 1.8, 0.6]);
     expect(floorWith({ share: 0.9 })).toBe(1.8);

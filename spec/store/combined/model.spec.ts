@@ -5,7 +5,7 @@ import { runModel } from "./run.ts";
 cleanUpAfterEach();
 
 test(
-  "after any commands of all features, a store has the contents of a simple model",
+  "a store matches a simple model after random commands that cover all features",
   () => runModel({ numRuns: 10, maxCommands: 80 }),
   300_000,
 );

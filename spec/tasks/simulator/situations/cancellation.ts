@@ -73,13 +73,13 @@ describe("a task that is killed in a shared worker", () => {
     ["a slot", {}, 0],
     ["`cpus: 0`", LIGHT, 0],
     ["`cpus: 0`, from later on", LIGHT, 3000],
-  ])("with %s, and blocks the thread, ends the worker's other tasks after 10 s", (_, options, fromMs) => {
+  ])("with %s while it blocks the thread fails the worker's other tasks after 10 s", (_, options, fromMs) => {
     const world = run([task([sleep(5000)], LIGHT), task([sleep(fromMs), spin], options)], kill(1));
     expect(outcomesOf(world)).toEqual(["stuck", "request"]);
     expect(world.topLevel[0]!.endedAt).toBeLessThan(fromMs + STUCK_WORKER_MS + 1500);
   });
 
-  test.each([{}, LIGHT])("with %j, and blocks the thread, also ends a task that waits for a result", options => {
+  test.each([{}, LIGHT])("with %j while it blocks the thread also fails a task that waits for a result", options => {
     const maker = task([sleep(5000)], LIGHT, { file: "v1" });
     const world = run([maker, task([waitFor(0)]), task([spin], options, { at: 100 })], kill(2));
     expect(outcomesOf(world)).toEqual(["done", "stuck", "request"]);

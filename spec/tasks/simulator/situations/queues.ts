@@ -71,7 +71,7 @@ describe("clients take turns", () => {
   });
 });
 
-test("a reader with `cpus: 0` may be waiting for a job that needs bytes, even if its neighbour is busy", () => {
+test("the byte budget does not block a subtask of a task with `cpus: 0`, even while another task is running", () => {
   const reader = task([sleep(200), children(task([], {}, { inputs: [0] }))], { cpus: 0 }, { inputs: [4] });
   const world = run([reader, task([sleep(5000)], {}, { at: 100 })], { slots: 2, minWorkers: 1, isUrgent: true });
   expect(world.topLevel[0]!.endedAt).toBeLessThan(1000);
@@ -85,7 +85,7 @@ test("jobs that the planner resumes at different times keep the queue in order",
   expect(outcomesOf(world)).toEqual(times(30, () => "done"));
 });
 
-test("jobs that are held while they are away stay held when they come back", () => {
+test("jobs that are held while the cluster has them stay held when they return to the local queue", () => {
   const programs = times(20, () => task([], {}, { isAway: true }));
   const world = run(programs, { incidents: [incident(0.5, "hold", 0, 500)] });
   expect(world.topLevel.some(({ worker, startedAt }) => worker !== undefined && startedAt > 100)).toBe(true);
@@ -122,7 +122,7 @@ describe("in a full store", () => {
     },
   );
 
-  test("a worker with one version of the code is not sent the consumers of another", () => {
+  test("a worker is not sent consumers that need a different version of the code", () => {
     const programs = [task([]), task([], {}, { bytes: 10, file: "v1", at: 100 }), task([sleep(500)], {}, { at: 150 })];
     const world = run([...programs, task([], {}, { needs: [0], at: 200 })], {
       storeBytes: 10,

@@ -54,7 +54,7 @@ describe("a tree whose leaves exceed the store, submitted level by level,", () =
     expect(world.topLevel.filter(({ isSpent }) => isSpent)).toHaveLength(0);
   });
 
-  test("gets stuck in the order of submission", () => {
+  test("deadlocks if its tasks run in submission order", () => {
     const world = new World(1, {}, scenarioFor(levelByLevel(), { storeBytes: CAPACITY, limitMs: 1000 }));
     expect(() => world.run()).toThrow(/^hang/);
     expect(world.roster.all.some(({ isFull }) => isFull)).toBe(true);

@@ -59,7 +59,7 @@ describe("workers", () => {
     expect([loadsOf(world), peakOf(world)]).toEqual([[2, 2, 1, 1], 1]);
   });
 
-  test("beyond the slots are reused for occasional subtasks instead of being restarted", () => {
+  test("in excess of the slot count are reused for occasional subtasks instead of being restarted", () => {
     const parents = times(3, i => task([children(task([]))], {}, { at: 5000 * i }));
     expect(effectsOf(run(parents, { idleMs: 10_000, limitMs: 60_000 }), "spawn")).toHaveLength(2);
   });
@@ -71,14 +71,14 @@ describe("workers", () => {
     expect(loadsOf(world)).toHaveLength(slots + LIMITS.isolationWorkers);
   });
 
-  test("beyond that limit are reserved for the tasks that cannot share a worker", () => {
+  test("beyond the limit on extra workers are reserved for tasks that cannot share a worker", () => {
     const waiting = times(20, () => task([waitFor(0)]));
     const late = [task([], {}, { name: "other", at: 1000 }), task([waitFor(0)], {}, { at: 1050 })];
     const world = run([task([sleep(2000)], { cpus: 0 }, { name: "maker" }), ...waiting, ...late]);
     expect(world.topLevel.at(-1)!.worker).not.toBe(world.topLevel.at(-2)!.worker);
   });
 
-  test("share tasks with `cpus: 0` evenly, on as many of them as there are slots", () => {
+  test("share tasks with `cpus: 0` evenly, using one worker per slot", () => {
     const parents = times(4, () => task([children(task([sleep(100)], {}, { name: "child" }))]));
     const light = times(12, () => task([sleep(50)], { cpus: 0 }, { at: 700 }));
     const world = run([...parents, ...light], { slots: 2, idleMs: 1000 });
