@@ -134,18 +134,24 @@ test("overlapping saves leave no .kept files behind", async () => {
 test("after each load, an ID counter is at least as high as the IDs of the loaded objects", async () => {
   using path = snapshotPath();
   const [from, to] = [fill(freshStore()), freshStore({ maxObjects: 20_000 })];
+  const counterIn = (store: Store) => Number(new Counter(store, "ids").value);
   let isDone = false;
   const onProgress = ({ bytes, totalBytes }: { bytes: number; totalBytes: number }) => {
     for (let i = 0; i < 20 && bytes < totalBytes && !isDone; i++) order(from);
-    isDone = new Counter(from, "ids").value > 200n;
+    isDone = counterIn(from) > 200;
   };
   order(from);
   for (let round = 0; round < 2; round++) {
+    const before = counterIn(from);
     await save(from, path.file, { onProgress });
     await load(to, path.file);
+    // A save may report progress after it has read the counter, so the last orders need not be in the file.
+    expect(counterIn(to)).toBeWithin(before, counterIn(from) + 1);
     const ids = namesIn(to).flatMap(name => (name.startsWith("order") ? Number(name.slice(6)) : []));
-    expect(Math.max(...ids)).toBeWithin(2, Number(new Counter(to, "ids").value) + 1);
+    expect(Math.max(...ids)).toBeWithin(2, counterIn(to) + 1);
     order(from);
   }
-  expect(new Counter(to, "ids").value).toBe(new Counter(from, "ids").value - 1n);
+  await save(from, path.file);
+  await load(to, path.file);
+  expect(counterIn(to)).toBe(counterIn(from));
 });
