@@ -1,6 +1,7 @@
 import { heapStats } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, EncodeError, Encoder, encode } from "../../../src/codec/index.ts";
+import { awaitCompiler } from "../../../src/runtime/collector/jit-roots.ts";
 import { scaled } from "../../support/long.ts";
 import { samples } from "../samples.ts";
 
@@ -8,6 +9,8 @@ const MIB = 1 << 20;
 
 /** Returns the live bytes of the heap and of the process, and the number of live objects, after garbage collection. */
 function alive(): { heap: number; rss: number; objects: number } {
+  // A pending JIT compilation can keep a closure of the test alive, along with the message that it captures.
+  awaitCompiler();
   for (let i = 0; i < 3; i++) Bun.gc(true);
   const { heapSize, extraMemorySize, objectCount } = heapStats();
   return { heap: Math.max(heapSize, extraMemorySize), rss: process.memoryUsage.rss(), objects: objectCount };
