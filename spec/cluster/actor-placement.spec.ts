@@ -186,16 +186,25 @@ test.skipIf(withoutDirectory)(
       // Every other result is too large to travel with its report.
       (x % 2 ? model.infer(`call${attempts++}`, x) : model.scale(new Float64Array(5000).fill(x))).then(
         value => results.set(x, typeof value === "number" ? value : value[4999]!),
-        error => (error instanceof ActorDiedError && ++retries ? infer(model, x) : Promise.reject(error)),
+        error => retry(error, model, x),
       );
+    const retry = (error: unknown, model: (typeof models)[number], x: number) =>
+      error instanceof ActorDiedError && ++retries ? infer(model, x) : Promise.reject(error);
     const clients = [...models, ...models, ...models].map(async model => {
       while (!isEnough) await infer(model, next++);
     });
     const nodesOf = async () => (await Promise.all(models.map(model => model.place()))).map(({ node }) => node).sort();
     expect(await nodesOf()).toEqual(["n1", "n2", "n3"]);
-    await until(() => results.size > 30);
+    // The clients may all be between two calls when the node dies, so another actor there has a call that must fail.
+    const near = pool.store.parse(cluster.nodes[1]!.store.put(new Uint8Array(2 << 20)).export());
+    const held = await Model.create({ args: options.args, near, restarts: Infinity });
+    const x = next++;
+    const interrupted = held.infer("held", x, newFile()).catch(error => retry(error, held, x));
+    await until(() => results.size > 30 && linesOf(log).includes("held n1"));
     await cluster.nodes[1]!.kill();
     await drainRequest(cluster.nodes[2]!, "POST");
+    await interrupted;
+    await held[Symbol.asyncDispose]();
     await until(async () => String((await Actor.list()).map(({ node }) => node).sort()) === "n3,spare,spare");
     expect(await nodesOf()).toEqual(["n3", "spare", "spare"]);
     expect(await drainResult(cluster.nodes[2]!)).toMatchObject({ state: "drained", actors: [] });
