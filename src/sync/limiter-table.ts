@@ -54,7 +54,7 @@ export function openLimiterTable(
 
   const own = keys === undefined || keys > MAX_TABLE_KEYS ? DEFAULT_GROUPS : Math.ceil(keys / GROUP.keys);
   const common = `${windowMs}+`;
-  // Look for this size's own overflow structure first: it keeps its counts after the conflicting common one is gone.
+  // A limiter that could not join the common table has counts in its own, so it must look for that one first.
   let overflow = keys === undefined ? undefined : open(`${common}${own}`, 0);
   if (overflow === undefined) {
     overflow = open(common, 0) ?? openOverflow(common, hasTable(DEFAULT_GROUPS) ? DEFAULT_GROUPS : own);
