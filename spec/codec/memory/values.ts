@@ -1,7 +1,7 @@
 import { heapStats } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
 import { DecodeError, Decoder, decode, EncodeError, Encoder, encode } from "../../../src/codec/index.ts";
-import { awaitCompiler } from "../../../src/runtime/collector/jit-roots.ts";
+import { awaitCompiler } from "../../../src/runtime/collector/collector.ts";
 import { scaled } from "../../support/long.ts";
 import { samples } from "../samples.ts";
 
