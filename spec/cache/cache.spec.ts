@@ -161,15 +161,16 @@ describe("expiry", () => {
   });
 
   test("jitter shortens a ttl by at most the given fraction", () => {
+    using _timers = FAKE_TIMERS["bun:test"]!();
     const cache = freshCache<number>({ ttl: 1_000_000, jitter: 0.5 });
     const left = Array.from({ length: 50 }, () => {
       cache.set("key", 1);
       return cache.remainingTtl("key")!;
     });
     expect(Math.max(...left)).toBeWithin(750_000, 1_000_001);
-    expect(Math.min(...left)).toBeWithin(499_000, 750_000);
+    expect(Math.min(...left)).toBeWithin(500_000, 750_000);
     cache.set("key", 1, { jitter: "1s" });
-    expect(cache.remainingTtl("key")).toBeWithin(998_000, 1_000_001);
+    expect(cache.remainingTtl("key")).toBeWithin(999_000, 1_000_001);
   });
 });
 

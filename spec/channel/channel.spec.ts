@@ -23,6 +23,8 @@ import {
 } from "../../src/index.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { HANG_MS } from "../support/until.ts";
+import { endlessBackoff } from "./clock.ts";
 
 cleanUpAfterEach();
 removeFoldersAfterEach();
@@ -575,11 +577,9 @@ test("a message that fails repeatedly delays neither other messages nor the end 
       await channel.send(1);
       throw new Error("never");
     };
-    const start = performance.now();
+    using _backoff = endlessBackoff();
     const outcome = await channel.each(work, { signal: controller.signal, onError: () => {} }).catch(error => error);
     expect(outcome?.constructor).toBe(type);
-    // The pause after so many attempts lasts for 10 seconds.
-    expect(performance.now() - start).toBeLessThan(5000);
   }
 });
 
@@ -700,7 +700,7 @@ test("small messages are stored individually if the store has no space for a bat
   }).toThrow("full");
   for (let i = 0; i < 20; i++) store.free(fill[2 * i]!);
   const lines = Array.from({ length: 15 }, (_, i) => `${i}`.padEnd(1000, "."));
-  await channel.sendMany(lines, { timeoutMs: 1000 });
+  await channel.sendMany(lines, { timeoutMs: HANG_MS });
   expect(await take(channel, 15)).toEqual(lines);
   expect(store.contains(fill[1]!)).toBe(true);
 });

@@ -7,7 +7,7 @@ import { StructureKind } from "../../src/store/structure-name.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { until } from "../support/until.ts";
-import { advanceClock, HOUR } from "./clock.ts";
+import { advanceClock, endlessBackoff, HOUR } from "./clock.ts";
 
 cleanUpAfterEach();
 
@@ -154,9 +154,8 @@ describe("each()", () => {
 
   test("returns at once after job.done() in onError", async () => {
     using channel = await failedOften();
-    // A pause would take 10 seconds.
-    const signal = AbortSignal.timeout(9000);
-    await channel.each(() => Promise.reject(new Error("no")), { onError: (_, job) => job.done(), signal });
+    using _backoff = endlessBackoff();
+    await channel.each(() => Promise.reject(new Error("no")), { onError: (_, job) => job.done() });
     expect(channel.length).toBe(0);
   });
 

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Channel } from "../../src/channel/index.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { type Body, startProcess, startWorker } from "../store/process.ts";
+import { holdTimers } from "../support/held-timers.ts";
 
 cleanUpAfterEach();
 
@@ -36,11 +37,9 @@ test("a waiting receiver gets the messages of a killed receiver immediately", as
   const child = startProcess(leaseEven, MODULE, directory, store.name);
   await channel.send(1);
   expect(await child.json<number>()).toBe(1);
+  using _timers = holdTimers(1000);
   const next = channel[Symbol.asyncIterator]().next();
   await Bun.sleep(20);
   await child.kill();
-  const start = performance.now();
   expect((await next).value).toBe(1);
-  // It takes 20 ms on an idle machine.
-  expect(performance.now() - start).toBeLessThan(2000);
 });

@@ -55,17 +55,15 @@ test("a signal during startup does not make the server exit before it has remove
 
 test("a client that waits for an object does not delay shutdown, and its abort is not logged as a failure", async () => {
   using folder = new TestFolder();
-  await using server = await ServeProcess.start(folder.path, CAPACITY);
-  const wait = (init?: RequestInit) => server.fetch("/v1/stores/main/objects/never?wait=60s", init);
+  await using server = await ServeProcess.start(folder.path, [...CAPACITY, "--shutdown-timeout", "3600"]);
+  const wait = (init?: RequestInit) => server.fetch("/v1/stores/main/objects/never?wait=3600s", init);
   await expect(wait({ signal: AbortSignal.timeout(100) })).rejects.toThrow();
   const waiting = wait();
   // The server accepts and reads connections in order, so it has the waiting request when it has answered later ones.
   for (let i = 0; i < 3; i++) await server.fetch("/healthz", { keepalive: false });
-  const since = performance.now();
   server.child.kill("SIGTERM");
   expect((await waiting).status).toBe(503);
   expect(await server.child.exited).toBe(0);
-  expect(performance.now() - since).toBeLessThan(3000);
   await server.logged("stopped");
   expect(server.log).not.toContain("request failed");
 }, 60_000);

@@ -71,7 +71,8 @@ test("a failed task has its error, its stack and its log", async () => {
     ],
     isLogTruncated: false,
   });
-  expect(Math.abs(record.endMs! - start)).toBeLessThan(60_000);
+  // The time comes from a monotonic clock, which may drift from the time of day.
+  expect(record.endMs).toBeWithin(start - 1000, Date.now() + 1000);
   const { failures } = await recent();
   expect(failures).toMatchObject([{ id, error: expect.stringMatching(/first line$/), hasLog: true }]);
   await until(async () => (await recent()).tasks[0]!.task === "pidOf");

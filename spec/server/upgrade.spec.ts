@@ -20,6 +20,8 @@ beforeAll(async () => {
   server = await ServeProcess.start(folder.path, [
     ...["--capacity", "16MiB", "--workers", "1", "--modules", join(root, "spec", "tasks")],
     ...["--listen", "127.0.0.1:0", "--token-file", tokens, "--idle-timeout", "1"],
+    // A server that waits for an upgraded connection never stops.
+    ...["--shutdown-timeout", "3600"],
   ]);
 });
 afterAll(async () => {
@@ -54,9 +56,7 @@ test("an upgraded connection outlasts the idle timeout, and closes when the serv
   await until(() => received.includes('"workers":1'));
   // Bun has a timeout of its own, after 12 s.
   expect(await Promise.race([connection.closed, Bun.sleep(scaled(2500, 20_000)).then(() => "open")])).toBe("open");
-  const start = performance.now();
   server.child.kill("SIGTERM");
   await connection.closed;
   expect(await server.child.exited).toBe(0);
-  expect(performance.now() - start).toBeLessThan(5000);
 }, 60_000);

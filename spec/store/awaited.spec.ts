@@ -1,7 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { scaled } from "../support/long.ts";
 import { pauseOutsideLock } from "../support/pause.ts";
-import { until } from "../support/until.ts";
+import { HANG_MS, until } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
@@ -90,7 +90,7 @@ test("no waiter in another process or thread misses an object that is evicted ri
 test("a get of a long list reads the last name as soon as it is bound, before the object is evicted", async () => {
   const store = freshStore({ capacity: "4MiB" });
   const names = Array.from({ length: 1100 }, (_, i) => `item/${i}`);
-  const later = store.get<number>(names, { timeoutMs: 3000 });
+  const later = store.get<number>(names, { timeoutMs: HANG_MS });
   using polls = spyOn(store.internals.waits, "poll");
   store.put(1099, { name: names[1099]! })[Symbol.dispose]();
   await until(() => polls.mock.calls.length > 0);

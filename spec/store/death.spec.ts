@@ -144,10 +144,9 @@ test("a stopped lock holder causes a timeout, is not reaped, and can continue", 
   const small = store.put("small");
   const resume = await stopInLock(store);
   const begin = performance.now();
-  expect(() => store.put(1)).toThrow(LockTimeoutError);
-  const took = performance.now() - begin;
-  expect(took).toBeGreaterThan(150);
-  expect(took).toBeLessThan(3000);
+  // The message has the limit that the core applied.
+  expect(() => store.put(1)).toThrow("has held the lock for more than 200 ms");
+  expect(performance.now() - begin).toBeGreaterThan(150);
   // A get needs no lock.
   expect(store.peek(small)).toBe("small");
   await Bun.sleep(500);

@@ -8,6 +8,7 @@ import {
   TableFullError,
 } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
+import { FOREVER_MS } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { type Body, startProcess, startWorker } from "./process.ts";
 
@@ -52,20 +53,19 @@ test("one synchronous loop can put values of many sizes whose total exceeds the 
 }, 60_000);
 
 test("the error of a store that is full of referenced objects names their holders", () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 20 });
+  // No other thread could free anything, so the put must not wait.
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: FOREVER_MS });
   store.put(new Uint8Array(500_000), { pin: true });
   const refs: ObjectRef[] = [store.put(new Uint8Array(600_000))];
   store.put([store.put(new Uint8Array(700_000))], { name: "outer", pin: true });
   using lease = store.lease(refs[0]!);
   using draft = store.allocate(Uint8Array, 400_000);
   let error: unknown;
-  const begin = performance.now();
   try {
     for (let i = 0; i < 20; i++) refs.push(store.put(new Uint8Array(500_000)));
   } catch (thrown) {
     error = thrown;
   }
-  expect(performance.now() - begin).toBeLessThan(2000);
   expect(error).toBeInstanceOf(StoreFullError);
   const full = error as StoreFullError;
   expect(full.code).toBe("ERR_PLASMID_STORE_FULL");

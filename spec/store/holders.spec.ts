@@ -91,6 +91,8 @@ test("a process that was killed is no longer a holder", async () => {
 });
 
 test("usage() adds up objects and bytes by process and kind", async () => {
+  // Creation times are whole seconds of a coarse clock.
+  const earliest = Date.now() - 2000;
   const store = freshStore();
   const sum = (pid: number, kind: string) =>
     store.usage().find(row => row.pid === pid && row.kind === kind) ?? { count: 0, bytes: 0, oldestMs: 0 };
@@ -106,7 +108,7 @@ test("usage() adds up objects and bytes by process and kind", async () => {
   expect(sum(child.pid, "handle").bytes).toBeGreaterThanOrEqual(100_000);
   expect(sum(0, "pin").count).toBe(1);
   expect(sum(0, "containment")).toMatchObject({ count: 1, bytes: 40_960 });
-  expect(sum(child.pid, "handle").oldestMs).toBeLessThan(60_000);
+  expect(sum(child.pid, "handle").oldestMs).toBeLessThan(Date.now() - earliest);
   expect(sum(0, "cache").count).toBe(store.stats().evictable);
   expect(lease.value.length + draft.view.length).toBe(110_000);
   expect(store.contains(inner)).toBe(true); // keeps the ref in use until here

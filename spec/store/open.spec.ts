@@ -32,6 +32,7 @@ import {
   VersionError,
 } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
+import { FOREVER_MS } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore, repetitions, sameStore } from "./fresh.ts";
 import { canChown, canMount } from "./privileges.ts";
 import { startProcess } from "./process.ts";
@@ -487,13 +488,12 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
   });
 
   test("continues a waiting put when the file system has space again", async () => {
-    const store = Store.open("w", { directory: folder, capacity: "7MiB", fullTimeoutMs: 20_000 });
+    const store = Store.open("w", { directory: folder, capacity: "7MiB", fullTimeoutMs: FOREVER_MS });
     const value = new Uint8Array(4_000_000).fill(7);
     fill();
-    const begin = performance.now();
     const controller = new AbortController();
     const abandoned = store.putAsync(value, { signal: controller.signal }).catch(error => error);
-    const waiting = store.putAsync(value, { timeoutMs: 20_000 });
+    const waiting = store.putAsync(value, { timeoutMs: FOREVER_MS });
     await Bun.sleep(250);
     controller.abort();
     expect(await abandoned).toBeInstanceOf(AbortedError);
@@ -507,7 +507,6 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
     // A process without the store frees the space while this thread blocks.
     const other = Bun.spawn(["sh", "-c", `sleep 0.3; rm ${hog}`]);
     expect(store.peek(store.put(value))![3_999_999]).toBe(7);
-    expect(performance.now() - begin).toBeLessThan(10_000);
     await other.exited;
     store.check();
     store.close();
@@ -518,8 +517,7 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
     const store = freshStore({ capacity: "2MiB", spill: folder });
     fill();
     for (let i = 0; i < 3; i++) store.put(new Uint8Array(600_000), { pin: true });
-    const begin = performance.now();
-    const waiting = store.putAsync(new Uint8Array(600_000).fill(7), { timeoutMs: 20_000 });
+    const waiting = store.putAsync(new Uint8Array(600_000).fill(7), { timeoutMs: FOREVER_MS });
     const before = process.cpuUsage();
     const idleMs = scaled(400, 1000);
     await Bun.sleep(idleMs);
@@ -528,7 +526,6 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
     expect(user + system).toBeLessThan(idleMs * 500);
     rmSync(hog);
     expect(store.peek(await waiting)![599_999]).toBe(7);
-    expect(performance.now() - begin).toBeLessThan(10_000);
     store.check();
   });
 });

@@ -1,6 +1,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { FreedError, ObjectLostError } from "../../src/base/errors.ts";
 import { patiently, StuckLock } from "../paused/injector.ts";
+import { holdTimers } from "../support/held-timers.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -71,13 +72,12 @@ test.each(["SIGKILL", "a clean exit"])(
     const child = Bun.spawn([process.execPath, ...program], { stdio: ["ignore", "pipe", "inherit"] });
     const { value } = await child.stdout.getReader().read();
     const ref = store.parse(new TextDecoder().decode(value).trim());
+    using _timers = holdTimers(1000);
     const waiting = store.get(ref);
     if (how === "SIGKILL") child.kill("SIGKILL");
     else store.put(1, { name: "end" });
-    const since = performance.now();
     await expect(waiting).rejects.toThrow(ObjectLostError);
     await waiting.catch(() => undefined);
-    expect(performance.now() - since).toBeLessThan(5000);
     await child.exited;
   },
 );

@@ -253,6 +253,8 @@ test("a value cannot contain a forged ref", () => {
 });
 
 test("objects() lists all sealed objects and drafts", () => {
+  // Creation times are whole seconds of a coarse clock.
+  const earliest = Date.now() - 2000;
   const store = freshStore();
   const refs = store.putMany(Array.from({ length: 300 }, (_, i) => i));
   const draft = store.allocate(Uint8Array, 1000, { name: "d" });
@@ -263,5 +265,5 @@ test("objects() lists all sealed objects and drafts", () => {
   expect(info.state).toBe("created");
   expect(info.bytes).toBeGreaterThanOrEqual(1000);
   expect(info.creator).toBe(process.pid);
-  expect(Math.abs(info.made.getTime() - Date.now())).toBeLessThan(5000);
+  expect(info.made.getTime()).toBeWithin(earliest, Date.now() + 1);
 });

@@ -3,6 +3,7 @@ import { type ObjectRef, type Store, StoreFullError } from "../../src/index.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { scaled } from "../support/long.ts";
 import { pauseOutsideLock } from "../support/pause.ts";
+import { FOREVER_MS } from "../support/until.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "./fresh.ts";
 import { type Body, startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
@@ -22,23 +23,19 @@ function fill(store: Store, bytes: number, count = Infinity): ObjectRef[] {
 }
 
 test("a put fails immediately if no other thread could free anything", () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 20_000 });
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: FOREVER_MS });
   sameStore(store);
-  const begin = performance.now();
   const refs = fill(store, 100_000);
   for (let i = 0; i < 20; i++) expect(() => store.put(new Uint8Array(1_000_000))).toThrow(StoreFullError);
-  expect(performance.now() - begin).toBeLessThan(15_000);
   expect(refs.length).toBeGreaterThan(30);
 });
 
 test("a put beyond the limit on disk use fails immediately if no other thread could free anything", () => {
   const spill = { directories: spillFolder(), limit: "2MiB" };
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 20_000, spill });
-  const begin = performance.now();
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: FOREVER_MS, spill });
   const refs = fill(store, 100_000);
   expect(store.stats().spilled).toBeGreaterThan(0);
   for (const bytes of [1_000_000, 5_000_000]) expect(() => store.put(new Uint8Array(bytes))).toThrow(StoreFullError);
-  expect(performance.now() - begin).toBeLessThan(15_000);
   expect(refs.length).toBeGreaterThan(50);
 });
 

@@ -26,6 +26,8 @@ async function until(events: Subscription, enough: (all: StoreEvent[]) => boolea
 const some = (count: number) => (all: StoreEvent[]) => all.length >= count;
 
 test("events of this and of another process arrive in order", async () => {
+  // Events have the time of a coarse clock, which lags.
+  const earliest = Date.now() - 1000;
   const store = freshStore({ capacity: "1MiB" });
   store.put("before", { pin: true });
   const events = store.subscribe();
@@ -63,7 +65,7 @@ test("events of this and of another process arrive in order", async () => {
   expect(all.slice(0, 6).every(({ pid }) => pid === process.pid)).toBe(true);
   expect(all[6]!.pid).toBe(child.pid);
   expect(all[1]!.bytes).toBeGreaterThanOrEqual(300_000);
-  expect(Math.abs(Date.now() - all[6]!.time.getTime())).toBeLessThan(60_000);
+  expect(all[6]!.time.getTime()).toBeWithin(earliest, Date.now() + 1);
   await child.kill();
   const [death] = await until(events, some(1));
   expect(death).toMatchObject({ kind: "death", pid: child.pid });
@@ -399,7 +401,6 @@ test("an open subscription does not keep a process alive", async () => {
     directory,
   );
   await child.line();
-  const exited = Promise.race([child.exited, Bun.sleep(5000).then(() => "alive")]);
-  expect(await exited).not.toBe("alive");
+  await child.exited;
   expect(store.stats().subscribers).toBe(0);
 });

@@ -19,6 +19,7 @@ import { WriteWarnings } from "../../src/store/admin/write-warnings.ts";
 import { threadWaits } from "../../src/store/wait/thread-waits.ts";
 import { WaitQueue } from "../../src/store/wait/wait-queue.ts";
 import { WakeLoop } from "../../src/store/wait/wake-loop.ts";
+import { holdTimers } from "../support/held-timers.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, sameStore } from "./fresh.ts";
 import { startProcess, startWorker } from "./process.ts";
 
@@ -369,11 +370,12 @@ test("if the creator of an awaited draft is killed, the get fails with ObjectLos
   store.check();
 });
 
-test("the death of a producer is noticed within 2 seconds, and usually within 150 ms", async () => {
+// waiters_share_the_scan_for_deaths.c checks the interval of the scan, on a simulated clock.
+test("the death of a producer is noticed by the core's scan, without a slower poll", async () => {
+  using _timers = holdTimers(150);
   const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 0 });
   const deaths = store.subscribe({ kinds: ["death"] });
   const rounds = 12;
-  const delays: number[] = [];
   const producers = Array.from({ length: rounds }, (_, i) =>
     startProcess(
       async ({ plasmid, say, hear }, name, directory, i) => {
@@ -398,17 +400,12 @@ test("the death of a producer is noticed within 2 seconds, and usually within 15
     // The delay decides what the notifier thread sees, so each round has another one.
     if (i % 2 === 1) await Bun.sleep(i * 5);
     const lost = store.get(ref).catch(error => error);
-    const begin = performance.now();
     await child.kill();
     expect(await lost).toBeInstanceOf(ObjectLostError);
     const death = await deaths.next();
     expect(death.value).toMatchObject({ kind: "death", pid: child.pid });
-    delays.push(performance.now() - begin);
   }
   await deaths.return();
-  delays.sort((a, b) => a - b);
-  expect(delays[rounds / 2]!).toBeLessThan(150);
-  expect(delays.at(-1)!).toBeLessThan(2000);
 }, 60_000);
 
 test("closing or destroying a store rejects every wait", async () => {

@@ -68,10 +68,12 @@ test("a task that returns a value after its timeout succeeds", async () => {
 });
 
 test("the time limit of a task starts when the task starts", async () => {
+  const start = performance.now();
   const busy = tasks.busy.submit(300);
-  const short = tasks.sleep.with({ timeoutMs: 100 }).submit(5);
+  const timed = tasks.patient.with({ timeoutMs: 100 }).submit();
   expect(await pool.get(busy)).toBeNumber();
-  expect(await pool.get(short)).toBe(5);
+  expect(await pool.get(timed)).toBe("gave up");
+  expect(performance.now() - start).toBeGreaterThan(390);
 });
 
 test("an aborted signal cancels all of its tasks", async () => {

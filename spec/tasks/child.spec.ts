@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Child } from "../../src/tasks/process/child.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { until } from "../support/until.ts";
 
 test("a message to a process that has closed its channel is dropped", async () => {
   using folder = temporaryFolder("child");
@@ -13,9 +14,7 @@ test("a message to a process that has closed its channel is dropped", async () =
   );
   const child = new Child({ file, environment: {} });
   try {
-    for (const end = performance.now() + 10_000; !child.exitSummary.includes("closed"); await Bun.sleep(1)) {
-      expect(performance.now()).toBeLessThan(end);
-    }
+    await until(() => child.exitSummary.includes("closed"));
     // The event loop notices the closed channel later.
     for (let i = 0; i < 20; i++) {
       child.send({ cancel: i });

@@ -4,6 +4,7 @@ import { ObjectLostError } from "../../src/base/errors.ts";
 import { Store } from "../../src/store/store.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { outputOf } from "../support/child-output.ts";
+import { until } from "../support/until.ts";
 import { lives } from "./lives.ts";
 
 cleanUpAfterEach();
@@ -18,8 +19,7 @@ test("a killed program's workers exit, and its results are lost", async () => {
   const results = [running, waiting].map(text => store.get(store.parse(text)).catch(error => error));
   child.kill("SIGKILL");
   for (const result of results) expect(await result).toBeInstanceOf(ObjectLostError);
-  for (const end = performance.now() + 5000; lives(Number(pid)) && performance.now() < end; ) await Bun.sleep(10);
-  expect(lives(Number(pid))).toBe(false);
+  await until(() => !lives(Number(pid)));
   store.check();
 }, 60_000);
 

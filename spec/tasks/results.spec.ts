@@ -228,6 +228,7 @@ test("the death of a worker ends its streams", async () => {
 });
 
 test("a trace contains the latest task", async () => {
+  const start = Date.now();
   await using pool = await Pool.open("trace", { workers: 1, capacity: "16MiB", lifetime: "last-close", directory });
   await pool.get(tasks.sleep.submit(20));
   // A worker reports a task after its result.
@@ -235,7 +236,8 @@ test("a trace contains the latest task", async () => {
   const [event] = pool.trace();
   expect(event).toMatchObject({ name: "sleep", ph: "X", args: { failed: false } });
   expect(event!.dur).toBeGreaterThan(15_000);
-  expect(Math.abs(event!.ts / 1000 - Date.now())).toBeLessThan(5000);
+  // The time comes from a monotonic clock, which may drift from the time of day.
+  expect(event!.ts / 1000).toBeWithin(start - 1000, Date.now() + 1000);
 });
 
 test("the arguments of a task leave the store after the task, although its result stays", async () => {

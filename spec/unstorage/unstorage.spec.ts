@@ -4,6 +4,7 @@ import { createStorage, prefixStorage } from "unstorage";
 import { Store } from "../../src/index.ts";
 import defaultDriver, { plasmidDriver } from "../../src/unstorage/index.ts";
 import { directory, freshName } from "../cache/caches.ts";
+import { FAKE_TIMERS } from "../support/fake-timers.ts";
 
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
@@ -47,6 +48,7 @@ test("a storage keeps its items in a shared cache", async () => {
 });
 
 test("a ttl is seconds per call, milliseconds in the options, or a duration string in both", async () => {
+  using _timers = FAKE_TIMERS["bun:test"]!();
   for (const [inOptions, perCall, ms] of [
     [60_000, undefined, 60_000],
     ["1m", 0, 60_000],
@@ -58,7 +60,7 @@ test("a ttl is seconds per call, milliseconds in the options, or a duration stri
     const storage = createStorage({ driver });
     await storage.setItem("item", 1, { ttl: perCall });
     await storage.setItemRaw("raw", new Uint8Array(1), { ttl: perCall });
-    for (const key of ["item", "raw"]) expect(driver.getInstance().remainingTtl(key)).toBeWithin(ms / 10, ms + 1);
+    for (const key of ["item", "raw"]) expect(driver.getInstance().remainingTtl(key)).toBe(ms);
     await storage.dispose();
   }
 });

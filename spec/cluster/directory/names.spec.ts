@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { AbortedError, BadNameError, NameTakenError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
+import { NAME_POLL_MS } from "../../../src/cluster/timeouts.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
+import { holdTimers } from "../../support/held-timers.ts";
 import { until } from "../../support/until.ts";
 import { join } from "./join.ts";
 
@@ -67,12 +69,12 @@ describe.skipIf(withoutDirectory)("names", () => {
   });
 
   test("a waiter gets the ref as soon as a node publishes the name", async () => {
+    // Without the poll, only the notification can end the wait.
+    using _timers = holdTimers(NAME_POLL_MS);
     const waiting = b.waitFor("later");
     await Bun.sleep(100);
-    const start = performance.now();
     await a.publish("later", "ref");
     expect(await waiting).toBe("ref");
-    expect(performance.now() - start).toBeLessThan(500);
     expect(await b.waitFor("later")).toBe("ref");
   });
 

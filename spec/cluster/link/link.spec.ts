@@ -10,6 +10,7 @@ import { DecodeError, encode } from "../../../src/codec/index.ts";
 import { decodeMessage, encodeMessage, MAX_MESSAGE_BYTES } from "../../../src/rpc/encoding.ts";
 import { selfSigned, withoutOpenssl } from "../../support/certificate.ts";
 import { outputOf } from "../../support/child-output.ts";
+import { holdTimers } from "../../support/held-timers.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { timeoutsEnv } from "../../support/timeouts.ts";
 import { GUEST, HOME, LinkNode, SECRET } from "./link-node.ts";
@@ -252,7 +253,8 @@ describe("connections", () => {
       node: GUEST,
       secret: SECRET,
     });
-    const start = performance.now();
+    // Neither the timeout of the login nor the default of a request can end these requests.
+    using _timers = holdTimers(1000);
     const error = await failure(link.request("POST", "/echo", 1, { timeoutMs: 200 }));
     expect(error).toBeInstanceOf(NodeUnavailableError);
     expect(error!.message).toContain("does not answer in time");
@@ -261,7 +263,6 @@ describe("connections", () => {
     expect(aborted).toBeInstanceOf(AbortedError);
     const already = await failure(link.request("POST", "/echo", 1, { signal: AbortSignal.abort(reason) }));
     expect(already!.cause).toBe(reason);
-    expect(performance.now() - start).toBeLessThan(1500);
     silent.close();
   });
 
