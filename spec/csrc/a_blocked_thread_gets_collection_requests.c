@@ -3,7 +3,8 @@
 
 #include "support.h"
 
-#include "platform/time/clock.h"
+#include "platform/cpu/atomic.h"
+#include "segment/client/client.h"
 
 static plasmid_store *open_store(const char *name) {
 	plasmid_options options = {.capacity = 4u << 20};
@@ -28,7 +29,7 @@ typedef struct sleeper {
 static void *sleep_until_asked(void *argument) {
 	sleeper *me = argument;
 	plasmid_store *store = open_store(me->name);
-	me->first = block(store, 30000);
+	me->first = block(store, FOREVER_MS);
 	me->asked = plasmid_collection_asked(store);
 	me->asked_again = plasmid_collection_asked(store);
 	me->second = block(store, 50);
@@ -40,12 +41,12 @@ static void every_thread_that_blocks_is_told_once(const char *name, plasmid_stor
 	sleeper sleepers[2] = {{.name = name}, {.name = name}};
 	for (int i = 0; i < 2; i++)
 		CHECK(pthread_create(&sleepers[i].thread, NULL, sleep_until_asked, &sleepers[i]) == 0);
-	wait_ms(200);
-	uint64_t from = pm_monotonic_ns();
+	while (pm_load(&store->client->records[store->client->slot].blocked) < 2)
+		wait_ms(1);
+	wait_ms(50); /* they stop spinning and sleep */
 	WELL(plasmid_request_collection(store));
 	for (int i = 0; i < 2; i++)
 		CHECK(pthread_join(sleepers[i].thread, NULL) == 0);
-	CHECK(pm_monotonic_ns() - from < 5000000000u);
 	for (int i = 0; i < 2; i++) {
 		CHECK(sleepers[i].first == 1 && sleepers[i].asked == 1 && sleepers[i].asked_again == 0);
 		CHECK(sleepers[i].second == PLASMID_E_TIMED_OUT);

@@ -2,6 +2,7 @@
  * without the lock. */
 #include "support.h"
 
+#include "platform/time/clock.h"
 #include "object/table/name_index.h"
 #include "segment/lock/lock.h"
 
@@ -70,9 +71,8 @@ int main(void) {
 	CHECK(plasmid_is_bound(store, REF(second)) == 0);
 	CHECK(plasmid_is_bound(store, 1, 1, 1, 1, 1) == 0);
 	twins_are_read_without_the_lock(store);
-	double before = plasmid_clock_ms();
-	wait_ms(2);
-	CHECK(plasmid_clock_ms() >= before + 2 && plasmid_clock_ms() < before + 60000);
+	const double before = (double)pm_monotonic_ns() / 1e6, now = plasmid_clock_ms();
+	CHECK(before <= now && now <= (double)pm_monotonic_ns() / 1e6);
 	WELL(plasmid_close(store));
 	CHECK(plasmid_is_bound(store, REF(second)) == PLASMID_E_CLOSED);
 	WELL(plasmid_destroy(DIRECTORY, name));

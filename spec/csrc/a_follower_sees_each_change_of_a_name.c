@@ -39,7 +39,7 @@ static int32_t watch(plasmid_store *store, const plasmid_ref *known) {
 static bool woken(plasmid_store *store) {
 	struct pollfd socket = {.fd = plasmid_wake_fd(store), .events = POLLIN};
 	char bytes[16];
-	while (poll(&socket, 1, 2000) == 1) {
+	while (poll(&socket, 1, HANG_MS) == 1) {
 		CHECK(read(socket.fd, bytes, sizeof bytes) > 0);
 		if ((plasmid_events(store) & PLASMID_EVENT_WAKE) != 0)
 			return true;

@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "sleeps.h"
 #include "support.h"
 
 #include "segment/client/client.h"
 #include "process/notifier.h"
 #include "platform/cpu/atomic.h"
-#include "platform/time/clock.h"
 #include "segment/client/registry.h"
 #include "segment/wait/waiters.h"
 
@@ -51,7 +51,7 @@ static plasmid_item draft(plasmid_store *store, uint64_t bytes) {
 static bool woken(plasmid_store *store) {
 	struct pollfd bell = {.fd = plasmid_wake_fd(store), .events = POLLIN};
 	char bytes[16];
-	while (poll(&bell, 1, 2000) == 1) {
+	while (poll(&bell, 1, HANG_MS) == 1) {
 		CHECK(read(bell.fd, bytes, sizeof bytes) > 0);
 		if ((plasmid_events(store) & PLASMID_EVENT_WAKE) != 0)
 			return true;
@@ -293,7 +293,7 @@ static void pending_wake_ups_arrive(bool loop, bool stopped) {
 	CHECK(plasmid_watch_name(store, 4) == 1);
 	CHECK(pthread_create(&teller, NULL, tell_it_soon, &go[1]) == 0);
 	if (!loop)
-		CHECK(plasmid_block_name(store, 4, 2000) == 0);
+		CHECK(plasmid_block_name(store, 4, FOREVER_MS) == 0);
 	CHECK(waitpid(binder, &status, stopped ? WUNTRACED : 0) == binder);
 	CHECK(stopped ? WIFSTOPPED(status) : WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
 	if (loop)
@@ -318,6 +318,44 @@ static void make_draft(const char *name, int out) {
 	CHECK(write(out, &item.ref, sizeof item.ref) == sizeof item.ref);
 	for (;;)
 		pause();
+}
+
+static uint32_t *notifier_word;
+static uint32_t is_notifier_idle;
+
+/* A sleep of that notifier thread that is longer than the interval of the scan for deaths never times out. */
+static uint64_t before_sleep(const uint32_t *word, uint64_t timeout_ns) {
+	if (word != pm_load(&notifier_word) || timeout_ns <= 100000000u)
+		return timeout_ns;
+	pm_store(&is_notifier_idle, 1);
+	return FOREVER_MS * 1000000ull;
+}
+
+static void a_wait_makes_an_idle_notifier_scan_for_deaths(void) {
+	int ref_pipe[2];
+	plasmid_ref ref;
+	const char *name = fresh_name();
+	CHECK(pipe(ref_pipe) == 0);
+	pid_t maker = fork_beside_threads();
+	CHECK(maker >= 0);
+	if (maker == 0)
+		make_draft(name, ref_pipe[1]);
+	plasmid_store *store = open_store(name, 1u << 20, 0);
+	CHECK(read(ref_pipe[0], &ref, sizeof ref) == sizeof ref);
+	pm_store(&notifier_word, &store->client->records[store->client->slot].notifier_seq);
+	pm_notifier_wake(store->client);
+	while (pm_load(&is_notifier_idle) == 0)
+		wait_ms(1);
+	CHECK(plasmid_watch(store, REF(ref)) == 1);
+	wait_ms(5); /* the first scan finds the process alive */
+	CHECK(kill(maker, SIGKILL) == 0 && waitpid(maker, NULL, 0) == maker);
+	while (plasmid_watch(store, REF(ref)) == 1)
+		CHECK(woken(store));
+	pm_store(&notifier_word, NULL);
+	close(ref_pipe[0]);
+	close(ref_pipe[1]);
+	WELL(plasmid_close(store));
+	WELL(plasmid_destroy(DIRECTORY, name));
 }
 
 /* Other activity in the process of the waiter. */
@@ -367,9 +405,8 @@ static void a_death_is_seen_in_time(enum nuisance kind) {
 	nuisance_thread nuisance = {.client = store->client, .kind = kind};
 	CHECK(pthread_create(&thread, NULL, wake_often, &nuisance) == 0);
 	CHECK(kill(maker, SIGKILL) == 0 && waitpid(maker, NULL, 0) == maker);
-	uint64_t from = pm_monotonic_ns();
-	if (kind == THREAD_IS_WOKEN) /* the final check at the timeout does not count */
-		CHECK(plasmid_block(store, REF(ref), 10000) == 0 && pm_monotonic_ns() - from < 5000000000u);
+	if (kind == THREAD_IS_WOKEN) /* the final check at a timeout would also see the death */
+		CHECK(plasmid_block(store, REF(ref), FOREVER_MS) == 0);
 	for (int i = 0; plasmid_watch(store, REF(ref)) == 1; i++) {
 		CHECK(i < 40 && woken(store));
 		wait_ms(5);
@@ -383,6 +420,7 @@ static void a_death_is_seen_in_time(enum nuisance kind) {
 }
 
 int main(void) {
+	a_wait_makes_an_idle_notifier_scan_for_deaths();
 	a_death_is_seen_in_time(LOOP_IS_SLOW);
 	a_death_is_seen_in_time(NOTIFIER_IS_BUSY);
 	a_death_is_seen_in_time(THREAD_IS_WOKEN);

@@ -4,9 +4,10 @@
 #include <signal.h>
 #include <stdbool.h>
 
+#include "sleeps.h"
 #include "support.h"
 
-#include "platform/time/clock.h"
+#include "platform/cpu/atomic.h"
 #include "segment/client/client.h"
 #include "segment/lock/lock.h"
 
@@ -127,20 +128,32 @@ static void write_after_a_handler_without_flags(void) {
 	WELL(plasmid_close(store));
 }
 
+static uint32_t *notifier_word;
+static uint32_t sleeps, unguarded_sleeps; /* of the notifier thread: all, and those without the core's handler */
+
+static uint64_t before_sleep(const uint32_t *word, uint64_t timeout_ns) {
+	if (word != pm_load(&notifier_word))
+		return timeout_ns;
+	struct sigaction current;
+	CHECK(timeout_ns < 1000000000u);
+	CHECK(sigaction(SIGSEGV, NULL, &current) == 0);
+	pm_add(&unguarded_sleeps, current.sa_sigaction == silent);
+	pm_add(&sleeps, 1);
+	return timeout_ns;
+}
+
 /* With a handler that swallows faults, a write completes after the notifier thread's next check. */
 static void write_ends_soon(void) {
 	plasmid_store *store = open_store();
-	uint64_t least = UINT64_MAX;
+	pm_store(&notifier_word, &store->client->records[store->client->slot].notifier_seq);
 	for (int turn = 0; turn < 4; turn++) {
 		volatile uint8_t *view = view_of_large(store);
 		wait_ms(50); /* the notifier thread sleeps again */
 		install(silent);
-		uint64_t begin = pm_monotonic_ns();
 		view[5] = 7;
-		uint64_t taken = pm_monotonic_ns() - begin;
-		least = taken < least ? taken : least;
+		CHECK(pm_exchange(&unguarded_sleeps, 0) <= 1); /* it may have been between its check and its sleep */
 	}
-	CHECK(least < 1000000000u);
+	CHECK(pm_load(&sleeps) > 0);
 	WELL(plasmid_close(store));
 }
 

@@ -55,6 +55,11 @@ __attribute__((destructor)) static void remove_test_directory(void) {
 		rmdir(test_directory);
 }
 
+/* Only a hang takes this long, even on a busy machine. */
+#define HANG_MS 30000
+/* A timeout that outlasts the test, so that waiting for it by mistake is a hang. */
+#define FOREVER_MS 3600000u
+
 #define REF(ref) (ref).slot, (ref).id[0], (ref).id[1], (ref).id[2], (ref).id[3]
 
 static inline uint32_t roll(uint64_t *state) {
