@@ -11,6 +11,7 @@ import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
 import { LinkProxy } from "./link-proxy.ts";
+import { countRenewals } from "./renewals.ts";
 
 /** The secret of the test's cluster. */
 export const SECRET = "only-known-in-this-test";
@@ -176,6 +177,16 @@ export class TestCluster implements AsyncDisposable {
   async untilComplete(): Promise<void> {
     for (const { connection } of this.nodes)
       await until(async () => (await connection.nodes()).length === this.nodes.length);
+  }
+
+  /** Runs `work`, which must end before `nodes` have all renewed their leases as often as they do in `ms` plus a margin. */
+  async withinRenewals<T>(nodes: readonly TestNode[], ms: number, work: () => Promise<T>): Promise<T> {
+    const { renewalMs } = this.#options.timeouts ?? PATIENT;
+    const ids = await Promise.all(nodes.map(async ({ connection }) => (await connection.nodes())[0]!.id));
+    const { result, rounds } = await countRenewals(this.directory, { cluster: "main", ids, renewalMs }, work);
+    const maxRounds = Math.ceil((ms + BUSY_MS) / renewalMs);
+    if (rounds > maxRounds) throw new Error(`this took ${rounds} rounds of renewals, more than ${maxRounds}: ${work}`);
+    return result;
   }
 
   /** Starts another node. Its timeouts take precedence over those of the cluster. */

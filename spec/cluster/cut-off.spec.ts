@@ -6,7 +6,6 @@ import { scaled } from "../support/long.ts";
 import { hasNamespaces } from "../support/network.ts";
 import { until } from "../support/until.ts";
 import {
-  BUSY_MS,
   deathMs,
   evictUnreferenced,
   FAST_DEATH,
@@ -74,7 +73,9 @@ describe.skipIf(withoutDirectory)("a node that was partitioned until it was decl
 
       cluster.network!.unplug(alone.host!);
       const [lost, unreached, unpublished] = await Promise.all([
-        failureOf(until(async () => (await a.connection.nodes()).length === 2).then(() => get(a, ofOne))),
+        cluster.withinRenewals([a, b], deathMs(timeouts), () =>
+          failureOf(until(async () => (await a.connection.nodes()).length === 2).then(() => get(a, ofOne))),
+        ),
         failureOf(get(alone, ofMany)),
         failureOf(publish(alone, "late", "of the one")),
       ]);
@@ -82,7 +83,6 @@ describe.skipIf(withoutDirectory)("a node that was partitioned until it was decl
       expect(lost.error).toBeInstanceOf(ObjectLostError);
       expect(unreached.error).toBeInstanceOf(NodeUnavailableError);
       expect(unpublished.error).toBeInstanceOf(DirectoryUnavailableError);
-      expect(lost.ms).toBeLessThan(deathMs(timeouts) + BUSY_MS);
       expect(await get(b, ofMany)).toBe("of the many");
       expect(await alone.store.get([copy, alone.store.put(1)])).toEqual(["copy", 1]);
       await publish(b, "contested", "of the many");

@@ -5,7 +5,7 @@ import type { ObjectRef } from "../../src/object/ref.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
-import { BUSY_MS, failureOf, metricOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
+import { failureOf, metricOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
 
 const MIB = 1 << 20;
 
@@ -36,29 +36,29 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
     const lease = b.store.lease(b.store.put(new Uint8Array(10 * MIB)));
     const wanted = there(8 * MIB);
     expect((await failureOf(b.store.get(wanted, { timeoutMs: 500 }))).error).toBeInstanceOf(TimedOutError);
-    const { error, ms } = await failureOf(b.store.get(wanted));
+    const { error } = await cluster.withinRenewals([a, b], fetchSpaceMs, () => failureOf(b.store.get(wanted)));
     expect(error).toBeInstanceOf(StoreFullError);
     expect((error as Error).message).toMatch(/^Store "main" is full\. Drop refs/);
-    expect(ms).toBeLessThan(fetchSpaceMs + BUSY_MS);
     // For a moment, other reads fail with the same error.
     await Bun.sleep(300);
     const got = b.store.get(wanted);
     // Small objects do not wait behind the large one.
     expect(await b.store.get(there(1000))).toHaveLength(1000);
-    const start = performance.now();
-    lease.release();
-    expect(await got).toHaveLength(8 * MIB);
-    expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
+    await cluster.withinRenewals([a, b], 1000, async () => {
+      lease.release();
+      expect(await got).toHaveLength(8 * MIB);
+    });
   }, 60_000);
 
   test("immediately refuses an object that can never fit, and accepts smaller ones", async () => {
     Bun.gc(true);
     const wanted = [there(20 * MIB), there(1000), there(3 * MIB), there(3 * MIB)] as const;
-    const large = failureOf(b.store.get(wanted[0]));
-    for (const ref of wanted.slice(1)) expect((await b.store.get(ref))[0]).toBe(5);
-    const { error, ms } = await large;
+    const { error } = await cluster.withinRenewals([a, b], 1000, async () => {
+      const large = failureOf(b.store.get(wanted[0]));
+      for (const ref of wanted.slice(1)) expect((await b.store.get(ref))[0]).toBe(5);
+      return await large;
+    });
     expect(error).toBeInstanceOf(StoreFullError);
-    expect(ms).toBeLessThan(1000 + BUSY_MS);
   }, 60_000);
 
   test("fetches objects for readers before prefetched objects", async () => {

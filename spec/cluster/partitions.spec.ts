@@ -4,16 +4,7 @@ import { DEFAULT_TIMEOUTS } from "../../src/base/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
-import {
-  BUSY_MS,
-  evictUnreferenced,
-  failureOf,
-  PATIENT,
-  pinsOf,
-  SMALL_STORE,
-  TestCluster,
-  type TestNode,
-} from "./cluster.ts";
+import { evictUnreferenced, failureOf, PATIENT, pinsOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
 
 const timeouts = scaled(
   { ...PATIENT, fetchAnswerMs: 1000, maxFetchSilenceMs: 2000 },
@@ -45,9 +36,10 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
       await until(() => pinsOf(a, String(first)) === 1);
       a.proxy!.hold(cut);
       const text = String(second);
-      const { error, ms } = await failureOf(b.store.get(b.store.parse(text)));
+      const { error } = await cluster.withinRenewals([b], timeouts.maxFetchSilenceMs, () =>
+        failureOf(b.store.get(b.store.parse(text))),
+      );
       expect(error).toBeInstanceOf(NodeUnavailableError);
-      expect(ms).toBeLessThan(timeouts.maxFetchSilenceMs + BUSY_MS);
       // The other direction still works, and so does each store.
       expect(await a.store.get(back)).toBe("back");
       expect(await b.store.get(b.store.put(1))).toBe(1);
@@ -56,13 +48,14 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
       a.store.free(freed);
 
       a.proxy!.free();
-      const again = await until(() =>
-        b.store.get(b.store.parse(text)).then(
-          value => value === "second",
-          () => false,
+      await cluster.withinRenewals([a, b], 1000, () =>
+        until(() =>
+          b.store.get(b.store.parse(text)).then(
+            value => value === "second",
+            () => false,
+          ),
         ),
       );
-      expect(again).toBeLessThan(1000 + BUSY_MS);
       evictUnreferenced(a);
       expect(await b.store.get(held)).toBe("first");
       expect((await failureOf(b.store.get(late))).error).toBeInstanceOf(FreedError);
@@ -81,7 +74,6 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
     await until(() => b.proxy!.refused >= 3);
     expect(b.store.contains(there)).toBe(true);
     b.proxy!.free();
-    const ms = await until(() => !b.store.contains(there));
-    expect(ms).toBeLessThan(1000 + BUSY_MS);
+    await cluster.withinRenewals([a, b], 1000, () => until(() => !b.store.contains(there)));
   }, 60_000);
 });

@@ -10,7 +10,6 @@ import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
 import {
   BRIEF_EXPORT,
-  BUSY_MS,
   deathMs,
   evictUnreferenced,
   FAST_DEATH,
@@ -72,10 +71,10 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       const refs = cluster.nodes.map(node => node.store.parse(String(ref)));
       await Promise.all(refs.map((there, i) => cluster.nodes[i]!.store.get(there)));
       await Bun.sleep(300);
-      const start = performance.now();
-      from.store.free(refs[cluster.nodes.indexOf(from)]!);
-      for (const [i, { store }] of cluster.nodes.entries()) await until(() => !store.contains(refs[i]!));
-      expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
+      await cluster.withinRenewals(cluster.nodes, 1000, async () => {
+        from.store.free(refs[cluster.nodes.indexOf(from)]!);
+        for (const [i, { store }] of cluster.nodes.entries()) await until(() => !store.contains(refs[i]!));
+      });
       for (const [i, { store }] of cluster.nodes.entries())
         await expect(store.get(refs[i]!)).rejects.toThrow(FreedError);
     }
@@ -129,13 +128,13 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     await b.kill();
     b.store.close();
     // The node counts as dead, and objects that only it needed are gone.
-    const start = performance.now();
-    await until(async () => (await a.connection.nodes()).length === 2);
-    await until(() => pinsOf(a, witness) === 0);
+    await cluster.withinRenewals([a, c], deathMs(timeouts), async () => {
+      await until(async () => (await a.connection.nodes()).length === 2);
+      await until(() => pinsOf(a, witness) === 0);
+    });
     evictUnreferenced(a);
     expect(await c.store.get(there)).toBe("direct");
     expect(await c.store.get(box.list[0]!)).toBe("inside");
-    expect(performance.now() - start).toBeLessThan(Math.max(10_000, deathMs(timeouts) + BUSY_MS));
   }, 60_000);
 
   test("an object that only a killed node needed is freed soon after its node timeout", async () => {
@@ -153,8 +152,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
       return ((await cluster.directory.command("PTTL", key)) as number) >= KEY_SPARE_MS + nodeLifeMs - renewalMs;
     });
     await c.kill();
-    await untilEvicted(a, text);
-    expect(performance.now() - start).toBeLessThan(deathMs(timeouts) + BUSY_MS);
+    await cluster.withinRenewals([a], deathMs(timeouts), () => untilEvicted(a, text));
     expect(performance.now() - start).toBeGreaterThan(nodeLifeMs - renewalMs + nodeGoneMs - 100);
     expect(String(there)).toBe(text.split("!")[0]!);
   }, 60_000);

@@ -6,7 +6,6 @@ import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
 import {
   BRIEF_EXPORT,
-  BUSY_MS,
   deathMs,
   failureOf,
   SHORT_TIMEOUT,
@@ -40,15 +39,14 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     await b.kill();
 
     expect(await b.store.get(b.store.put([1, 2]))).toEqual([1, 2]);
-    const late = await failureOf(b.store.get(held));
+    const late = await cluster.withinRenewals([a], 100, () => failureOf(b.store.get(held)));
     expect(late.error).toBeInstanceOf(NodeUnavailableError);
-    expect(late.ms).toBeLessThan(100 + BUSY_MS);
 
     await b.start();
-    const start = performance.now();
-    expect(await b.store.get(held)).toBe("of a");
-    expect(await a.store.get(received)).toBe("of b");
-    expect(performance.now() - start).toBeLessThan(3000 + BUSY_MS);
+    await cluster.withinRenewals([a, b], 3000, async () => {
+      expect(await b.store.get(held)).toBe("of a");
+      expect(await a.store.get(received)).toBe("of b");
+    });
   }, 60_000);
 
   test("fails pending reads immediately with an error, and fetches their objects after its restart", async () => {
@@ -56,10 +54,10 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     const there = b.store.parse(String(draft.ref));
     const waiting = failureOf(b.store.get(there));
     await Bun.sleep(300);
-    const start = performance.now();
-    await b.kill();
-    expect((await waiting).error).toBeInstanceOf(NodeUnavailableError);
-    expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
+    await cluster.withinRenewals([a], 1000, async () => {
+      await b.kill();
+      expect((await waiting).error).toBeInstanceOf(NodeUnavailableError);
+    });
     await b.start();
     draft.seal();
     expect(await b.store.get(there)).toEqual(new Uint8Array(8));
@@ -73,13 +71,12 @@ describe.skipIf(withoutDirectory)("a killed server of a node", () => {
     const [first, second] = [c.store.parse<Uint8Array>(String(copied)), c.store.parse(String(alone))];
     const box = c.store.put([second]);
     await a.kill();
-    const start = performance.now();
-    const lost = failureOf(c.store.get(second));
-    expect((await c.store.get(first)).every(byte => byte === 7)).toBe(true);
-    expect(performance.now() - start).toBeLessThan(1000 + BUSY_MS);
-    const { error, ms } = await lost;
+    const [{ error }, copy] = await Promise.all([
+      cluster.withinRenewals([b, c], deathMs(SHORT_TIMEOUT), () => failureOf(c.store.get(second))),
+      cluster.withinRenewals([b, c], 1000, () => c.store.get(first)),
+    ]);
+    expect(copy.every(byte => byte === 7)).toBe(true);
     expect(error).toBeInstanceOf(ObjectLostError);
-    expect(ms).toBeLessThan(deathMs(SHORT_TIMEOUT) + BUSY_MS);
     // A ref inside another value fails for the same reason, and still names the node, which may return.
     const [inside] = await c.store.get(box);
     await expect(c.store.get(inside!)).rejects.toThrow(/^The object's node is gone/);

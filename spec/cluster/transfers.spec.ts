@@ -6,7 +6,7 @@ import { withoutDirectory } from "../support/directory.ts";
 import { scaled } from "../support/long.ts";
 import { hasNamespaces } from "../support/network.ts";
 import { until } from "../support/until.ts";
-import { BUSY_MS, failureOf, TestCluster, type TestNode } from "./cluster.ts";
+import { failureOf, TestCluster, type TestNode } from "./cluster.ts";
 import type { LinkProxy } from "./link-proxy.ts";
 
 const MIB = 1 << 20;
@@ -61,8 +61,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     expect(c.store.peek(there)).toBeUndefined();
     first.isRefusing = true;
     first.reset();
-    const ms = await until(() => second.passed > before + MIB);
-    expect(ms).toBeLessThan(200 + BUSY_MS);
+    await cluster.withinRenewals(cluster.nodes, 200, () => until(() => second.passed > before + MIB));
     expect(Buffer.compare(await got, value)).toBe(0);
     // The second holder has sent only the rest.
     expect(second.passed - before).toBeLessThan(18 * MIB);
@@ -74,11 +73,11 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     await b.store.get(b.store.parse(String(ref)));
     await until(async () => (await c.connection.locations(ref)).length === 2);
     const got = c.store.get(c.store.parse<Uint8Array>(String(ref)));
-    const { first } = await underWay();
+    const { first, second } = await underWay();
+    const before = second.passed;
     first.hold();
-    const start = performance.now();
+    await cluster.withinRenewals(cluster.nodes, 5000, () => until(() => second.passed > before + MIB));
     expect(Buffer.compare(await got, value)).toBe(0);
-    expect(performance.now() - start).toBeLessThan(5500 + BUSY_MS);
     a.store.free(ref);
   }, 60_000);
 
@@ -143,8 +142,7 @@ describe.skipIf(withoutDirectory)("a large transfer", () => {
     const states = () => [...c.store.objects()].map(({ state }) => state);
     expect(states()).toContain("created");
     await c.kill();
-    const ms = await until(() => !states().includes("created"));
-    expect(ms).toBeLessThan(100 + BUSY_MS);
+    await cluster.withinRenewals([a], 100, () => until(() => !states().includes("created")));
     expect((await waiting).error).toBeInstanceOf(NodeUnavailableError);
     a.proxy!.bytesPerSecond = Number.POSITIVE_INFINITY;
     await c.start();

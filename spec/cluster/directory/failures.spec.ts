@@ -3,10 +3,12 @@ import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import type { Directory } from "../../../src/cluster/directory/directory.ts";
 import { writeNode } from "../../../src/cluster/directory/node.ts";
 import { KEY_SPARE_MS, LEGACY_NODE_LIFE_MS } from "../../../src/cluster/timeouts.ts";
+import { useClock } from "../../../src/runtime/time/clock.ts";
 import { DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { hoursAhead, ShiftedClock } from "../../support/shifted-clock.ts";
+import { SimulatedClock } from "../../support/simulated-clock.ts";
 import { until } from "../../support/until.ts";
-import { join, RENEWAL_MS, someNode, TIMEOUT_MS } from "./join.ts";
+import { join, RENEWAL_MS, renewalsUntil, someNode, TIMEOUT_MS } from "./join.ts";
 
 /** All calls that need the directory. */
 const calls: Record<string, (directory: Directory) => Promise<unknown>> = {
@@ -99,7 +101,7 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
     });
   }
 
-  test("emptied: all entries return within a second", async () => {
+  test("emptied: all entries return with the next renewal", async () => {
     await using server = await startDirectory();
     const left: unknown[] = [];
     await using a = await join(server.url, { onLeft: node => left.push(node) });
@@ -115,7 +117,8 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       a.publish(names[8]!, "another").catch(error => error.code),
     ]);
     expect([found, taken]).toEqual(["ref of name 7", "ERR_PLASMID_NAME_TAKEN"]);
-    expect(await until(async () => (await a.holders(names.at(-1)!)).length === 1)).toBeLessThan(1000);
+    const isRestored = async () => (await a.holders(names.at(-1)!)).length === 1;
+    expect(await renewalsUntil(server, b.nodes()[0]!, isRestored)).toBeLessThanOrEqual(1);
     expect((await Promise.all(names.map(name => a.lookUp(name)))).every((ref, i) => ref === `ref of name ${i}`)).toBe(
       true,
     );
@@ -198,16 +201,19 @@ describe.skipIf(withoutDirectory).concurrent("failures of the directory", () => 
       expect(await a.lookUp("name")).toBe("ref");
     });
   }
+});
 
-  test("unavailable: a node cannot join", async () => {
-    const server = await startDirectory();
-    await server.kill();
-    expect(await join(server.url).catch(error => error)).toBeInstanceOf(DirectoryUnavailableError);
-    await server.start();
-    server.freeze();
-    const start = performance.now();
-    expect(await join(server.url).catch(error => error)).toBeInstanceOf(DirectoryUnavailableError);
-    expect(performance.now() - start).toBeLessThan(2500);
-    await server[Symbol.asyncDispose]();
-  });
+// Not concurrent, because it replaces the clock.
+test.skipIf(withoutDirectory)("a node cannot join an unavailable directory", async () => {
+  await using server = await startDirectory();
+  await server.kill();
+  expect(await join(server.url).catch(error => error)).toBeInstanceOf(DirectoryUnavailableError);
+  await server.start();
+  server.freeze();
+  const clock = new SimulatedClock();
+  using _clock = useClock(clock);
+  const joining = join(server.url).catch(error => error);
+  await until(() => clock.timerCount > 0);
+  await clock.advance(2400);
+  expect(await joining).toBeInstanceOf(DirectoryUnavailableError);
 });

@@ -3,6 +3,9 @@ import { DirectoryUnavailableError } from "../../../src/base/errors.ts";
 import { Directory, type DirectoryOptions } from "../../../src/cluster/directory/directory.ts";
 import type { ClusterNode } from "../../../src/cluster/directory/node.ts";
 import { renewalIntervalMs } from "../../../src/cluster/timeouts.ts";
+import type { DirectoryServer } from "../../support/directory.ts";
+import { until } from "../../support/until.ts";
+import { countRenewals } from "../renewals.ts";
 
 /** The node timeout of these specs. */
 export const TIMEOUT_MS = 2000;
@@ -68,6 +71,16 @@ export async function joinAndWatch(url: string, options: JoinOptions = {}) {
     onMembership: event => events.push(`${event.type === "left" ? event.reason : event.type} ${event.node.name}`),
   });
   return Object.assign(directory, { events });
+}
+
+/** Waits until a condition holds, and returns how often `node` has renewed its lease meanwhile. */
+export async function renewalsUntil(
+  server: DirectoryServer,
+  { id }: ClusterNode,
+  holds: () => boolean | Promise<boolean>,
+): Promise<number> {
+  const nodes = { cluster: "tests", ids: [id], renewalMs: RENEWAL_MS };
+  return (await countRenewals(server, nodes, () => until(holds))).rounds;
 }
 
 /** Repeats a call while the directory is unavailable. Any other error fails the test. */

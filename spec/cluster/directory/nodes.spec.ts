@@ -3,7 +3,7 @@ import { InvalidArgumentError, NodeUnavailableError } from "../../../src/base/er
 import { Directory } from "../../../src/cluster/directory/directory.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { join, joinFromProcess, someNode } from "./join.ts";
+import { join, joinFromProcess, renewalsUntil, someNode } from "./join.ts";
 
 describe.skipIf(withoutDirectory).concurrent("nodes", () => {
   test("nodes see each other join, change and leave", async () => {
@@ -26,7 +26,7 @@ describe.skipIf(withoutDirectory).concurrent("nodes", () => {
     expect(events).toEqual(["+b", "-b"]);
   });
 
-  test("a killed node is removed within 5 s, together with its names and copies", async () => {
+  test("a killed node is removed within five renewals, together with its names and copies", async () => {
     await using server = await startDirectory();
     await using a = await join(server.url);
     const { node, child } = await joinFromProcess(
@@ -38,7 +38,7 @@ describe.skipIf(withoutDirectory).concurrent("nodes", () => {
     expect((await a.holders("1"))[0]).toEqual(node);
     expect(await a.lookUp("of the dead")).toBe("old");
     child.kill("SIGKILL");
-    expect(await until(() => a.nodes().length === 1)).toBeLessThan(5000);
+    expect(await renewalsUntil(server, a.nodes()[0]!, () => a.nodes().length === 1)).toBeLessThanOrEqual(5);
     expect(await a.lookUp("of the dead")).toBeUndefined();
     expect(await a.holders("1")).toEqual([]);
     await a.publish("of the dead", "new");

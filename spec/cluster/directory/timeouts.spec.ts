@@ -2,8 +2,16 @@ import { describe, expect, test } from "bun:test";
 import { KEY_SPARE_MS, SUSPECT_MS } from "../../../src/cluster/timeouts.ts";
 import { startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { until } from "../../support/until.ts";
-import { BUSY_MS } from "../cluster.ts";
-import { join, joinAndWatch, joinFromProcess, PATIENT_MS, RENEWAL_MS, someNode, TIMEOUT_MS } from "./join.ts";
+import {
+  join,
+  joinAndWatch,
+  joinFromProcess,
+  PATIENT_MS,
+  RENEWAL_MS,
+  renewalsUntil,
+  someNode,
+  TIMEOUT_MS,
+} from "./join.ts";
 
 /** After a node's second chance, one renewal each may be needed to suspect it, to expel it and to hear of that. */
 const DEATH_MARGIN_MS = SUSPECT_MS + 3 * RENEWAL_MS;
@@ -40,7 +48,8 @@ describe.skipIf(withoutDirectory).concurrent("the node timeout", () => {
     await until(() => a.nodes().length === 11);
     expect([a.timeoutOf(patient.node.id), a.timeoutOf(hasty.node.id)]).toEqual([PATIENT_MS, TIMEOUT_MS]);
     for (const { child } of [patient, hasty]) child.kill("SIGKILL");
-    expect(await until(() => a.nodes().length === 2)).toBeLessThan(TIMEOUT_MS + DEATH_MARGIN_MS + BUSY_MS);
+    const renewals = await renewalsUntil(server, a.nodes()[0]!, () => a.nodes().length === 2);
+    expect(renewals).toBeLessThanOrEqual(Math.ceil((TIMEOUT_MS + DEATH_MARGIN_MS) / RENEWAL_MS));
     expect(a.nodes()[1]!.id).toBe(patient.node.id);
     expect(a.events.filter(event => event === "died a node")).toHaveLength(9);
   });
