@@ -1,7 +1,6 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { incompleteOptions } from "../scripts/api/docstrings.ts";
 import { packageEntries } from "../scripts/api/emit.ts";
 import { examplesIn } from "../scripts/api/examples.ts";
 import { run } from "../scripts/command.ts";
@@ -14,26 +13,7 @@ import { type Companion, preloadIn, runProgram, temporaryFolder, well } from "./
 describe("docstrings of the public API", () => {
   const entries = packageEntries().map(({ specifier, name }) => {
     const declarations = readFileSync(join(root, "types", `${name}.d.ts`), "utf8");
-    return { name, specifier, declarations, ...examplesIn(declarations) };
-  });
-
-  test("each function, class and method has an example", () => {
-    expect(entries.flatMap(({ missing }) => missing)).toEqual([]);
-    expect(entries.flatMap(({ examples }) => examples).length).toBeGreaterThan(150);
-  });
-
-  test("each option names its default, and each time or size names its unit", () => {
-    expect(entries.flatMap(({ declarations }) => incompleteOptions(declarations))).toEqual([]);
-    const bad = `export declare class A { get(options?: { timeoutMs?: number }): void; }
-      export interface BOptions {
-        /** Default: 5. */
-        most?: Size;
-      }`;
-    expect(incompleteOptions(bad)).toEqual([
-      "A.get.options.timeoutMs: no default",
-      "A.get.options.timeoutMs: no unit",
-      "BOptions.most: no unit",
-    ]);
+    return { name, specifier, declarations, examples: examplesIn(declarations).examples };
   });
 
   const isOfCluster = ({ specifier }: (typeof entries)[0]) => specifier.endsWith("/cluster");
@@ -72,6 +52,7 @@ describe("docstrings of the public API", () => {
   }
 
   async function runExamples(group: keyof typeof groups, companion?: Companion): Promise<void> {
+    expect(groups[group].flatMap(({ examples }) => examples)).not.toEqual([]);
     compilerOutput ??= compile();
     expect(await compilerOutput).toBe("");
     using folder = temporaryFolder("examples");

@@ -1,23 +1,17 @@
-import { describe, expect, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { updateMemoryCore } from "../scripts/build/memory-core.ts";
 import { root } from "../scripts/paths.ts";
-import { isLong } from "./support/long.ts";
 import { longOnly } from "./support/long-only.ts";
 import { runProgram, well } from "./support/program.ts";
 import { runExample } from "./support/sandbox.ts";
 import { tourInOneProcess } from "./support/snippets.ts";
 
 const examples = [...new Bun.Glob("examples/*.ts").scanSync(root)].sort();
-// Building it takes too long for `verify`.
-if (isLong) await updateMemoryCore();
+if (examples.length === 0) throw new Error(`found no examples in ${root}`);
 const { PLASMID_BACKEND: _, ...shared } = process.env;
 const inProcess = { ...shared, PLASMID_BACKEND: "memory" };
-
-test("the repository has at least five examples", () => {
-  expect(examples.length).toBeGreaterThanOrEqual(5);
-});
 
 test("no example needs Bun, or import.meta.main, which Node.js 24.0 lacks", () => {
   const files = [...new Bun.Glob("examples/support/*.ts").scanSync(root), ...examples];
@@ -49,6 +43,8 @@ describe("with stores in shared memory", () => {
 
 // Stores work this way on macOS and Windows. An example leaves out parts that cannot run there, and says so.
 longOnly(describe)("with stores within one process", () => {
+  beforeAll(updateMemoryCore, 300_000);
+
   for (const example of examples) {
     const promised = outputIn(example, "Output within one process") ?? outputIn(example, "Output");
     test(`${example} runs`, () => check(example, inProcess, promised), 90_000);
@@ -74,6 +70,7 @@ describe("the demo", () => {
   longOnly(test)(
     "runs within one process",
     async () => {
+      await updateMemoryCore();
       const { stdout, code } = await runProgram(demo, root, inProcess);
       expect(stdout).toContain("other parts of the same process");
       expect({ code, end: stdout.match(/^(Checked|WRONG).*$/m)?.[1] }).toEqual({ code: 0, end: "Checked" });

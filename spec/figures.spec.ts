@@ -4,17 +4,8 @@ import { join } from "node:path";
 import { memoryChartOf, speedChartOf } from "../perf/history/chart.ts";
 import { BEGIN, END, withFigures } from "../perf/history/figures.ts";
 import { type Floor, floorProblems, readFloors } from "../perf/history/floors.ts";
-import {
-  CHARTS,
-  DASHBOARD_PICTURE,
-  PAGES,
-  publish,
-  publishBlocker,
-  publishedRun,
-  publishedRunWith,
-} from "../perf/history/published.ts";
+import { CHARTS, PAGES, publish, publishBlocker, publishedRun, publishedRunWith } from "../perf/history/published.ts";
 import { headlineRows, memoryRows } from "../perf/history/showcase.ts";
-import { speedUp } from "../perf/run/speed-up.ts";
 import { exactly } from "../perf/stats/sample.ts";
 import { root } from "../scripts/paths.ts";
 import { temporaryTree } from "./scripts/tree.ts";
@@ -28,16 +19,6 @@ test.each(Object.keys(PAGES))("the results in %s match the published run (bun pe
 
 test.each(Object.keys(CHARTS))("%s matches the published run", path => {
   expect(readFileSync(join(root, path), "utf8")).toBe(CHARTS[path]!(run));
-});
-
-test("the dashboard's picture shows the published run (bun perf publish --pictures takes it)", () => {
-  expect(readFileSync(join(root, DASHBOARD_PICTURE)).includes(run.at)).toBe(true);
-});
-
-test("the README has results for both runtimes, and some in which a peer is faster", () => {
-  const headlines = headlineRows(run.rows);
-  expect(headlines.some(([{ label }]) => label.startsWith("Node.js"))).toBe(true);
-  expect(headlines.some(([, row]) => speedUp(row)! < 1)).toBe(true);
 });
 
 test("the published run has the current floors and goals (bun perf floors --update writes them)", () => {

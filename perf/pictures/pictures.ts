@@ -12,17 +12,17 @@ import { DASHBOARD_PICTURE } from "../history/published.ts";
 import type { Recording } from "../history/recording.ts";
 import { Child } from "../run/child.ts";
 import type { RunDirectories } from "../run/run-directories.ts";
-import { screenshot, withComment, withPage } from "./browser.ts";
+import { screenshot, withPage } from "./browser.ts";
 
 export type Pictures = Record<string, Uint8Array>;
 
-/** Shows a run in the dashboard. The file records the run's start time, so that a test can tell if it is outdated. */
+/** Shows a run in the dashboard. */
 export async function dashboardPicture(recording: Recording): Promise<Pictures> {
   const html = await pageOf({ madeAt: recording.at, recording, trends: [], noise: readNoise() });
   return await withPage(async page => {
     await page.setContent(html);
     await page.getByRole("heading", { name: "Headlines" }).waitFor();
-    return { [DASHBOARD_PICTURE]: withComment(await screenshot(page), recording.at) };
+    return { [DASHBOARD_PICTURE]: await screenshot(page) };
   });
 }
 

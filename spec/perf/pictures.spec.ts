@@ -25,11 +25,10 @@ async function expectValid(pictures: Pictures): Promise<void> {
 }
 
 describe.skipIf(findChromium() === undefined)("the pictures for the documentation", () => {
-  test("show the dashboard, and record which run it has", async () => {
-    const run = publishedRun();
-    const pictures = await dashboardPicture(run);
+  test("show the dashboard", async () => {
+    const pictures = await dashboardPicture(publishedRun());
     await expectValid(pictures);
-    expect(Buffer.from(pictures[DASHBOARD_PICTURE]!).includes(run.at)).toBe(true);
+    expect(Object.keys(pictures)).toEqual([DASHBOARD_PICTURE]);
   }, 120_000);
 
   test("show the server's overview and its tasks", async () => {
