@@ -69,6 +69,8 @@ describe.skipIf(withoutDirectory)("names", () => {
   });
 
   test("a waiter gets the ref as soon as a node publishes the name", async () => {
+    // In a new directory a lookup is retried for a while, which would find the name too.
+    expect(await b.lookUp("later")).toBeUndefined();
     // Without the poll, only the notification can end the wait.
     using _timers = holdTimers(NAME_POLL_MS);
     const waiting = b.waitFor("later");
