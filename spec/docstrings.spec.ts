@@ -13,7 +13,7 @@ import { type Companion, preloadIn, runProgram, temporaryFolder, well } from "./
 describe("docstrings of the public API", () => {
   const entries = packageEntries().map(({ specifier, name }) => {
     const declarations = readFileSync(join(root, "types", `${name}.d.ts`), "utf8");
-    return { name, specifier, declarations, examples: examplesIn(declarations).examples };
+    return { name, specifier, declarations, examples: examplesIn(declarations) };
   });
 
   const isOfCluster = ({ specifier }: (typeof entries)[0]) => specifier.endsWith("/cluster");

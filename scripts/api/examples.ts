@@ -1,5 +1,5 @@
 import ts from "typescript-5.9";
-import { docstringOf, isError, isMethod, membersOf, publicSymbols } from "./docstrings.ts";
+import { docstringOf, membersOf, publicSymbols } from "./docstrings.ts";
 
 /** An `@example` of a docstring. */
 export interface Example {
@@ -8,28 +8,18 @@ export interface Example {
   code: string;
 }
 
-/** Returns the examples in a declaration file, and the symbols that need an example but have none. */
-export function examplesIn(declarations: string): { examples: Example[]; missing: string[] } {
+/** Returns the examples in a declaration file. */
+export function examplesIn(declarations: string): Example[] {
   const examples: Example[] = [];
-  const missing: string[] = [];
-  const add = (symbol: string, nodes: Parameters<typeof docstringOf>[0], isNeeded: boolean) => {
-    const doc = docstringOf(nodes);
-    if (doc.examples.length === 0 && isNeeded && !doc.isDeprecated) missing.push(symbol);
-    examples.push(...doc.examples.map(code => ({ symbol, code })));
+  const add = (symbol: string, nodes: readonly ts.Node[]): void => {
+    examples.push(...docstringOf(nodes).examples.map(code => ({ symbol, code })));
   };
-  for (const symbol of publicSymbols(declarations)) {
-    const { name, nodes } = symbol;
-    // Types and errors are covered by the examples of the calls that use them.
-    const isCallable = nodes.some(node => ts.isClassDeclaration(node) || ts.isFunctionDeclaration(node));
-    add(name, nodes, isCallable && !isError(symbol));
+  for (const { name, nodes } of publicSymbols(declarations)) {
+    add(name, nodes);
     for (const node of nodes) {
-      for (const member of membersOf(node)) {
-        const isNeeded = isMethod(member) && member.name !== "toString" && ts.isClassDeclaration(node);
-        add(`${name}.${member.name}`, member.nodes, isNeeded);
-      }
-      const constructors = ts.isClassDeclaration(node) ? node.members.filter(ts.isConstructorDeclaration) : [];
-      add(`new ${name}`, constructors, false);
+      for (const member of membersOf(node)) add(`${name}.${member.name}`, member.nodes);
+      if (ts.isClassDeclaration(node)) add(`new ${name}`, node.members.filter(ts.isConstructorDeclaration));
     }
   }
-  return { examples, missing };
+  return examples;
 }

@@ -97,7 +97,7 @@ function reexportsOf(declarations: string): string[] {
 }
 
 function setupNote({ name }: Entry, declarations: string): string[] {
-  const own = examplesIn(declarations).examples.flatMap(({ code }) => setupOf(name, code));
+  const own = examplesIn(declarations).flatMap(({ code }) => setupOf(name, code));
   const setup = [...(name === "tasks" ? [TASK_DEFINITIONS, TASK_POOL] : []), ...new Set(own)];
   return setup.length === 0 ? [] : ["The examples on this page use these variables:", block(setup.join("\n"))];
 }

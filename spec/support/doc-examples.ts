@@ -11,7 +11,7 @@ export function exampleProgram(entries: readonly { name: string; specifier: stri
     const isType = (node: ts.Node) => ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node);
     const names = publicSymbols(declarations).map(({ name, nodes }) => (nodes.every(isType) ? `type ${name}` : name));
     imports.add(`import { ${names.join(", ")} } from "${specifier}";`);
-    for (const { symbol, code } of examplesIn(declarations).examples) {
+    for (const { symbol, code } of examplesIn(declarations)) {
       const isImport = (line: string) => /^import .* from "[^"]+";$/.test(line);
       const lines = code.split("\n");
       for (const line of lines.filter(isImport)) imports.add(line);
