@@ -86,6 +86,16 @@ export function salesChanges(): SalesChange[] {
   ];
 }
 
+/** The first entries of the map in the store `tail`. Their padding makes it large enough for slices, and compresses well. */
+export function articles(): [string, string][] {
+  return Array.from({ length: 600 }, (_, i) => [`article ${i}`, `text ${i}`.padEnd(2500)]);
+}
+
+/** Its updates, of one entry each. They are more than a tail holds. An entry without a value is deleted. */
+export function articleEdits(): [string, string | undefined][] {
+  return Array.from({ length: 40 }, (_, i) => [`article ${i * 16}`, i % 2 === 0 ? undefined : `edit ${i}`]);
+}
+
 /** The limiter of the store `limits`. Its clock stood at `time` while user number `i` took `usesOf(i)` uses. */
 export const LIMITER = {
   options: { limit: 3, window: 3_600_000 },

@@ -13,7 +13,7 @@ import { LATER_RELEASES } from "./releases.ts";
 
 for (const release of LATER_RELEASES) {
   const group = describe.skipIf(!release.runs || withoutDirectory).concurrent;
-  // 0.2 has other keys. The later releases have the same ones, so the newest stands for them in `verify`.
+  // 0.2 has other keys. The later releases have the same ones, so the newest stands for them in a short run.
   (release.isNewest || !release.isAtLeast("0.3") ? group : longOnly(group))(
     `${release.name} in the same cluster directory`,
     () => {

@@ -4,6 +4,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import {
+  articleEdits,
+  articles,
   CACHE,
   collectionEntries,
   contents,
@@ -34,6 +36,7 @@ const fillers: Record<string, () => void | Promise<void>> = {
   layers: fillLayers,
   queues: fillQueues,
   limits: fillLimits,
+  tail: fillTail,
 };
 await fillers[name]!();
 
@@ -281,6 +284,32 @@ async function fillLimits(): Promise<void> {
   const { bytes, crowded } = limiter.stats();
   if (bytes === initial || crowded > 0) throw new Error("the limiter has not grown as planned");
   process.stdout.write(JSON.stringify({ initial, bytes }));
+}
+
+/** A map with slices, a layer, a tail and a dead ref. Saves a snapshot beside the store, and is then killed. */
+async function fillTail(): Promise<void> {
+  const { SharedMap } = (await load("collections")) as typeof import("../../src/collections/index.ts");
+  const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const { ENTRIES } = (await import(
+    join(checkout, "src/collections/read/entries.ts")
+  )) as typeof import("../../src/collections/read/entries.ts");
+  const { byteLength } = SharedMap.from(articles());
+  // The map lies in the middle of the store, so that no free range fits a copy of it, and the first update slices it.
+  const store = Store.open(name, { ...small, capacity: Math.ceil(2.9 * byteLength), maxObjects: 256, checksum: true });
+  const [gap, photo] = [store.put(new Uint8Array(Math.ceil(0.95 * byteLength))), store.put("photo")];
+  const map = SharedMap.from<string, unknown>([["photo", photo], ...articles()]);
+  store.put(map, { name: "articles", pin: "name" })[Symbol.dispose]();
+  for (const ref of [gap, photo]) store.free(ref);
+  for (const [key, text] of articleEdits())
+    store.update<typeof map>("articles", old => (text === undefined ? old!.without([key]) : old!.with([[key, text]])));
+  const note = store.put("kept by the tail");
+  store.update<typeof map>("articles", old => old!.with([["note", note]]));
+  await save(store, join(directory, "tail.save"));
+
+  const { tables } = store.peek<typeof map>("articles")![ENTRIES].stack;
+  if (!tables[1]!.layout.slice || !tables.at(-2)!.isLayer || !tables.at(-1)!.isSmallLayer)
+    throw new Error("the map lacks slices, a layer or a tail");
+  process.kill(process.pid, "SIGKILL");
 }
 
 function printFacts(store: Store, refs: Record<string, string>): void {

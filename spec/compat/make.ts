@@ -45,6 +45,10 @@ if (release.isAtLeast("0.4")) {
   write("queues.save", readFileSync(join(stores.path, "queues.save")));
   writeStore("limits");
 }
+if (release.isAtLeast("0.5")) {
+  writeStore("tail");
+  write("tail.save", readFileSync(join(stores.path, "tail.save")));
+}
 
 async function writeBundle(): Promise<void> {
   const built = await Bun.build({

@@ -114,7 +114,7 @@ for (const release of LATER_RELEASES) {
     const outcome = readsLatest
       ? "reads a saved store with them"
       : "refuses a saved store with them, unless it was saved with --format-1";
-    // In `verify`, processes.spec.ts has the newest release load a snapshot.
+    // In a short run, processes.spec.ts has the newest release load a snapshot.
     (readsLatest ? longOnly(test) : test)(
       `plasmid load ${outcome}`,
       () => {

@@ -104,8 +104,7 @@ const TASKS_APP = `
       attempts: await pool.run(flaky.with(far), directory + "/attempts").catch(() => readFileSync(directory + "/attempts").length),
       stream: await pool.store.get(await Array.fromAsync(count.with(far).submit(3))),
       actor: await (await Host.lookup(other)).server(),
-      // A node of a release is never given an actor.
-      isRefused: !placesActors || (await Host.create(far).catch(error => error.message.includes("cannot host"))),
+      placed: placesActors ? await Host.create(far).then(host => host.server(), error => error.message) : "unsupported",
     }));
     await Bun.stdin.text();
   }`;
@@ -222,7 +221,9 @@ for (const release of LATER_RELEASES) {
           const clients = pairs.map(
             ([own, other]) => new Child(own.app.command("tasks.js", own.directory, own.resource, other.resource), env),
           );
-          for (const [i, [, other]] of pairs.entries()) {
+          for (const [i, [own, other]] of pairs.entries()) {
+            // Releases before 0.5 neither place actors nor host those of other nodes.
+            const refusal = own.checkout === root ? expect.stringContaining("cannot host") : "unsupported";
             expect(await clients[i]!.json<unknown>()).toEqual({
               published: other.resource,
               server: other.server.child.pid,
@@ -232,7 +233,7 @@ for (const release of LATER_RELEASES) {
               attempts: 3,
               stream: [1, 2, 3],
               actor: other.server.child.pid,
-              isRefused: true,
+              placed: release.isAtLeast("0.5") ? other.server.child.pid : refusal,
             });
           }
         }, 60_000);

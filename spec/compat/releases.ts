@@ -59,7 +59,7 @@ export class Release {
     return this.layout === protocol.layout;
   }
 
-  /** `verify` runs the slow cases that are the same for all releases only with this one. */
+  /** Without PLASMID_TEST_LONG, the slow cases that are the same for all releases run only with this one. */
   get isNewest(): boolean {
     return this === RELEASES.at(-1);
   }
@@ -160,6 +160,7 @@ export const LATER_RELEASES: readonly Release[] = [
   new Release("0.2", { commit: "c123aaf0", layout: 6, messageFormat: 1 }),
   new Release("0.3", { commit: "6ac651d5", layout: 7, messageFormat: 2 }),
   new Release("0.4", { commit: "992c3c7c", layout: 7, messageFormat: 3 }),
+  new Release("0.5", { commit: "48266a69", layout: 7, messageFormat: 3 }),
 ];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];

@@ -9,7 +9,7 @@ import { Channel, ChannelEndedError, listChannels } from "../../src/channel/inde
 import { connect } from "../../src/cluster/index.ts";
 import { lineageFileOf } from "../../src/cluster/lineage/file.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
-import { ObjectRef, type Store } from "../../src/index.ts";
+import { FreedError, ObjectRef, type Store } from "../../src/index.ts";
 import { SharedClock } from "../../src/runtime/time/fake-time.ts";
 import { load as loadSnapshot } from "../../src/snapshot/index.ts";
 import { Counter, Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
@@ -22,6 +22,8 @@ import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import {
+  articleEdits,
+  articles,
   collectionEntries,
   LIMITER,
   LONG_KEY,
@@ -309,7 +311,7 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     using folder = temporaryFolder("snapshot");
     const file = join(folder.path, `${name}.save`);
     writeFileSync(file, release.read(`${name}.save`));
-    const store = freshStore({ capacity: "2MiB" });
+    const store = freshStore({ capacity: "8MiB" });
     await loadSnapshot(store, file, { once: true });
     // Nothing is counted or queued twice.
     await loadSnapshot(store, file);
@@ -418,6 +420,31 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     clock.mockReturnValue(time + 60_000 + options.window);
     expect(limiter.peek("user 2").remaining).toBe(options.limit);
     expect(limiter.stats().bytes).toBeLessThan(bytes);
+    store.check();
+  });
+
+  if (!release.isAtLeast("0.5")) return;
+
+  test.each(sources)("a map with slices, a tail and a dead ref can be read and changed in %s", async (_, open) => {
+    const store = await open("tail");
+    const model = new Map<string, unknown>(articles());
+    for (const [key, text] of articleEdits()) text === undefined ? model.delete(key) : model.set(key, text);
+    const expectModel = () => {
+      const map = store.peek<SharedMap<string, unknown>>("articles")!;
+      expect([...map].filter(([, value]) => !(value instanceof ObjectRef))).toEqual([...model]);
+      const keys = [...articles(), ...articleEdits()].map(([key]) => key);
+      expect(keys.filter(key => map.get(key) !== model.get(key))).toEqual([]);
+      expect(store.peek(map.get("note") as ObjectRef)).toBe("kept by the tail");
+      expect(() => store.getSync(map.get("photo") as ObjectRef)).toThrow(FreedError);
+    };
+    expectModel();
+
+    // These updates continue the recorded tail until it becomes a layer.
+    for (const [key] of articleEdits().reverse()) {
+      store.update<SharedMap<string, unknown>>("articles", old => old!.with([[key, "again"]]));
+      model.set(key, "again");
+    }
+    expectModel();
     store.check();
   });
 });

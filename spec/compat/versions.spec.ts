@@ -148,23 +148,27 @@ for (const release of LATER_RELEASES.filter(each => each.isAtLeast("0.4"))) {
   describe.skipIf(!release.runs)(`${release.name} and versions of collections`, () => {
     const installed = installForTests(release);
 
-    test("its process reads and changes a map with slices, a tail and a dead ref", async () => {
-      using app = createApp(installed.path, { "app.js": APP });
-      using stores = new TestFolder();
-      const [opened, entries] = fragmentedMap(capacity => Store.open("main", { directory: stores.path, capacity }));
-      using store = opened;
-      const child = new Child(app.command("app.js", stores.path), env);
-      const read = `store.get("fragmented").then(map => [...map.keys()].slice(1).map(key => [key, map.get(key)]))`;
-      expect(await run(child, read)).toEqual(entries);
-      expect(await run(child, `store.contains(store.peek("fragmented").get("photo"))`)).toBe(false);
-      // It merges the slices at its first update, which needs room, and a dead ref would fail that.
-      store.resize("16MiB");
-      expect(await run(child, `store.update("fragmented", map => map.without(["photo"])).size`)).toBe(entries.length);
-      expect([...store.update<SharedMap>("fragmented", old => old!.with([["new", 1]]))]).toEqual([
-        ...entries,
-        ["new", 1],
-      ]);
-      store.check();
-    }, 60_000);
+    (release.isNewest ? test : longOnly(test))(
+      "its process reads and changes a map with slices, a tail and a dead ref",
+      async () => {
+        using app = createApp(installed.path, { "app.js": APP });
+        using stores = new TestFolder();
+        const [opened, entries] = fragmentedMap(capacity => Store.open("main", { directory: stores.path, capacity }));
+        using store = opened;
+        const child = new Child(app.command("app.js", stores.path), env);
+        const read = `store.get("fragmented").then(map => [...map.keys()].slice(1).map(key => [key, map.get(key)]))`;
+        expect(await run(child, read)).toEqual(entries);
+        expect(await run(child, `store.contains(store.peek("fragmented").get("photo"))`)).toBe(false);
+        // Release 0.4 merges the slices at its first update, which needs room, and a dead ref would fail that.
+        store.resize("16MiB");
+        expect(await run(child, `store.update("fragmented", map => map.without(["photo"])).size`)).toBe(entries.length);
+        expect([...store.update<SharedMap>("fragmented", old => old!.with([["new", 1]]))]).toEqual([
+          ...entries,
+          ["new", 1],
+        ]);
+        store.check();
+      },
+      60_000,
+    );
   });
 }
