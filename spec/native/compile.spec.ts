@@ -45,6 +45,11 @@ test("the first use of a package without a core compiles the core, even in two p
   writeFileSync(broken, '#!/bin/sh\necho "stdio.h: No such file" >&2\nexit 1\n', { mode: 0o700 });
   expect((await run({ CC: broken })).stdout).toMatch(/^ERR_PLASMID_PLATFORM .*stdio\.h: No such file.*set CC to/s);
 
+  // A test runner kills the children of a test that times out.
+  const interrupted = join(folder.path, "interrupted-cc");
+  writeFileSync(interrupted, '#!/bin/sh\ncase "$*" in *-shared*) kill $$;; esac\n', { mode: 0o700 });
+  expect((await run({ CC: interrupted })).stdout).toMatch(/^ERR_PLASMID_PLATFORM .*interrupted by SIGTERM.*timeout/s);
+
   const both = await Promise.all([run({ CC: "cc" }), run({ CC: "cc" })]);
   for (const { stdout, lines } of both) {
     expect(stdout).toBe("[1,2]");

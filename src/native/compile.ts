@@ -123,7 +123,7 @@ function compile(sources: string, target: string, library: string, environment: 
   try {
     const files = coreSources(sources).filter(path => path.endsWith(".c"));
     const jobs = files.map((path, i) => `${i}\0${relative(sources, path)}\0${progressText(i, files.length)}\0`);
-    const { status, stderr, error } = spawnSync("sh", ["-c", SCRIPT], {
+    const { status, signal, stderr, error } = spawnSync("sh", ["-c", SCRIPT], {
       cwd: out,
       env: {
         ...environment,
@@ -140,6 +140,13 @@ function compile(sources: string, target: string, library: string, environment: 
       maxBuffer: MAX_OUTPUT_BYTES,
     });
     if (process.stderr.isTTY) process.stderr.write("\r\x1b[K");
+    if (signal && !error) {
+      throw new PlatformError(
+        `the build of the core for ${target} was interrupted by ${signal}`,
+        {},
+        "It takes longer than a test's usual timeout. Open a store once outside of the tests, or raise the timeout.",
+      );
+    }
     if (status !== 0) {
       const why = String(error ?? stderr)
         .trim()
