@@ -3,7 +3,9 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { testRoot } from "../../scripts/support/leftovers.ts";
 import { Cache, type CacheOptions } from "../../src/cache/index.ts";
+import { Store } from "../../src/index.ts";
 import { type Body, type Child, endProcesses, startProcess } from "../store/process.ts";
+import { releaseDestroyedStores } from "../support/shared-memory.ts";
 
 /** The folder of this test process's caches. */
 export const directory = join(testRoot(), `plasmid-cache-${process.pid}`);
@@ -40,6 +42,8 @@ export function cleanUpAfterEach(): void {
   afterEach(async () => {
     await endProcesses();
     for (const cache of opened.splice(0)) cache.close();
+    for (const name of Store.list({ directory })) Store.destroy(name, { directory });
+    releaseDestroyedStores();
   });
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 }

@@ -15,7 +15,7 @@ import { output } from "../cli/plasmid.ts";
 import { TestFolder } from "../server/serve.ts";
 import { withoutDirectory } from "../support/directory.ts";
 import { until } from "../support/until.ts";
-import { evictUnreferenced, metricOf, pinsOf, TestCluster, type TestNode } from "./cluster.ts";
+import { evictUnreferenced, metricOf, pinsOf, SMALL_STORE, TestCluster, type TestNode } from "./cluster.ts";
 
 function signalAfter(ms: number, reason: unknown): AbortSignal {
   const controller = new AbortController();
@@ -28,7 +28,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   let a: TestNode;
   let b: TestNode;
   beforeAll(async () => {
-    cluster = await TestCluster.start(3, ["--capacity", "32MiB"]);
+    cluster = await TestCluster.start(3, SMALL_STORE);
     [a, b] = cluster.nodes as [TestNode, TestNode];
   }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
@@ -97,7 +97,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     expect(b.store.contains(there)).toBe(true);
   });
 
-  test("an object that its home node frees is freed on all nodes within a second", async () => {
+  test("an object that its home node frees is freed on all nodes", async () => {
     const ref = a.store.put([5]);
     const there = b.store.parse(ref.export());
     await b.store.get(there);

@@ -7,24 +7,27 @@ import type { TargetName } from "../../scripts/release/prebuild.ts";
 import { Store } from "../../src/index.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
 import { copyPackage } from "../support/package.ts";
+import { temporaryFolder } from "../support/program.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
 
-let folder: TestFolder;
-let binary: string;
+const folder = temporaryFolder("binary");
+const stores = new TestFolder();
+const binary = join(folder.path, "plasmid");
 beforeAll(async () => {
-  folder = new TestFolder();
   const source = join(folder.path, "source");
-  binary = join(folder.path, "plasmid");
   copyPackage(source);
   symlinkSync(join(root, "node_modules"), join(source, "node_modules"));
   await compileBinary(targetName(hostTarget()) as TargetName, source, binary);
   renameSync(source, join(folder.path, "gone"));
 }, 120_000);
-afterAll(() => folder[Symbol.dispose]());
+afterAll(() => {
+  folder[Symbol.dispose]();
+  stores[Symbol.dispose]();
+});
 
 test("the binary serves a store without the package, and its commands use the store", async () => {
-  const directory = join(folder.path, "stores");
-  const env = { PLASMID_DIRECTORY: directory };
+  const directory = join(stores.path, "objects");
+  const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: folder.path };
   await using server = await ServeProcess.startProgram([binary], directory, ["--capacity", "16MiB"], env);
   expect(await (await server.fetch("/healthz")).json()).toMatchObject({ status: "ok", pid: server.child.pid });
   const plasmid = (args: string[]) =>
@@ -60,10 +63,10 @@ if (import.meta.main) {
 
 test("the binary runs tasks from modules next to the installed package", async () => {
   const app = join(folder.path, "app");
-  const directory = join(folder.path, "task-stores");
+  const directory = join(stores.path, "tasks");
   mkdirSync(join(app, "node_modules"), { recursive: true });
   writeFileSync(join(app, "main.ts"), PROGRAM);
-  const env = { PLASMID_DIRECTORY: directory };
+  const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: folder.path };
   const args = ["--capacity", "16MiB", "--workers", "1", "--modules", app];
   await using refused = await ServeProcess.startProgram([binary], directory, args, env);
   expect(await refused.child.exited).not.toBe(0);

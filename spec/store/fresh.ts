@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { testRoot } from "../../scripts/support/leftovers.ts";
 import { type OpenOptions, Store } from "../../src/index.ts";
 import { Segment } from "../../src/native/segment.ts";
+import { releaseDestroyedStores } from "../support/shared-memory.ts";
 import { endProcesses } from "./process.ts";
 
 /** This test process's own folder of stores. */
@@ -81,6 +82,7 @@ export function cleanUpAfterEach(): void {
       // Unless the test destroyed it itself, or its last close did.
       if (Store.list({ directory }).includes(name)) Store.destroy(name, { directory });
     }
+    if (stores.length > 0) releaseDestroyedStores();
   });
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 }

@@ -3,6 +3,7 @@ import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts"
 import { now, useClock } from "../../src/runtime/time/clock.ts";
 import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { longOnly } from "../support/long-only.ts";
+import { isSharedMemorySmall } from "../support/shared-memory.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collectOnNode, freshStore } from "./fresh.ts";
 
@@ -108,15 +109,18 @@ test("an idle thread releases a version that it has read, and one that it drops 
   await until(() => store.stats().used < MIB);
 }, 30_000);
 
-test.each([20_000, MIB])("a synchronous loop that drops refs to versions of %d bytes reuses their space", bytes => {
-  // Stop the clock after any earlier pause, so that the pauses between collections don't depend on the machine's load.
-  const time = now() + 1000;
-  using _clock = useClock({ ...realClock, now: () => time });
-  const store = freshStore({ capacity: "256MiB" });
-  const value = new Uint8Array(bytes);
-  for (let written = 0; written < 200 * MIB; written += bytes) store.put(value, VERSION);
-  expect(store.stats().committed).toBeLessThanOrEqual(64 * MIB);
-});
+test.skipIf(isSharedMemorySmall).each([20_000, MIB])(
+  "a synchronous loop that drops refs to versions of %d bytes reuses their space",
+  bytes => {
+    // Stop the clock after any earlier pause, so that the pauses between collections don't depend on the machine's load.
+    const time = now() + 1000;
+    using _clock = useClock({ ...realClock, now: () => time });
+    const store = freshStore({ capacity: "256MiB" });
+    const value = new Uint8Array(bytes);
+    for (let written = 0; written < 200 * MIB; written += bytes) store.put(value, VERSION);
+    expect(store.stats().committed).toBeLessThanOrEqual(64 * MIB);
+  },
+);
 
 test("trim returns the pages in front of an object, and they can be used again", () => {
   const store = freshStore();

@@ -6,6 +6,7 @@ import { openMessages } from "../../src/store/store.ts";
 import { Tensor, toNpy } from "../../src/tensor/index.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { isSharedMemorySmall } from "../support/shared-memory.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
@@ -144,7 +145,7 @@ test("closing the store leaves the value of a Current valid, but a damaged succe
   expect(second[0]).toBe(2);
 });
 
-test("versions that are waiting to retire cause no forced collection", () => {
+test.skipIf(isSharedMemorySmall)("versions that are waiting to retire cause no forced collection", () => {
   const store = freshStore({ capacity: "128MiB" });
   const current = store.current<Uint8Array>("n", { retireAfter: "1h" });
   const bytes = new Uint8Array(20 << 20);

@@ -4,6 +4,7 @@ import { copyFileSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { type LoadOptions, load, save } from "../../../src/snapshot/index.ts";
 import fc from "../../support/fast-check.ts";
+import { isSharedMemorySmall } from "../../support/shared-memory.ts";
 import { closureOf, deepFootprintOf, footprintOf, type Model, rootsOf, type Truth, total } from "./model.ts";
 import { releaseHeld, unpin } from "./objects.ts";
 import { isInLedger, orderTaker } from "./orders.ts";
@@ -11,7 +12,7 @@ import { CHANNEL_BYTES } from "./structures.ts";
 import { MIB } from "./values.ts";
 import { command, type Feature, type Saved, SLACK, type World } from "./world.ts";
 
-const MAX_CAPACITY = 64 * MIB;
+const MAX_CAPACITY = (isSharedMemorySmall ? 16 : 64) * MIB;
 
 const fileOf = (world: World, name = "store.save"): string => join(world.snapshots, name);
 const cacheFileOf = (world: World): string => fileOf(world, "cache.save");

@@ -1,6 +1,7 @@
 /** One run: the real store and cache, the model of them, and the rules that say when the store may be full. */
 import { equal, ok, throws } from "node:assert/strict";
 import { mkdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cache } from "../../../src/cache/index.ts";
 import {
@@ -15,6 +16,7 @@ import {
 import type fc from "../../support/fast-check.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { type Random, randomFrom } from "../../support/random.ts";
+import { isSharedMemorySmall, releaseDestroyedStores } from "../../support/shared-memory.ts";
 import { collected, directory, freshName, ON_BUN } from "../fresh.ts";
 import {
   childrenOf,
@@ -100,7 +102,7 @@ export class World implements Disposable {
   hadGarbage = false;
   readonly name = freshName();
   /** In shared memory, where syncing a file costs nothing. */
-  readonly snapshots = join(directory, "snapshots");
+  readonly snapshots = join(isSharedMemorySmall ? tmpdir() : directory, `plasmid-snapshots-${process.pid}`);
   readonly #spill = temporaryFolder("model");
   #cache: Cache<Value> | undefined;
   #hasCache = false;
@@ -149,6 +151,7 @@ export class World implements Disposable {
       if (Store.list({ directory }).includes(name)) Store.destroy(name, { directory });
     this.life = new Life();
     this.model = new Model();
+    releaseDestroyedStores();
   }
 
   [Symbol.dispose](): void {
