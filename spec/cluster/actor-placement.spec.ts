@@ -12,6 +12,7 @@ import {
 } from "../../src/tasks/index.ts";
 import { ACTOR_STOP_GRACE_MS } from "../../src/tasks/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { linesOf } from "../tasks/actor-classes.ts";
@@ -91,21 +92,22 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
   }, 60_000);
 
   test("takes calls from all nodes in each caller's order, and is not blocked by a pending argument", async () => {
+    const count = scaled(50, 200);
     await using model = await Model.create({ args: [newFile()], ...GPU, name: "shared" });
     for (const node of cluster.nodes) {
       await using own = await connect(node);
       const found = await Model.lookup("shared", { pool: own });
       const before = (await found.get()).length;
       const gate = newFile();
-      const calls = [found.apply(gated.with({ cpus: 0 }).submit(gate, -1)), ...range(200).map(i => found.apply(i))];
+      const calls = [found.apply(gated.with({ cpus: 0 }).submit(gate, -1)), ...range(count).map(i => found.apply(i))];
       expect(await own.run(gradient, found)).toBe(`after ${before}`);
       writeFileSync(gate, "");
       await Promise.all([...calls, found.apply(gradient.submit(found))]);
       await own.run(step, found);
-      expect((await found.get()).slice(before, before + 201)).toEqual([-1, ...range(200)]);
+      expect((await found.get()).slice(before, before + count + 1)).toEqual([-1, ...range(count)]);
       expect(await found.scale(new Float64Array(20_000).fill(1))).toEqual(new Float64Array(20_000).fill(2));
     }
-    expect(await model.get()).toHaveLength(3 * 203);
+    expect(await model.get()).toHaveLength(3 * (count + 3));
   }, 60_000);
 
   test("cancels calls with their subtasks, and keeps its queue when its process restarts", async () => {

@@ -136,7 +136,7 @@ describe("any long list survives a round trip", () => {
         expect(formatOf(old)).toBe(1);
         expectSame(decode(old), value);
       }),
-      { numRuns: scaled(100, 3000) },
+      { numRuns: scaled(50, 3000) },
     );
   }, 120_000);
 

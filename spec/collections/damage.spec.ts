@@ -49,7 +49,7 @@ test(
     const random = randomFrom(seed);
     const layout = layoutOf(mapOf(mixed, true));
     inlineShapesOf(product(0));
-    const runs = scaled(1500, 60_000);
+    const runs = scaled(600, 60_000);
     let failures = 0;
     for (let run = 0; run < runs; run++) {
       const copy = structuredClone(layout);

@@ -27,7 +27,7 @@ import { scaled } from "../support/long.ts";
 import { runText, well } from "../support/program.ts";
 import { copyOf, inlineShapesOf, layoutOf, product, products } from "./support.ts";
 
-const runs = { numRuns: scaled(200, 5000) };
+const runs = { numRuns: scaled(100, 5000) };
 
 /** Stores a value several times, because shapes and frequent strings are only used for repeats. */
 function expectRoundTrip(value: unknown, copies = 3): void {

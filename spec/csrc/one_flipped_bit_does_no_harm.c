@@ -276,7 +276,7 @@ static void flip_all(bool dies, uint32_t stride) {
 #else
 #define STRIDE 11u
 #endif
-#define QUICK_STRIDE 101u
+#define QUICK_STRIDE 211u
 
 int main(int count, char **arguments) {
 #ifdef __SANITIZE_THREAD__

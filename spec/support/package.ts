@@ -1,4 +1,13 @@
-import { copyFileSync, cpSync, mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join, relative } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { buildNodeBundle, nodeFiles } from "../../scripts/node/bundle.ts";
@@ -27,19 +36,31 @@ export function copyPackage(folder: string): void {
   copyFileSync(builtLibrary("release"), library);
 }
 
+/** A bundle takes seconds to build, so the specs share it through a directory that the runner deletes at its end. */
+async function oncePerRun(bundle: (root: string) => Promise<Map<string, string>>): Promise<Map<string, string>> {
+  const directory = process.env.PLASMID_TEST_CODE;
+  if (!directory) return await bundle(root);
+  const file = join(directory, `${bundle.name}.json`);
+  if (!existsSync(file)) {
+    writeFileSync(`${file}.${process.pid}`, JSON.stringify([...(await bundle(root))]));
+    renameSync(`${file}.${process.pid}`, file);
+  }
+  return new Map(JSON.parse(readFileSync(file, "utf8")));
+}
+
 let prebundled: Promise<Map<string, string>> | undefined;
 let forNode: Promise<Map<string, string>> | undefined;
 
-/** Like `copyPackage`, with the tarball's pre-bundled code. That is built once per process. */
+/** Like `copyPackage`, with the tarball's pre-bundled code. */
 export async function installPackage(folder: string): Promise<void> {
   copyPackage(folder);
-  prebundled ??= prebundledFiles(root);
+  prebundled ??= oncePerRun(prebundledFiles);
   await prebundle(folder, await prebundled);
   await addNodeBundle(folder);
 }
 
 async function addNodeBundle(folder: string): Promise<void> {
-  forNode ??= nodeFiles(root);
+  forNode ??= oncePerRun(nodeFiles);
   await buildNodeBundle(folder, await forNode);
 }
 

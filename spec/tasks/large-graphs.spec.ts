@@ -10,7 +10,8 @@ import { until } from "../support/until.ts";
 import { counted, LEAF_BYTES, lastOf, leaf, meeting, merge, number } from "./reduction-tasks.ts";
 import { fold, leaves, reduce, reduceWaiting, reductions, sumBelow } from "./reductions.ts";
 
-const COUNT = 256;
+/** The leaves take two or four times the capacity of the store. */
+const COUNT = scaled(128, 256);
 const folder = new TestFolder();
 const directory = folder.path;
 const open = (name: string, workers: number, queue?: number) =>

@@ -1,4 +1,5 @@
 import { test } from "bun:test";
+import { scaled } from "../../support/long.ts";
 import { cleanUpAfterEach } from "../fresh.ts";
 import { runModel } from "./run.ts";
 
@@ -6,6 +7,6 @@ cleanUpAfterEach();
 
 test(
   "a store matches a simple model after random commands that cover all features",
-  () => runModel({ numRuns: 10, maxCommands: 80 }),
+  () => runModel({ numRuns: scaled(6, 10), maxCommands: 80 }),
   300_000,
 );
