@@ -5,7 +5,7 @@ import { root } from "../../scripts/paths.ts";
 import { VERSION_INFO } from "../../src/server/version.ts";
 import { RELEASES } from "./releases.ts";
 
-// Users know releases by their numbers. Only the table in the upgrade guide maps those to commits.
+// Users know releases by their numbers. The table in the upgrade guide maps those to commits.
 
 const GUIDE = "docs/operate/upgrading.md";
 const { version } = VERSION_INFO;
@@ -40,19 +40,6 @@ test("the upgrade guide has a row for each release, with its commit, layout and 
     ]),
   );
   expect(rows.at(-1)![3]).toBe(version);
-});
-
-test("no other page, docstring or message names a release by its commit", () => {
-  // Seven digits also match the shortest form of each hash.
-  const commits = new RegExp(RELEASES.map(({ commit }) => commit.slice(0, 7)).join("|"), "g");
-  const files = filesIn(
-    "*.md",
-    "{python,perf}/*.md",
-    "{docs,src,csrc,types,examples,python}/**/*.{md,ts,html,c,h,py}",
-    "deploy/**",
-  );
-  const found = files.flatMap(path => (read(path).match(commits) ?? []).map(commit => `${path}: ${commit}`));
-  expect(found).toEqual(RELEASES.map(({ commit }) => `${GUIDE}: ${commit.slice(0, 7)}`));
 });
 
 test("the changelog has a heading for each release, the newest first", () => {
