@@ -65,25 +65,30 @@ function hashOfSources(): string {
   return hash.digest("hex");
 }
 
+/** Builds this system's core and the given targets. Returns whether the core has changed. */
+export function updateCore(targets?: readonly string[]): Promise<boolean> {
+  return isInProcess() ? buildMemory() : buildCore("release", targets);
+}
+
 /** Installs packages, and builds this system's core and the given targets. Prints one line per step. */
 export async function setUp(targets?: readonly string[]): Promise<void> {
   const results = await Promise.allSettled([
     step("packages", installPackages),
-    step("core", () => (isInProcess() ? buildMemory() : buildCore("release", targets))),
+    step("core", () => updateCore(targets)),
   ]);
   // Throw only after both steps have settled, so that neither is left running.
   for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** Runs `setUp` at the start of a command. If it fails, prints the reason and exits. */
-export async function setUpOrExit(targets?: readonly string[]): Promise<void> {
-  try {
-    await setUp(targets);
-  } catch (error) {
-    if (!(error instanceof SetupError)) throw error;
-    console.error(error.message);
-    process.exit(1);
-  }
+export function setUpOrExit(targets?: readonly string[]): Promise<void> {
+  return setUp(targets).catch(exitOnSetupError);
+}
+
+export function exitOnSetupError(error: unknown): never {
+  if (!(error instanceof SetupError)) throw error;
+  console.error(error.message);
+  process.exit(1);
 }
 
 async function step(name: string, work: () => Promise<boolean>): Promise<void> {

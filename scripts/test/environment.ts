@@ -6,8 +6,11 @@ export type Environment = Record<string, string>;
 
 const isOn = (variable: string): boolean => !["", "0", "false"].includes(process.env[variable] ?? "");
 
-/** In CI, tests that cannot run are failures. */
+/** In CI, a step that runs no test is a failure. */
 export const isCI = isOn("CI");
+
+/** The timeout per test. It is long because some tests run hundreds of garbage collections, even on a busy machine. */
+export const TEST_TIMEOUT_MS = 60_000;
 
 /** Makes tests run fewer repetitions. Used for the C tests and on slow platforms. */
 export const quick: Environment = { PLASMID_TEST_QUICK: "1" };
