@@ -7,13 +7,9 @@ import { runStepsAsync } from "../../src/base/async/steps.ts";
 import { Store } from "../../src/index.ts";
 import { isMemoryFile } from "../../src/native/memory-file.ts";
 import { publishSite, siteSteps } from "../../src/store/admin/site-file.ts";
-import { isLong } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { TestServer } from "./client.ts";
-
-// Building it takes too long for `verify`.
-if (isLong) await updateMemoryCore();
 
 async function siteOf(server: TestServer, name: unknown): Promise<string | undefined> {
   const response = await server.fetch(`/v1/stores/main/preview?name=${encodeURIComponent(String(name))}`);
@@ -70,6 +66,7 @@ test("a program has no call-site file without the option", async () => {
 });
 
 longOnly(test)("a program with in-process stores has no call-site file", async () => {
+  await updateMemoryCore();
   await using alone = await start("/stores", "open(true).put(1);", { PLASMID_BACKEND: "memory" });
   expect(siteFilesOf(alone.pid)).toEqual([]);
 });
