@@ -62,7 +62,7 @@ target_link_options(plasmid PRIVATE -Wl,--no-undefined -Wl,-z,now,-z,relro,-z,no
 
 # The default build is the library alone. Every test program belongs to one of these groups, which is both a build target and a ctest label.
 enable_testing()
-foreach(group core_tests stepper_tests soak_tests)
+foreach(group main_tests core_tests stepper_tests soak_tests)
   add_custom_target(${group})
 endforeach()
 
@@ -73,7 +73,7 @@ function(add_core_test name group)
   target_link_libraries(test_${name} PRIVATE plasmid_core)
   set_target_properties(test_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
   # These spend their time in the core and the kernel, so optimizing their own code costs more than it saves.
-  if(group STREQUAL core_tests)
+  if(group MATCHES "main|core")
     target_compile_options(test_${name} PRIVATE -O0)
   endif()
   add_test(NAME ${name} COMMAND test_${name})
@@ -81,6 +81,12 @@ function(add_core_test name group)
   set_tests_properties(${name} PROPERTIES LABELS ${group} TIMEOUT 600)
 endfunction()
 
+# `bun run verify` runs these, so they must be quick and need little shared memory.
+set(main heap_agrees_with_a_naive_model heap_check_finds_every_corrupted_word heap_edges_hold entry_bounds_hold
+    expired_objects_go_first killed_processes_harm_no_other rebuild_gives_the_same_store a_stopped_process_blocks_no_other
+    a_write_through_a_view_stays_private a_draft_view_keeps_its_bytes a_trimmed_page_loses_no_data spilled_objects_are_restored
+    open_and_destroy_agree updates_are_atomic_and_take_turns promised_objects_arrive_in_their_slot
+    a_channel_moves_whole_or_not_at_all checksums_are_equal_on_every_processor)
 # These single-step a process with ptrace.
 set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_of_spilling_is_recovered
     lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock
@@ -91,6 +97,8 @@ foreach(source IN LISTS test_sources)
   if(name IN_LIST stepped)
     add_core_test(${name} stepper_tests ${source})
     target_link_options(test_${name} PRIVATE ${no_housekeeping})
+  elseif(name IN_LIST main)
+    add_core_test(${name} main_tests ${source})
   else()
     add_core_test(${name} core_tests ${source})
   endif()

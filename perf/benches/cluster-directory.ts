@@ -25,7 +25,10 @@ async function commandsSoFar(client: RedisClient): Promise<number> {
 }
 
 await using redis = await RedisServer.start(directory);
-if (redis === undefined) throw new Error("this benchmark needs redis-server");
+if (redis === undefined) {
+  console.error("cluster-directory: not measured, because redis-server is not installed");
+  process.exit(0);
+}
 const client = new RedisClient(redis.url);
 for (const size of SIZES) {
   await using members = new AsyncDisposableStack();

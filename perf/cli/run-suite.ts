@@ -1,3 +1,4 @@
+import { describeMissing, MAIN_PROGRAMS } from "../../scripts/tools/programs.ts";
 import { ROW_NAMES } from "../contention/workloads.ts";
 import { collect } from "../dashboard/collect.ts";
 import { currentEnvironment } from "../history/environment.ts";
@@ -94,6 +95,7 @@ export const suiteCommand: Command = {
     const hasSummary = isWholeSuite && !call.options.json;
     if (hasSummary) console.log(`\n${summaryOf({ recording, before, dashboard: await writeDashboard(collect()) })}`);
     else if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
+    for (const line of await describeMissing(MAIN_PROGRAMS, "benchmarks")) console.error(line);
     const below = recording.rows.filter(({ standing }) => standing === "below");
     if (!hasSummary)
       for (const row of below) console.error(`below its floor: ${row.bench}: ${row.what.trim()}${repeatsText(row)}`);

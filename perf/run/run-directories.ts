@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { testRoot } from "../../scripts/support/leftovers.ts";
+import { exitWithoutSharedMemory, testRoot } from "../../scripts/support/leftovers.ts";
 
 const MEMORY = testRoot();
 const PREFIX = "plasmid-perf-";
@@ -18,6 +18,7 @@ export class RunDirectories implements Disposable {
   readonly disk: string;
 
   constructor() {
+    exitWithoutSharedMemory();
     const disk = process.env.PLASMID_PERF_DISK ?? tmpdir();
     this.disk = join(disk, `${PREFIX}${process.pid}`);
     for (const parent of [MEMORY, disk]) sweep(parent);

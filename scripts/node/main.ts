@@ -1,9 +1,9 @@
 /** `bun run verify:node [VERSION] [FILTER…]`: the specs whose paths contain a filter, on one version of Node.js. */
-import { runCommand } from "../test/steps.ts";
+import { commandArguments, runCommand } from "../test/steps.ts";
 import { OLDEST_NODE } from "./install.ts";
 import { nodeSpecs, runSpecsOnNode } from "./specs.ts";
 
-const filters = process.argv.slice(2);
+const filters = commandArguments();
 const version = /^\d+\.\d+\.\d+$/.test(filters[0] ?? "") ? filters.shift()! : OLDEST_NODE;
 const specs = nodeSpecs().filter(spec => filters.length === 0 || filters.some(filter => spec.includes(filter)));
 

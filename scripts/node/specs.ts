@@ -6,7 +6,7 @@ import { root } from "../paths.ts";
 import type { Environment } from "../test/environment.ts";
 import { type ExceptedTests, patternsOf } from "../test/exceptions.ts";
 import type { Outcome } from "../test/report.ts";
-import { runSpecs } from "../test/specs.ts";
+import { NO_TEST, runSpecs, type SpecOptions } from "../test/specs.ts";
 import { specsOf } from "../test/tiers.ts";
 import { variantForNode } from "./bundle.ts";
 import { DIRECTORIES, FILES, testsFor } from "./exceptions/index.ts";
@@ -52,27 +52,35 @@ async function nodeEnvironment(directory: string): Promise<Environment> {
 /** The specs that run on Node.js. */
 export function nodeSpecs(): string[] {
   const applies = (spec: string) => DIRECTORIES.includes(spec.split("/")[1]!) && FILES[spec] === undefined;
-  return [...specsOf("verify").filter(applies), ...OTHER_SPECS];
+  return [...specsOf("verify", "features").filter(applies), ...OTHER_SPECS];
 }
 
 let environment: Promise<Environment> | undefined;
 
-/** Variables for the processes, and the tests that do not apply with them. */
-interface Variant {
-  readonly env: Environment;
-  readonly tests: readonly ExceptedTests[];
+interface NodeOptions extends Pick<SpecOptions, "env" | "only" | "sharedMiBOf"> {
+  /** The tests that do not apply with `env`. */
+  tests?: readonly ExceptedTests[];
 }
 
-export async function runSpecsOnNode(version: string, specs: readonly string[], variant?: Variant): Promise<Outcome> {
+export async function runSpecsOnNode(
+  version: string,
+  specs: readonly string[],
+  { tests = [], ...options }: NodeOptions = {},
+): Promise<Outcome> {
   environment ??= nodeEnvironment(join(root, "build", "node-code"));
   const [node, variables] = await Promise.all([installNode(version), environment]);
-  const env = { ...variables, ...variant?.env, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
+  const env = { ...variables, ...options.env, PATH: `${dirname(node)}${delimiter}${process.env.PATH}` };
   await run([node, join(import.meta.dir, "test", "cached-bundle.cjs")], { env: { ...env, NODE_OPTIONS: "" } });
   const bun = [node, join(import.meta.dir, "test", "run.ts")];
-  return runSpecs(specs, {
-    bun,
-    env,
-    isUnbundled: true,
-    only: patternsOf(...testsFor(version), ...(variant?.tests ?? [])),
-  });
+  return runSpecs(specs, { only: patternsOf(...testsFor(version), ...tests), ...options, bun, env, isUnbundled: true });
+}
+
+/** Loads specs without running their tests, which finds imports that only Bun can run. Each file counts as a test. */
+export async function loadSpecsOnNode(version: string, specs: readonly string[]): Promise<Outcome> {
+  // A spec may start the test files in the directory of its name, each in a process of its own.
+  const hasTests = (path: string): boolean => readFileSync(join(root, path), "utf8").includes('from "bun:test"');
+  const started = specs.flatMap(spec => [...new Bun.Glob(spec.replace(".spec.ts", "/*.ts")).scanSync(root)]);
+  const files = [...specs, ...started.filter(path => !path.endsWith(".spec.ts") && hasTests(path))];
+  const { failures } = await runSpecsOnNode(version, files, { only: () => NO_TEST });
+  return { passed: files.length - failures.length, failures };
 }

@@ -4,12 +4,13 @@
  */
 
 import { runCommand } from "../test/steps.ts";
+import { PLATFORM_PROGRAMS } from "../tools/programs.ts";
 import { newestBun, runSpecsOnBun } from "./bun.ts";
 import { inProcessSteps, otherInProcessSteps } from "./in-process.ts";
 import { platformSteps } from "./steps.ts";
 import { platformSpecs } from "./suite.ts";
 
-await runCommand("platforms", ["zig"], async report => {
+await runCommand("platforms", PLATFORM_PROGRAMS, async report => {
   await report.step("specs, newest Bun", async () => {
     const version = await newestBun();
     return { ...(await runSpecsOnBun(version, platformSpecs())), note: `Bun ${version}` };

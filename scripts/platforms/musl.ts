@@ -1,20 +1,13 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { run, tail } from "../command.ts";
-import { requirePackages } from "./missing.ts";
-
-const LOADER = "/lib/ld-musl-x86_64.so.1";
-
-/** Installs Debian's musl loader if it is missing. */
-export async function findMuslLoader(): Promise<void> {
-  await requirePackages(["musl"], [LOADER]);
-}
+import { requireProgram } from "./missing.ts";
 
 /** Builds the shared libstdc++ that Bun's musl build needs. */
 export async function linkLibstdcxx(compiler: string, directory: string): Promise<void> {
   const library = join(directory, "libstdc++.so.6");
   if (existsSync(library)) return;
-  await requirePackages(["g++"], ["/usr/bin/g++"]);
+  await requireProgram("g++");
   const archives: string[] = [];
   for (const name of ["libstdc++.a", "libgcc_eh.a", "libgcc.a"]) {
     archives.push((await run(["gcc", `-print-file-name=${name}`])).output.trim());

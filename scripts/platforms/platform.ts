@@ -6,8 +6,8 @@ import { root } from "../paths.ts";
 import { coreFor, prebuild, TARGETS, type TargetName } from "../release/prebuild.ts";
 import { findZig } from "../tools/zig.ts";
 import { installBun, OLDEST_BUN, PLATFORMS_DIRECTORY } from "./bun.ts";
-import { MissingError } from "./missing.ts";
-import { findMuslLoader, linkLibstdcxx } from "./musl.ts";
+import { MissingError, requireProgram } from "./missing.ts";
+import { linkLibstdcxx } from "./musl.ts";
 import { findEmulator } from "./qemu.ts";
 
 /** A non-native platform to run tests on. */
@@ -37,7 +37,7 @@ export async function preparePlatform(name: TargetName): Promise<Platform> {
   const compiler = writeCompiler(zig, name, directory);
   const env = { PLASMID_LIBRARY: core, CC: compiler };
   if (name === "linux-x64-musl") {
-    await findMuslLoader();
+    await requireProgram("musl");
     await linkLibstdcxx(compiler, directory);
     const bun = [await installBun("@oven/bun-linux-x64-musl", OLDEST_BUN)];
     // Set the library path only for Bun, because glibc executables would also load this libstdc++ and fail.

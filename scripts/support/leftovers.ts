@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 
 /**
@@ -7,6 +7,25 @@ import { join } from "node:path";
  */
 export function testRoot(): string {
   return process.env.PLASMID_TEST_ROOT ?? "/dev/shm";
+}
+
+/** Exits with advice if this system cannot run the tests and benchmarks. */
+export function exitWithoutSharedMemory(): void {
+  const obstacle = sharedMemoryObstacle();
+  if (obstacle === undefined) return;
+  console.error(obstacle);
+  process.exit(1);
+}
+
+function sharedMemoryObstacle(): string | undefined {
+  if (process.platform !== "linux")
+    return `This command needs Linux, because processes cannot share a store on ${process.platform}. Run it in a Linux container, a virtual machine or WSL 2, with npm, CMake and a C compiler. \`bun run demo\` needs no shared memory.`;
+  try {
+    accessSync(testRoot(), constants.W_OK);
+    return undefined;
+  } catch {
+    return `This command needs shared memory, but cannot write to ${testRoot()}. Set PLASMID_TEST_ROOT to a directory on a tmpfs.`;
+  }
 }
 
 /** A temporary shared-memory directory. Child processes that get `env` create their stores in it. */

@@ -35,7 +35,7 @@ const READERS: Readonly<Record<string, string>> = {
 /**
  * Returns the specs related to the changed files, in groups from most to least related: changed specs; specs named
  * after a changed file; specs that import one directly; specs of the same feature (`spec/cache/` for `src/cache/`); and
- * specs of `bun run verify` that import one indirectly, with one group per import distance.
+ * specs of `verify` and `features` that import one indirectly, with one group per import distance.
  */
 export function nearestSpecs(changed: readonly string[], tree = root): string[][] {
   const files = [...new Bun.Glob("{examples,perf,scripts,spec,src}/**/*.ts").scanSync(tree)].sort();
@@ -49,7 +49,7 @@ export function nearestSpecs(changed: readonly string[], tree = root): string[][
   const sameName = changed.flatMap(path => matching(`spec/${featureOf(path)}/**/${basename(path, ".ts")}.spec.ts`));
   const readers = changed.flatMap(path => READERS[path.split("/")[0]!] ?? []).flatMap(matching);
   const ofFeature = changed.flatMap(path => matching(`spec/${featureOf(path)}{.spec.ts,/**}`));
-  const distant = indirect.map(level => level.filter(spec => tierOf(spec) === "verify"));
+  const distant = indirect.map(level => level.filter(spec => ["verify", "features"].includes(tierOf(spec))));
   return [specs.filter(spec => changed.includes(spec)), [...sameName, ...readers], direct, ofFeature, ...distant];
 }
 

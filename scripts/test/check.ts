@@ -1,4 +1,5 @@
 /** `bun run check`: runs the linters and the tests most related to the changed files, in about half a minute. */
+import { MAIN_PROGRAMS } from "../tools/programs.ts";
 import { changedFiles, nearestCoreTests, nearestSpecs } from "./changed.ts";
 import { buildTargets, coreTests, runCoreFiles } from "./core.ts";
 import { quick } from "./environment.ts";
@@ -15,7 +16,7 @@ const changed = await changedFiles();
 const core = choose([coreTests().filter(path => changed.includes(path)), nearestCoreTests(changed)], CORE_LIMIT_S);
 const specs = choose(nearestSpecs(changed), SPEC_LIMIT_S);
 
-await runCommand("check", [], async report => {
+await runCommand("check", specs.chosen.length > 0 ? MAIN_PROGRAMS : [], async report => {
   await Promise.all([
     lintSteps(report, changed),
     core.chosen.length > 0 && report.step("C tests near the change", () => runCoreFiles("release", core.chosen, quick)),
@@ -28,6 +29,6 @@ await runCommand("check", [], async report => {
   const stages = new Set(specs.left.map(tierOf).filter(tier => tier !== "verify"));
   const full = [...(changed.some(path => path.startsWith("csrc/")) ? ["core", "stepper"] : []), ...stages];
   const left = core.left.length + specs.left.length;
-  if (left > 0) console.log(`\n${left} more test files are near the change: run bun run verify`);
+  if (left > 0) console.log(`\n${left} more test files are near the change. Next, run: bun run verify`);
   if (full.length > 0) console.log(`The change also affects: bun run verify:full ${full.join(" ")}`);
 });

@@ -11,7 +11,10 @@ import { runInTime } from "./time-limit.ts";
 import { recordTimes } from "./times.ts";
 
 /** A group of C tests in CMakeLists.txt: a build target and a ctest label. */
-export type Group = "core_tests" | "stepper_tests" | "soak_tests";
+export type Group = "main_tests" | "core_tests" | "stepper_tests" | "soak_tests";
+
+/** A group's share of the cores. It has tests that run alone for minutes, which would leave a larger share idle. */
+const GROUP_CORES = Math.ceil(ALL_CORES / 2);
 
 /** Lists the C tests, one per C file in spec/csrc. */
 export function coreTests(): string[] {
@@ -25,7 +28,7 @@ export function coreTestTarget(file: string): string {
 
 /** Builds targets of a preset once enough CPU slots are free. */
 export async function buildTargets(preset: Preset, targets: readonly string[]): Promise<void> {
-  await machine.run(ALL_CORES, () => buildCore(preset, targets));
+  await machine.run(GROUP_CORES, () => buildCore(preset, targets));
 }
 
 /** Builds and runs groups of tests. */
@@ -44,7 +47,7 @@ export function selecting(files: readonly string[]): string[] {
 }
 
 /**
- * Builds tests and runs them, as one job on all cores.
+ * Builds tests and runs them, as one job.
  *
  * @param tree ctest arguments that locate the build directory
  * @param selection the arguments that select tests
@@ -55,11 +58,11 @@ export function runCTest(
   selection: readonly string[],
   env: Environment,
 ): Promise<Outcome> {
-  return runInTime("the C tests", ALL_CORES, () => build().then(() => ctest(tree, selection, env)));
+  return runInTime("the C tests", GROUP_CORES, () => build().then(() => ctest(tree, selection, env)));
 }
 
 async function ctest(tree: readonly string[], selection: readonly string[], env: Environment): Promise<Outcome> {
-  const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(ALL_CORES)];
+  const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(GROUP_CORES)];
   // Raise the output limit: ctest keeps only the start of a long output, but a failed check prints at the end.
   const {
     code,

@@ -15,7 +15,7 @@ export interface Outcome {
   skipped?: number;
   /** Tests that only the stage `long` runs. */
   deferred?: number;
-  /** Tests that do not apply to the step's platform. */
+  /** Tests that do not apply to the step's platform, or that it does not repeat. */
   excluded?: number;
   /** Files or groups of tests that did not start within the time limit, or whose emulator is missing. */
   leftOut?: string[];
@@ -78,10 +78,10 @@ export class Report {
   }
 
   /**
-   * Formats each failure's output, what was left out, the table of steps, and the totals. Failure names come
+   * Formats each failure's output, what was left out, the table of steps, the notes and the totals. Failure names come
    * last, to survive log truncation.
    */
-  summary(): string {
+  summary(notes: readonly string[] = []): string {
     const failures = this.#rows.flatMap(({ name: step, outcome }) =>
       outcome.failures.map(failure => ({ ...failure, name: failure.name ? `${step}: ${failure.name}` : step })),
     );
@@ -97,6 +97,7 @@ export class Report {
         row => `${row.name.padEnd(width)}  ${row.endS.toFixed(1).padStart(6)} s  ${tally(row.outcome)}`,
       ),
       "",
+      ...notes,
       ...failures.map(({ name, rerun }) => `✗ ${name}${rerun ? `\n${indented(rerun)}` : ""}`),
       `${passed} passed, ${failures.length} failed`,
     ].join("\n");
@@ -121,7 +122,7 @@ export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
   if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
   if (skipped > 0) parts.push(`${skipped} lacking a program or other prerequisite`);
-  if (excluded > 0) parts.push(`${excluded} not for this platform`);
+  if (excluded > 0) parts.push(`${excluded} not for this step`);
   if (leftOut.length > 0) parts.push(`${leftOut.length} files or groups left out`);
   return parts.join(", ");
 }

@@ -1,5 +1,7 @@
 import { randomInt } from "node:crypto";
+import { statfsSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
+import { testRoot } from "../support/leftovers.ts";
 
 /** How often a full `Slots` checks for an idle core. */
 const IDLE_CHECK_MS = 100;
@@ -7,7 +9,7 @@ const IDLE_CHECK_MS = 100;
 /** While cores are idle, the load may grow to this multiple of the capacity. */
 const MAX_OVERLOAD = 1.5;
 
-/** Admits jobs in FIFO order while their total load fits the capacity. A job's load is the number of cores it uses. */
+/** Admits jobs in FIFO order while their total load fits the capacity. A load is a number of cores, or of MiB. */
 export class Slots {
   readonly #capacity: number;
   readonly #wasIdle: () => boolean;
@@ -83,3 +85,15 @@ function wasCoreIdle(): boolean {
  * processes, timers and disks.
  */
 export const machine = new Slots(ALL_CORES * 1.5, wasCoreIdle);
+
+let sharedMemory: Slots | undefined;
+
+/** Runs `work` once that much shared memory is free. Only a small /dev/shm, such as a container's, makes jobs wait. */
+export function withSharedMemory<T>(mebibytes: number, work: () => Promise<T>): Promise<T> {
+  if (sharedMemory === undefined) {
+    const { bavail, bsize } = statfsSync(testRoot());
+    // A file system without a limit reports no size.
+    sharedMemory = new Slots((bavail * bsize) / 2 ** 20 || Number.POSITIVE_INFINITY);
+  }
+  return sharedMemory.run(mebibytes, work);
+}

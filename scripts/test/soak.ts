@@ -6,10 +6,10 @@
 import { runCoreFiles, runCoreGroups } from "./core.ts";
 import { long } from "./environment.ts";
 import { runSpec } from "./specs.ts";
-import { runCommand } from "./steps.ts";
+import { commandArguments, runCommand } from "./steps.ts";
 import { specsOf } from "./tiers.ts";
 
-const seconds = process.argv[2] ?? "300";
+const seconds = commandArguments()[0] ?? "300";
 if (!/^[1-9]\d*$/.test(seconds)) {
   console.error(`${seconds} is not a number of seconds`);
   process.exit(2);

@@ -6,9 +6,10 @@ import { root } from "../paths.ts";
 import { splitByTest, type TestResult } from "./bun-output.ts";
 import { childCode } from "./child-code.ts";
 import { delaysFor } from "./delays.ts";
-import { delayed, type Environment, LONG_GROUP, seeded, shellLine } from "./environment.ts";
+import { delayed, type Environment, LONG_GROUP, seeded, shellLine, TEST_TIMEOUT_MS } from "./environment.ts";
 import { countOf, type JUnitResult, withJUnitReport } from "./junit.ts";
 import { type Outcome, sumOf, tally } from "./report.ts";
+import { withSharedMemory } from "./slots.ts";
 import { runInTime } from "./time-limit.ts";
 import { readTimes, recordTimes, type Time } from "./times.ts";
 
@@ -27,14 +28,17 @@ export interface SpecOptions {
   isUnbundled?: boolean;
   /** Returns a name pattern that selects a file's tests, or undefined to run all of them. */
   only?: (spec: string) => string | undefined;
+  /** Returns how much shared memory a file needs, in MiB. Default: files start regardless of the free space. */
+  sharedMiBOf?: (spec: string) => number;
 }
 
 /** A spec file that takes longer is assumed to hang. */
 const SPEC_TIMEOUT_MS = 300_000;
-/** The timeout per test. It is long because some tests run hundreds of garbage collections, even on a busy machine. */
-const TEST_TIMEOUT_MS = 60_000;
 /** Bun kills a test's children when it times out, so the processes of a test that takes this long are listed earlier. */
 const SLOW_TEST_MS = 15_000;
+
+/** A name pattern that selects no test. */
+export const NO_TEST = "^\\b$";
 
 /** The command that runs a spec file. */
 export function specCommand(
@@ -66,7 +70,12 @@ export async function runSpecs(specs: readonly string[], options: SpecOptions = 
     return outcome;
   };
   const loadOf = (spec: string): number => (runsAlone(spec) ? Number.POSITIVE_INFINITY : 1);
-  return sumOf(await Promise.all(ordered.map(spec => runInTime(spec, loadOf(spec), () => runOne(spec)))));
+  const enqueue = (spec: string): Promise<Outcome> => runInTime(spec, loadOf(spec), () => runOne(spec));
+  const { sharedMiBOf } = options;
+  const outcomes = ordered.map(spec =>
+    sharedMiBOf ? withSharedMemory(sharedMiBOf(spec), () => enqueue(spec)) : enqueue(spec),
+  );
+  return sumOf(await Promise.all(outcomes));
 }
 
 /** For a file that has never run here. The slow ones start servers, workers or other programs. */
@@ -133,7 +142,7 @@ async function firstUnfinished(
   options: SpecOptions,
   results: readonly TestResult[],
 ): Promise<string | undefined> {
-  const command = specCommand(spec, { ...options, only: () => "^\\b$" });
+  const command = specCommand(spec, { ...options, only: () => NO_TEST });
   const { cases = [] } = await bunTest(command, options.env ?? {}, TEST_TIMEOUT_MS / SPEC_TIMEOUT_MS);
   const selected = new RegExp(options.only?.(spec) ?? "");
   const finished = new Set(results.map(({ name }) => name));

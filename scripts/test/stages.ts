@@ -3,16 +3,18 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildNodeBundle } from "../node/bundle.ts";
 import { FIRST_NODE, installNode, NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
-import { nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
+import { loadSpecsOnNode, nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
 import { type Preset, root } from "../paths.ts";
 import { NEWER_BUN, runSpecsOnBun } from "../platforms/bun.ts";
 import { inProcessSteps, otherInProcessSteps } from "../platforms/in-process.ts";
 import { platformSteps } from "../platforms/steps.ts";
+import { FEATURE_PROGRAMS, MAIN_PROGRAMS, PLATFORM_PROGRAMS, type Program } from "../tools/programs.ts";
 import { buildTargets, runCoreGroups } from "./core.ts";
-import { checkedLibrary, long } from "./environment.ts";
-import { FEATURE_PROGRAMS, type Program } from "./programs.ts";
+import { checkedLibrary, long, quick } from "./environment.ts";
+import { MAIN_NODE_SPECS } from "./main-specs.ts";
 import type { Outcome, Report } from "./report.ts";
-import { runSpecs, specsBelow } from "./specs.ts";
+import { runSpecs, type SpecOptions, specsBelow } from "./specs.ts";
+import { lintSteps } from "./steps.ts";
 import { specsOf, type Tier } from "./tiers.ts";
 import { Sample } from "./time-limit.ts";
 
@@ -28,8 +30,13 @@ export interface Stage {
   sampled?: Steps;
 }
 
+/** The specs that other stages repeat under different conditions. */
+const featureSpecs = (): string[] => specsOf("verify", "features");
+
 /** Runs specs with all their repetitions. The timeouts are longer, because some files then take minutes. */
-const runLong = (specs: readonly string[]): Promise<Outcome> => runSpecs(specs, { env: long, slowness: 3 });
+function runLong(specs: readonly string[], only?: SpecOptions["only"]): Promise<Outcome> {
+  return runSpecs(specs, { env: long, slowness: 3, only });
+}
 
 /** Creates a step that builds the CMake `targets`, then runs the specs that tiers.ts assigns to the stage `name`. */
 function specStep(name: Tier, targets: readonly string[] = []): Steps {
@@ -42,17 +49,19 @@ function specStep(name: Tier, targets: readonly string[] = []): Steps {
 
 /** No `quick` environment is passed, because the sanitizer presets already select fewer repetitions. */
 function presetStep(report: Report, preset: Preset): Promise<unknown> {
-  return report.step(`core: C tests, ${preset}`, () => runCoreGroups(preset, ["core_tests", "stepper_tests"]));
+  return report.step(`core: C tests, ${preset}`, () =>
+    runCoreGroups(preset, ["main_tests", "core_tests", "stepper_tests"]),
+  );
 }
 
 function coreRepetitions(report: Report): Promise<unknown> {
   return Promise.all([
-    report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["core_tests"])),
+    report.step("core: C tests, all repetitions", () => runCoreGroups("release", ["main_tests", "core_tests"])),
     presetStep(report, "debug"),
     report.step("core: specs, checked library", async () => {
       await buildTargets("debug", []);
       return runSpecs(
-        specsOf("verify").filter(spec => spec.startsWith("spec/store/")),
+        featureSpecs().filter(spec => spec.startsWith("spec/store/")),
         { env: checkedLibrary },
       );
     }),
@@ -62,10 +71,20 @@ function coreRepetitions(report: Report): Promise<unknown> {
 /** The features that every run tests on Node.js. */
 const isMainFeature = (spec: string): boolean => /^spec\/(store|collections|cache|channel|sync|snapshot)\//.test(spec);
 
-function nodeRepetitions(report: Report): Promise<unknown> {
-  const others = nodeSpecs().filter(spec => !isMainFeature(spec));
+const nodeSpecsBeyondVerify = (): string[] => nodeSpecs().filter(spec => !MAIN_NODE_SPECS.includes(spec));
+const otherNodeSpecs = (): string[] => nodeSpecsBeyondVerify().filter(spec => !isMainFeature(spec));
+
+function node(report: Report): Promise<unknown> {
+  const main = nodeSpecsBeyondVerify().filter(isMainFeature);
   return Promise.all([
-    report.step(`node: other specs on ${OLDEST_NODE}`, () => runSpecsOnNode(OLDEST_NODE, others)),
+    report.step(`node: main features on ${OLDEST_NODE}`, () => runSpecsOnNode(OLDEST_NODE, main)),
+    report.step("node: the other specs load", () => loadSpecsOnNode(OLDEST_NODE, otherNodeSpecs())),
+  ]);
+}
+
+function nodeRepetitions(report: Report): Promise<unknown> {
+  return Promise.all([
+    report.step(`node: other specs on ${OLDEST_NODE}`, () => runSpecsOnNode(OLDEST_NODE, otherNodeSpecs())),
     report.step(`node: specs on ${NEWEST_NODE}`, () => runSpecsOnNode(NEWEST_NODE, nodeSpecs())),
     report.step(`node: command line on ${OLDEST_NODE}`, async () => {
       await buildNodeBundle(root);
@@ -91,12 +110,18 @@ function soaks(report: Report): Promise<unknown> {
   ]);
 }
 
-const isScaled = (spec: string): boolean => /\/support\/long(-only)?\.ts"/.test(readFileSync(join(root, spec), "utf8"));
+/** Repeats the tests that have larger sizes, and leaves out the others in their files. */
+async function runScaledTests(): Promise<Outcome> {
+  // Its parser is not installed before the set-up.
+  const { scaledTestsOf } = await import("./scaled-tests.ts");
+  const sourceOf = (spec: string): string => readFileSync(join(root, spec), "utf8");
+  const specs = featureSpecs().filter(spec => /\/support\/long(-only)?\.ts"/.test(sourceOf(spec)));
+  return await runLong(specs, spec => scaledTestsOf(sourceOf(spec)));
+}
 
-const longSpecs = (): string[] => specsOf("verify").filter(isScaled);
-const isCompat = (spec: string): boolean => spec.startsWith("spec/compat/");
-
+/** Jobs start in this order, so the stages with the longest ones come early. */
 export const STAGES: readonly Stage[] = [
+  { name: "lint", about: "the linters and type checkers", programs: [], required: lintSteps },
   {
     name: "stepper",
     about: "kills a process after every instruction of every operation",
@@ -105,19 +130,21 @@ export const STAGES: readonly Stage[] = [
   },
   {
     name: "core",
-    about: "the C tests with sanitizers and with all repetitions; the store's specs with the checked library",
+    about: "the other C tests, and all with sanitizers and all repetitions; the store's specs with the checked library",
     programs: [],
-    required: report => Promise.all([presetStep(report, "asan"), presetStep(report, "tsan")]),
+    required: report =>
+      Promise.all([
+        presetStep(report, "asan"),
+        presetStep(report, "tsan"),
+        report.step("core: C tests", () => runCoreGroups("release", ["core_tests"], quick)),
+      ]),
     sampled: coreRepetitions,
   },
   {
     name: "node",
     about: `the library's specs on Node.js ${OLDEST_NODE} and ${NEWEST_NODE}`,
     programs: ["redis-server"],
-    required: report =>
-      report.step(`node: main features on ${OLDEST_NODE}`, () =>
-        runSpecsOnNode(OLDEST_NODE, nodeSpecs().filter(isMainFeature)),
-      ),
+    required: node,
     sampled: nodeRepetitions,
   },
   {
@@ -135,7 +162,7 @@ export const STAGES: readonly Stage[] = [
   {
     name: "platforms",
     about: "in-process stores; emulated containers; a sample on musl and arm64",
-    programs: ["zig", "redis-server"],
+    programs: [...PLATFORM_PROGRAMS, "redis-server"],
     required: platforms,
     sampled: otherInProcessSteps,
   },
@@ -152,6 +179,18 @@ export const STAGES: readonly Stage[] = [
     required: soaks,
   },
   {
+    name: "compat",
+    about: "the programs, processes and nodes of all releases",
+    programs: MAIN_PROGRAMS,
+    required: specStep("compat"),
+  },
+  {
+    name: "features",
+    about: "every spec that is neither in verify nor in another stage",
+    programs: FEATURE_PROGRAMS,
+    required: report => report.step("features", () => runSpecs(specsOf("features"))),
+  },
+  {
     name: "models",
     about: "model checks of the store's protocol and of memory order",
     programs: ["spin", "relacy", "g++"],
@@ -159,17 +198,18 @@ export const STAGES: readonly Stage[] = [
   },
   {
     name: "long",
-    about: "the specs of verify that have more repetitions or larger sizes",
+    about: "the tests that have more repetitions or larger sizes",
     programs: [...FEATURE_PROGRAMS, "zig"],
-    // `verify` runs only the newest release beside this version, but the promise covers all of them.
-    required: report => report.step("long: older releases", () => runLong(longSpecs().filter(isCompat))),
-    sampled: report => report.step("long", () => runLong(longSpecs().filter(spec => !isCompat(spec)))),
+    sampled: report => report.step("long", runScaledTests),
   },
   {
     name: "bun",
-    about: `the specs of verify on Bun ${NEWER_BUN}`,
+    about: `the specs of verify, features and compat on Bun ${NEWER_BUN}`,
     programs: FEATURE_PROGRAMS,
-    sampled: report => report.step(`bun: specs on ${NEWER_BUN}`, () => runSpecsOnBun(NEWER_BUN, specsOf("verify"))),
+    sampled: report =>
+      report.step(`bun: specs on ${NEWER_BUN}`, () =>
+        runSpecsOnBun(NEWER_BUN, specsOf("verify", "features", "compat")),
+      ),
   },
   {
     name: "browser",

@@ -5,26 +5,38 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setUp } from "../build/setup.ts";
 import { linters } from "../lint/main.ts";
-import { SharedDirectory } from "../support/leftovers.ts";
+import { exitWithoutSharedMemory, SharedDirectory } from "../support/leftovers.ts";
+import { describeMissing, installPrograms, type Program } from "../tools/programs.ts";
 import { isCI } from "./environment.ts";
-import { installPrograms, type Program } from "./programs.ts";
 import { done, failed, Report } from "./report.ts";
 import { machine } from "./slots.ts";
 
+/** Installs a command's optional programs. Without it, no command installs anything outside the checkout. */
+const INSTALL = "--install";
+
+/** The command's arguments, without the flag that `runCommand` handles. */
+export function commandArguments(): string[] {
+  return process.argv.slice(2).filter(word => word !== INSTALL);
+}
+
 /**
- * Sets up the checkout, installs optional programs, runs a command's steps, prints the summary and exits. The steps get
- * a private directory in shared memory, and fail if they leave files in it.
+ * Sets up the checkout, runs a command's steps, prints the summary and exits. The steps get a private directory in shared
+ * memory, and fail if they leave files in it.
  */
 export async function runCommand(
   command: string,
   programs: readonly Program[],
   steps: (report: Report) => Promise<unknown>,
 ): Promise<never> {
+  exitWithoutSharedMemory();
   const report = new Report(isCI);
   await Promise.all([
     report.step("set-up", () => setUp().then(() => done)),
-    programs.length > 0 && report.step("optional programs", () => installPrograms(programs)),
+    process.argv.includes(INSTALL) &&
+      report.step("optional programs", () => installPrograms(programs).then(() => done)),
   ]);
+  const missing = await describeMissing(programs);
+  for (const line of missing) console.log(line);
   if (!report.hasFailed) {
     const shared = new SharedDirectory(`plasmid-${command}-${process.pid}`);
     // The packages that tests install must not push the user's own out of the cache.
@@ -44,7 +56,7 @@ export async function runCommand(
     });
   }
   // Await the write: if stdout is a pipe, exiting early would truncate a long summary.
-  await Bun.write(Bun.stdout, `\n${report.summary()}\n`);
+  await Bun.write(Bun.stdout, `\n${report.summary(missing)}\n`);
   process.exit(report.hasFailed ? 1 : 0);
 }
 

@@ -3,14 +3,15 @@
  * run. With a time limit, the required steps run first and in full, then a random sample of the others.
  */
 import { runStages, STAGES } from "./stages.ts";
-import { runCommand } from "./steps.ts";
+import { commandArguments, runCommand } from "./steps.ts";
 
-const USAGE = `bun run verify:full [--minutes=N] [stage…]
+const USAGE = `bun run verify:full [--install] [--minutes=N] [stage…]
 
+With --install, missing programs are installed, which needs root and apt-get. Otherwise their tests are skipped.
 With --minutes, the required steps run in full. A random sample of the others runs until N minutes after the start.`;
 const LIMIT = /^--minutes=(-?\d+)$/;
 
-const words = process.argv.slice(2);
+const words = commandArguments();
 const minutes = words.flatMap(word => LIMIT.exec(word)?.[1] ?? []).at(-1);
 const requested = words.filter(word => !LIMIT.test(word));
 const unknown = requested.filter(name => !STAGES.some(stage => stage.name === name));

@@ -1,8 +1,5 @@
 import { run, tail } from "../command.ts";
 
-/** The most recent install. Each new one waits for it, because apt cannot run concurrently. */
-let previous: Promise<string> = Promise.resolve("");
-
 /** The time limit for each apt command, so that an unresponsive mirror cannot block the tests forever. */
 const APT_TIMEOUT_MS = 600_000;
 
@@ -11,14 +8,7 @@ export async function installDebianPackages(names: readonly string[]): Promise<s
   if (names.length === 0) return "";
   if (process.getuid?.() !== 0 || Bun.which("apt-get") === null) return "Only root can install them, with apt-get.";
   const options = { env: { DEBIAN_FRONTEND: "noninteractive" }, timeoutMs: APT_TIMEOUT_MS };
-  previous = previous.then(async () => {
-    await run(["apt-get", "update", "-qq"], options);
-    const { output } = await run(["apt-get", "install", "-y", "-qq", "--no-install-recommends", ...names], options);
-    return tail(output, 20);
-  });
-  return await previous;
-}
-
-export function missingInCI(names: readonly string[], aptOutput: string): string {
-  return `CI needs these Debian packages, which are missing: ${names.join(" ")}\n${aptOutput}`;
+  await run(["apt-get", "update", "-qq"], options);
+  const { output } = await run(["apt-get", "install", "-y", "-qq", "--no-install-recommends", ...names], options);
+  return tail(output, 20);
 }

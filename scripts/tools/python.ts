@@ -46,10 +46,8 @@ export async function installOldPip(): Promise<string | undefined> {
   return join(prefix, "bin", "python");
 }
 
-/** Installs Python with pyarrow, pandas, polars and DuckDB if needed. Returns whether it is available. */
-export async function installArrowPython(): Promise<boolean> {
-  if (findArrowPython() !== undefined) return true;
-  if ((await installFromConda(ARROW_PACKAGES, ARROW_PREFIX)) !== undefined) return false;
-  writeFileSync(ARROW_STAMP, ARROW_PACKAGES.join("\n"));
-  return true;
+/** Installs Python with pyarrow, pandas, polars and DuckDB, if micromamba can. */
+export async function installArrowPython(): Promise<void> {
+  const failure = await installFromConda(ARROW_PACKAGES, ARROW_PREFIX);
+  if (failure === undefined) writeFileSync(ARROW_STAMP, ARROW_PACKAGES.join("\n"));
 }

@@ -5,6 +5,7 @@ import { root } from "../../scripts/paths.ts";
 import { describeProcesses, processesOf } from "../../scripts/support/processes.ts";
 import { runCTest } from "../../scripts/test/core.ts";
 import { delaysFor } from "../../scripts/test/delays.ts";
+import { MAIN_SPECS } from "../../scripts/test/main-specs.ts";
 import { done, type Outcome, Report, tally } from "../../scripts/test/report.ts";
 import { Slots } from "../../scripts/test/slots.ts";
 import { progress, runSpec } from "../../scripts/test/specs.ts";
@@ -186,5 +187,7 @@ test("every spec is in verify or in a stage, and verify has specs of every featu
   expect(["verify", ...STAGES.map(({ name }) => name)]).toEqual(expect.arrayContaining([...tiers]));
   const features = [...new Bun.Glob("src/*/index.ts").scanSync(root)].map(path => path.split("/")[1]!);
   const tested = specsOf("verify").map(spec => spec.split("/")[1]);
-  expect(tested).toEqual(expect.arrayContaining([...features, "server", "cli", "python", "compat"]));
+  expect(tested).toEqual(expect.arrayContaining([...features, "server", "cli", "python", "compat", "node", "perf"]));
+  expect(specsOf("verify")).toEqual(MAIN_SPECS.toSorted());
+  expect(tierOf("spec/store/just-added.spec.ts")).toBe("features");
 });

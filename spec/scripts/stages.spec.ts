@@ -1,7 +1,4 @@
 import { afterAll, describe, expect, spyOn, test } from "bun:test";
-import { join } from "node:path";
-import { run } from "../../scripts/command.ts";
-import { root } from "../../scripts/paths.ts";
 import { type Outcome, Report, sumOf } from "../../scripts/test/report.ts";
 import { runStages, STAGES, type Stage } from "../../scripts/test/stages.ts";
 import { runInTime } from "../../scripts/test/time-limit.ts";
@@ -42,12 +39,14 @@ describe("with no time left", () => {
     expect(summary).toMatch(/^a .* 1 passed, 2 lacking .*, 97 files or groups left out$/m);
   });
 
-  test("the sanitizers, the stepper, the main features on Node.js and the views are required", async () => {
+  test("the linters, the sanitizers, the stepper, Node.js, the views and the specs beyond verify are required", async () => {
     const names: string[] = [];
     const recorder = { step: async (name: string) => void names.push(name) } as unknown as Report;
-    for (const name of ["stepper", "core", "node", "views"])
+    for (const name of ["lint", "stepper", "core", "node", "views", "compat", "features"])
       await STAGES.find(stage => stage.name === name)!.required!(recorder);
-    expect(names.join("; ")).toMatch(/^stepper; .*asan; .*tsan; node: main features on 24\..*; views$/);
+    expect(names.join("; ")).toMatch(
+      /^lint: .*; stepper; .*asan; .*tsan; core: C tests; node: main features on 24\..* load; views; compat; features$/,
+    );
   });
 });
 
@@ -66,15 +65,5 @@ test("without a time limit, nothing is left out", async () => {
 describe("in CI", () => {
   test.each(["required", "sampled"])("a stage fails if its %s tests are all skipped", async kind => {
     expect(await summaryOf(0, { [kind]: stepOf("a", () => SKIPPED) })).toMatch(/No test has run.*0 passed, 1 failed$/s);
-  });
-
-  test("a missing Debian package is a failure, but elsewhere only a note", async () => {
-    const program = `import { installPrograms } from "${join(root, "scripts/test/programs.ts")}";
-      console.log(JSON.stringify(await installPrograms(["fish"])));`;
-    // Without a PATH there is neither the program nor apt-get.
-    const install = async (CI: string): Promise<Outcome> =>
-      JSON.parse((await run([process.execPath, "-e", program], { env: { CI, PATH: "/nowhere" } })).output);
-    expect((await install("true")).failures[0]!.output).toContain("which are missing: fish");
-    expect(await install("")).toMatchObject({ failures: [], note: expect.stringContaining("fish is missing") });
   });
 });

@@ -1,10 +1,10 @@
 /**
- * `verify` runs the expensive tests with few repetitions. `verify:full long` sets this variable, and repeats every spec
- * that imports this module or long-only.ts directly.
+ * Expensive tests usually run with few repetitions. `verify:full long` sets this variable, and repeats the tests that
+ * use this module or long-only.ts in their own spec file: see scripts/test/scaled-tests.ts.
  */
 export const isLong = process.env.PLASMID_TEST_LONG !== undefined;
 
-/** Chooses a count, size or duration: `short` for `verify`, `long` for `verify:full long`. */
+/** Chooses a count, size or duration: `long` for `verify:full long`, and otherwise `short`. */
 export function scaled<T>(short: T, long: T): T {
   return isLong ? long : short;
 }

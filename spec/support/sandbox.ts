@@ -36,7 +36,7 @@ function machineOf({ text }: Snippet): string | undefined {
   return /^(?:\/\/|#) .*\b(first|second) machine\b/.exec(text)?.[1];
 }
 
-/** Whether the example needs a program that is not installed. `verify` installs them all. */
+/** Whether the example needs a program that is not installed. */
 export function lacksProgram(example: Example): boolean {
   return snippetsIn(example).some(
     snippet =>
