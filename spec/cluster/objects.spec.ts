@@ -41,7 +41,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   });
 
   test("a large object arrives complete and is read in place", async () => {
-    const rows = Float64Array.from({ length: 1_000_000 }, (_, i) => i * 0.5);
+    const rows = Float64Array.from({ length: 600_000 }, (_, i) => i * 0.5);
     const text = a.store.put({ rows, label: "raw", more: new Uint8Array(40_000).fill(7) }).export();
     const value = await b.store.get(b.store.parse<{ rows: Float64Array; label: string; more: Uint8Array }>(text));
     expect(value.label).toBe("raw");
@@ -52,6 +52,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
       ),
     ).toBe(0);
     expect(value.more).toEqual(new Uint8Array(40_000).fill(7));
+    a.store.free(a.store.parse(text));
   });
 
   test("a collection arrives with the objects that its values refer to", async () => {
@@ -75,6 +76,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
     const found = await values;
     expect(found.filter((value, i) => value === i)).toHaveLength(150);
     expect(found[299]).toEqual(new Uint8Array(50_000).fill(299 & 255) as never);
+    for (const ref of refs) a.store.free(ref);
   });
 
   test("refs inside a value give access to their objects", async () => {

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { decode } from "../../src/codec/index.ts";
@@ -163,8 +164,10 @@ test("the commands top and fsck refuse a store of the first release without conv
 });
 
 describe.skipIf(!FIRST_RELEASE.runs)("a process of the first release beside one of this version", () => {
+  // Not in shared memory, which containers mount with noexec.
+  const installed = join(tmpdir(), `plasmid-old-${process.pid}`);
   const old = (code: string) => {
-    const { entry, library } = FIRST_RELEASE.install(join(directory, "..", `plasmid-old-${process.pid}`));
+    const { entry, library } = FIRST_RELEASE.install(installed);
     return new Child([
       process.execPath,
       "-e",
@@ -176,7 +179,7 @@ describe.skipIf(!FIRST_RELEASE.runs)("a process of the first release beside one 
       ${code}`,
     ]);
   };
-  afterEach(() => rmSync(join(directory, "..", `plasmid-old-${process.pid}`), { recursive: true, force: true }));
+  afterEach(() => rmSync(installed, { recursive: true, force: true }));
 
   test("keeps its store: this version refuses the store, and converts it after the process has exited", async () => {
     const child = old(`

@@ -290,7 +290,7 @@ async function fillLimits(): Promise<void> {
 async function fillTail(): Promise<void> {
   const { SharedMap } = (await load("collections")) as typeof import("../../src/collections/index.ts");
   const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
-  const { ENTRIES } = (await import(
+  const internal = (await import(
     join(checkout, "src/collections/read/entries.ts")
   )) as typeof import("../../src/collections/read/entries.ts");
   const { byteLength } = SharedMap.from(articles());
@@ -306,7 +306,7 @@ async function fillTail(): Promise<void> {
   store.update<typeof map>("articles", old => old!.with([["note", note]]));
   await save(store, join(directory, "tail.save"));
 
-  const { tables } = store.peek<typeof map>("articles")![ENTRIES].stack;
+  const { tables } = store.peek<typeof map>("articles")![internal.ENTRIES].stack;
   if (!tables[1]!.layout.slice || !tables.at(-2)!.isLayer || !tables.at(-1)!.isSmallLayer)
     throw new Error("the map lacks slices, a layer or a tail");
   process.kill(process.pid, "SIGKILL");

@@ -27,7 +27,7 @@ afterAll(() => {
 
 test("the binary serves a store without the package, and its commands use the store", async () => {
   const directory = join(stores.path, "objects");
-  const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: folder.path };
+  const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: join(folder.path, "cache") };
   await using server = await ServeProcess.startProgram([binary], directory, ["--capacity", "16MiB"], env);
   expect(await (await server.fetch("/healthz")).json()).toMatchObject({ status: "ok", pid: server.child.pid });
   const plasmid = (args: string[]) =>
@@ -66,7 +66,7 @@ test("the binary runs tasks from modules next to the installed package", async (
   const directory = join(stores.path, "tasks");
   mkdirSync(join(app, "node_modules"), { recursive: true });
   writeFileSync(join(app, "main.ts"), PROGRAM);
-  const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: folder.path };
+  const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: join(folder.path, "cache") };
   const args = ["--capacity", "16MiB", "--workers", "1", "--modules", app];
   await using refused = await ServeProcess.startProgram([binary], directory, args, env);
   expect(await refused.child.exited).not.toBe(0);

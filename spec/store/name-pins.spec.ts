@@ -2,9 +2,10 @@ import { expect, test } from "bun:test";
 import { NotPinnedError, type PutOptions, type Store } from "../../src/index.ts";
 import { scaled } from "../support/long.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "./fresh.ts";
-import { spillFolder } from "./spill-folder.ts";
+import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
 cleanUpAfterEach();
+removeFoldersAfterEach();
 
 const MIB = 1 << 20;
 
