@@ -47,3 +47,9 @@ test("a store works even if the path of its file is longer than a system call ac
   Store.destroy(name, { directory: deep });
   expect(readdirSync(deep)).toEqual([]);
 });
+
+test("the list of a directory omits the stores of its subdirectories", () => {
+  const { name } = freshStore();
+  freshStore({ directory: `${directory}/below`, lifetime: "last-close" });
+  expect(Store.list({ directory }).filter(each => each === name || each.startsWith("below"))).toEqual([name]);
+});

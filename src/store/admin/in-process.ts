@@ -73,7 +73,8 @@ export function inProcessDirectory(directory: unknown): string {
 export function inProcessFiles(directory: string): string[] {
   const start = `${directory}/`;
   const paths = symbols().host?.paths() ?? [];
-  return paths.filter(path => path.startsWith(start)).map(path => path.slice(start.length));
+  const below = paths.filter(path => path.startsWith(start)).map(path => path.slice(start.length));
+  return below.filter(path => !path.includes("/"));
 }
 
 let warned = false;
