@@ -1,27 +1,27 @@
 /**
  * The specs of `verify`: the main behaviour of every feature. Together they may take about 250 seconds of CPU time, so
  * that the command stays under five minutes on two slow cores. Each must also pass for an ordinary user with 64 MB of
- * shared memory, and skip what needs Redis or numpy if that is missing.
+ * shared memory, and use no optional program but Redis and numpy: CI installs the others only afterwards.
  */
 import { join } from "node:path";
 
 const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
-  ".": "child-code duration fingerprint hide-password layers links loads start-up",
-  arrow: "retire tables types",
+  ".": "child-code duration fingerprint hide-password loads start-up",
+  arrow: "retire tables",
   base: "advice backoff budget format identity race time-slice wait-group",
   cache: "cache compute expiry failures flights hot-keys keys update",
   capture: "cache compiled rewrite",
   channel: "channel dead-letters delays handover model model-deaths start-order stop threads",
-  cli: "listings stores transfer",
-  cluster: "local-server name-waits objects task-placement tasks",
+  cli: "stores transfer",
+  cluster: "local-server name-waits objects tasks",
   "cluster/directory": "connection names url",
   "cluster/objects": "chunk-sums chunks download exported-objects receiver reference-updates",
   "code-cache": "chunks directory",
   codec: `alone buffers classes code copy-bytes dictionaries encoder engine-classes error-values errors forged format graphs
-    hidden hostile isomorphic messagepack msgpack-suite names out-of-band packed ranges ray reentrant round-trip shapes
+    hidden isomorphic messagepack msgpack-suite names out-of-band ranges ray reentrant round-trip
     structured-clone types vectors whole-view-message windows`,
-  collections: "merging model queries rows store",
-  compat: "compat names surface",
+  collections: "merging model queries store",
+  compat: "compat names",
   formats: "change-collection collections json-records pieces",
   gc: "policy",
   keyv: "keyv",
@@ -31,13 +31,13 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   options: "limits",
   paused: "stopped",
   "perf/cli": "first-run",
-  python: "imports update values",
+  python: "imports values",
   rpc: "messages",
   runtime: `await-flow builtin-size clock empty-context gc-pacing hash hot-reload jit-roots module-loader native-class
     object-size response-socket stack-frames variants`,
   server: "base-path binary collections config-file evict holders json message-format objects tokens",
-  snapshot: "channels snapshot",
-  store: `advice arguments blobs checksum closed-structures code convert cut death dispose drafts errors eviction follow
+  snapshot: "snapshot",
+  store: `advice arguments blobs checksum closed-structures code convert cut death drafts errors eviction follow
     format-versions gc-readers hand-over holders identity large-messages leases live-data model model-deaths name name-pins
     names processes promise put-get released-views resize restore retire shared-memory size spill start-order store-names
     subscribe update update-processes update-turns views wait weak-pins`,
@@ -53,7 +53,7 @@ export const MAIN_SPECS: readonly string[] = Object.entries(NAMES_BY_DIRECTORY).
 );
 
 /** Those that `verify` also runs on Node.js. */
-export const MAIN_NODE_SPECS: readonly string[] = ["codec/round-trip", "store/leases", "tasks/pool"].map(
+export const MAIN_NODE_SPECS: readonly string[] = ["codec/round-trip", "store/leases", "tasks/refs"].map(
   name => `spec/${name}.spec.ts`,
 );
 
@@ -62,9 +62,7 @@ const LARGE_MIB: Readonly<Record<string, number>> = {
   "spec/cluster/objects.spec.ts": 56,
   "spec/cluster/tasks.spec.ts": 56,
   "spec/compat/compat.spec.ts": 40,
-  "spec/snapshot/channels.spec.ts": 40,
   "spec/store/combined/model.spec.ts": 56,
-  "spec/store/dispose.spec.ts": 40,
   "spec/store/put-get.spec.ts": 40,
 };
 
