@@ -50,7 +50,10 @@ test("the first use of a package without a core compiles the core, even in two p
   writeFileSync(interrupted, '#!/bin/sh\ncase "$*" in *-shared*) kill $$;; esac\n', { mode: 0o700 });
   expect((await run({ CC: interrupted })).stdout).toMatch(/^ERR_PLASMID_PLATFORM .*interrupted by SIGTERM.*timeout/s);
 
-  const both = await Promise.all([run({ CC: "cc" }), run({ CC: "cc" })]);
+  // One build with the real flags is enough.
+  const CC = join(folder.path, "unoptimized-cc");
+  writeFileSync(CC, '#!/bin/sh\nexec cc "$@" -O0\n', { mode: 0o700 });
+  const both = await Promise.all([run({ CC: "cc" }), run({ CC })]);
   for (const { stdout, lines } of both) {
     expect(stdout).toBe("[1,2]");
     const progress = expect.stringMatching(/^plasmid: compiling its core \(first use only\): \d+%$/);
