@@ -6,7 +6,7 @@ import { outputOf } from "../support/child-output.ts";
 import { scaled } from "../support/long.ts";
 
 // Each file runs in a process of its own, because objects and garbage of other tests would count. A child process does not
-// inherit verify's limit of 60 s for each test, so it is passed on.
+// inherit the runner's limit of 60 s for each test, so it is passed on.
 
 const FOLDER = "spec/codec/memory";
 /** The files repeat more in the long tier. */

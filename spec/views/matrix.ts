@@ -1,7 +1,7 @@
 /**
  * No slow consumer of a view gets other bytes than the view's, however the application lets it go. The cells are the
- * product of sources.ts, releases.ts and consumers.ts. `verify` runs every source and consumer with some of the
- * releases on one Node.js, and the stage `views` runs all. PLASMID_TEST_CELLS selects cells by a regular expression for their names.
+ * product of sources.ts, releases.ts and consumers.ts. A short run has every source and consumer with some of the
+ * releases, and the stage `views` runs all. PLASMID_TEST_CELLS selects cells by a regular expression for their names.
  */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
@@ -23,7 +23,7 @@ const SELECTED = new RegExp(process.env.PLASMID_TEST_CELLS ?? "");
  */
 const ORDINARY: Batch = { release: "transfer an ordinary buffer", sources: [] };
 
-/** In `verify`, each consumer gets two releases. The stride gives similar consumers, which are adjacent, different kinds. */
+/** In a short run, each consumer gets two releases. The stride gives similar consumers, which are adjacent, different kinds. */
 function releasesFor(consumerIndex: number): string[] {
   if (isLong) return Object.keys(RELEASES);
   const others = Object.keys(RELEASES).filter(name => name !== "end and free");
