@@ -121,7 +121,7 @@ export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
   if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
-  if (skipped > 0) parts.push(`${skipped} lacking a program or other prerequisite`);
+  if (skipped > 0) parts.push(`${skipped} skipped (missing prerequisite)`);
   if (excluded > 0) parts.push(`${excluded} not for this step`);
   if (leftOut.length > 0) parts.push(`${leftOut.length} files or groups left out`);
   return parts.join(", ");

@@ -120,11 +120,13 @@ export async function runSpec(spec: string, options: SpecOptions = {}): Promise<
     ? shellLine(env, [bun, "scripts/test/verify.ts", spec])
     : shellLine({ ...env, ...delays }, specCommand(spec, options));
   const notRun = results.filter(({ status }) => status === "skip");
-  const skipped = notRun.filter(({ name }) => env.PLASMID_TEST_LONG || !name.split(" > ").includes(LONG_GROUP));
+  // Bun also lists the hooks of a skipped group.
+  const testsNotRun = notRun.filter(({ name }) => !name.endsWith("(unnamed)"));
+  const skipped = testsNotRun.filter(({ name }) => env.PLASMID_TEST_LONG || !name.split(" > ").includes(LONG_GROUP));
   return {
     passed: results.filter(({ status }) => status === "pass").length,
     skipped: skipped.length,
-    deferred: notRun.length - skipped.length,
+    deferred: testsNotRun.length - skipped.length,
     // Only the report lists the tests that a name pattern has filtered out.
     excluded: Math.max(0, countOf(cases ?? [], "skipped") - notRun.length),
     note: skipped.length === 0 ? "" : `${spec}: skipped ${skipped.length}, starting with "${skipped[0]!.name}"`,

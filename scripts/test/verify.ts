@@ -26,8 +26,9 @@ if (filters.includes("--help")) {
   console.log(USAGE);
   process.exit(0);
 }
-if (filters.length > 0 && chosen.length === 0) {
-  console.error(`No spec's path contains ${filters.join(" or ")}.\n\n${USAGE}`);
+const unmatched = filters.filter(filter => !chosen.some(spec => spec.includes(filter)));
+if (unmatched.length > 0) {
+  console.error(`No spec's path contains ${unmatched.join(" or ")}.\n\n${USAGE}`);
   process.exit(2);
 }
 

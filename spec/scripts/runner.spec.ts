@@ -138,10 +138,11 @@ test("the summary distinguishes tests deferred to verify:full from those skipped
     import { longOnly } from ${JSON.stringify(join(root, "spec/support/long-only.ts"))};
     test("passes", () => {});
     test.skipIf(true)("needs a program", () => {});
+    describe.skipIf(true)("hooks are no tests", () => require("bun:test").beforeAll(() => {}));
     longOnly(test.each([1, 2]))("is slow", () => {});
     describe("group", () => longOnly(describe)("slow", () => test("is slow", () => {})));`);
   const others = scaled("1 passed, 3 left to verify:full long", "4 passed");
-  expect(tally(outcome)).toBe(`${others}, 1 lacking a program or other prerequisite`);
+  expect(tally(outcome)).toBe(`${others}, 1 skipped (missing prerequisite)`);
   expect(outcome.note).toEndWith('a.spec.ts: skipped 1, starting with "needs a program"');
 });
 
