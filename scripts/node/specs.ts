@@ -22,6 +22,8 @@ const transpiler = new Bun.Transpiler({ loader: "ts" });
 
 function exportsOf(path: string): string[] {
   const text = readFileSync(path, "utf8");
+  // Such a module would load with the shims, and fail only when it is called. Without exports, its import fails.
+  if (/^import \{.*\} from "bun:/m.test(text)) return [];
   const starred = [...text.matchAll(/^export \* from "(.*)";$/gm)].map(([, from]) => join(dirname(path), from!));
   return [...transpiler.scan(text).exports, ...starred.flatMap(exportsOf)];
 }
