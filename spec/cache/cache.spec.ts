@@ -8,6 +8,7 @@ import {
   EncodeError,
   InvalidArgumentError,
   register,
+  registerSerializer,
   Store,
   StoreClosedError,
   StoreDestroyedError,
@@ -275,6 +276,25 @@ describe("shared values", () => {
     expect([url.href, headers.get("a"), "banana".replace(pattern, "o")]).toEqual([made.url.href, "1", "bonono"]);
     expect(cache.set("again", cache.get("key")!)).toBe(true);
     expect(cache.get("again")!.url.href).toBe(made.url.href);
+  });
+
+  test.each([0, 60_000])("leave the results of serializers and reducers unfrozen, with a ttl of %d", async ttl => {
+    const locale = { months: [] };
+    class Moment {
+      locale = locale;
+    }
+    registerSerializer(Moment, { name: `Moment${ttl}`, serialize: () => 0, deserialize: () => new Moment() });
+    const find = register(`findLocale${ttl}`, () => locale);
+    const made = { list: [new Moment()], found: { [Symbol.for("plasmid.reduce")]: () => [find, []] } };
+    const { list, found } = await freshCache<typeof made>({ decoded: "shared", ttl }).getOrSet("key", () => made);
+    expect<unknown>(found).toBe(locale);
+    expect([list, list[0], locale, locale.months].map(Object.isFrozen)).toEqual([true, false, false, false]);
+  });
+
+  test("do not freeze a computed value that can't be copied", async () => {
+    const own = { later: Promise.resolve() };
+    await freshCache<typeof own>({ decoded: "shared", ttl: 0 }).getOrSet("key", () => own);
+    expect(Object.isFrozen(own)).toBe(false);
   });
 
   test("may have more members than the argument limit of a call", () => {

@@ -469,7 +469,7 @@ export class Cache<T = unknown> implements Disposable {
     if (stored !== undefined && stored.createdAt === createdAt) return stored.value as T;
     // Copy even with `decoded: "shared"`: `compute` may have returned an object that the application still mutates.
     const copy = copyOf(job.copy ?? value);
-    return (this.#decoded.isShared ? deepFreeze(copy) : copy) as T;
+    return (this.#decoded.isShared && copy !== value ? deepFreeze(copy) : copy) as T;
   }
 
   #job(

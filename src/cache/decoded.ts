@@ -1,3 +1,4 @@
+import { recordForeignObjects } from "../codec/types/custom.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import type { SharedArrays } from "../object/shared-arrays.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
@@ -46,6 +47,7 @@ export class DecodedEntries {
   constructor(maxBytes: number, isShared: boolean) {
     this.#maxBytes = maxBytes;
     this.isShared = isShared;
+    if (isShared) recordForeignObjects();
   }
 
   /** Counts a read that has to decode its value, and returns whether to cache the result. */

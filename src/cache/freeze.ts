@@ -1,3 +1,6 @@
+import { isForeign } from "../codec/types/custom.ts";
+import { isRef } from "../object/ref.ts";
+
 /** Installed in place of each mutating method of a value that several callers share. */
 function throwReadOnly(): never {
   throw new TypeError(
@@ -21,7 +24,8 @@ function forbidChanges(value: object): void {
   for (const [prototype, names] of MUTATORS)
     if (Object.prototype.isPrototypeOf.call(prototype, value)) forbidMethods(value, names);
   // The first use of `Headers` makes Node.js load its HTTP client.
-  if ("append" in value && value instanceof Headers) forbidMethods(value, ["append", "delete", "set"]);
+  if ("append" in value && (value instanceof Headers || value instanceof FormData))
+    forbidMethods(value, ["append", "delete", "set"]);
   if (!(value instanceof URL)) return;
   for (const [name, { get, set }] of Object.entries(Object.getOwnPropertyDescriptors(URL.prototype))) {
     if (set !== undefined) Object.defineProperty(value, name, { get: get!, set: throwReadOnly });
@@ -30,15 +34,15 @@ function forbidChanges(value: object): void {
 
 /**
  * Whether to leave a value unfrozen. Binary data can't be frozen, a frozen global or sticky RegExp throws on use, and
- * functions belong to the application.
+ * functions, refs and the results of reducers and serializers don't belong to the cache.
  */
 function staysWritable(value: unknown): boolean {
-  if (typeof value !== "object" || value === null) return true;
+  if (typeof value !== "object" || value === null || isForeign(value) || isRef(value)) return true;
   if (value instanceof RegExp) return value.global || value.sticky;
   return ArrayBuffer.isView(value) || value instanceof ArrayBuffer;
 }
 
-/** Freezes a value and everything in it, in place. Typed arrays stay writable, because JavaScript can't freeze them. */
+/** Freezes the objects that the decoder created for a value, in place. Needs `recordForeignObjects`. */
 export function deepFreeze<T>(value: T): T {
   const pending: object[] = [];
   const add = (member: unknown) => {

@@ -7,11 +7,18 @@ export function searchParamsOf(url: URL): URLSearchParams {
   return url.searchParams;
 }
 
+/** Messages refer to this function by name, to rebuild a FormData. */
+export function formDataOf(entries: readonly (readonly [string, string])[]): FormData {
+  const form = new FormData();
+  for (const [name, value] of entries) form.append(name, value);
+  return form;
+}
+
 type Find = () => unknown;
 
 /**
  * Classes from Node and Bun modules, which every process has and which therefore need no `register`. Except for Dirent,
- * their instances have no state besides their properties. `searchParamsOf` belongs to this package.
+ * their instances have no state besides their properties. The two builders belong to this package.
  */
 const MODULES: Readonly<Record<string, Readonly<Record<string, Find>>>> = {
   "node:assert": { AssertionError: () => process.getBuiltinModule("node:assert").AssertionError },
@@ -21,7 +28,7 @@ const MODULES: Readonly<Record<string, Readonly<Record<string, Find>>>> = {
     Stats: () => process.getBuiltinModule("node:fs").statSync("/").constructor,
     BigIntStats: () => process.getBuiltinModule("node:fs").statSync("/", { bigint: true }).constructor,
   },
-  "plasmid-store/codec": { searchParamsOf: () => searchParamsOf },
+  "plasmid-store/codec": { formDataOf: () => formDataOf, searchParamsOf: () => searchParamsOf },
   ...RUNTIME_ERRORS,
 };
 
@@ -59,7 +66,9 @@ export function engineClassNamed({ name, module }: Name): Callable | undefined {
  * `MODULES`, except Dirent, because a message could abuse their slow error constructors.
  */
 export function isSafeBuilder(value: Callable): boolean {
-  return value === searchParamsOf || engineClassName(value) === undefined || isDirentClass(value);
+  return (
+    value === searchParamsOf || value === formDataOf || engineClassName(value) === undefined || isDirentClass(value)
+  );
 }
 
 /** Dirent needs special handling, because its file type is not stored in a property. */

@@ -1,6 +1,6 @@
 import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
-import { isSafeBuilder } from "../classes/engine-classes.ts";
+import { engineClassName, formDataOf, isSafeBuilder } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import {
@@ -30,6 +30,25 @@ let built = 0;
 /** Counts the objects built by reduce functions and serializers, so callers can tell if a decode ran user code. */
 export function builtObjects(): number {
   return built;
+}
+
+let foreign: WeakSet<object> | undefined;
+
+/** Starts recording the objects that the application's builders and serializers return, for `isForeign`. */
+export function recordForeignObjects(): void {
+  foreign ??= new WeakSet();
+}
+
+/** Whether a decoded object came from code outside this package. It may be, or refer to, one that existed before. */
+export function isForeign(object: object): boolean {
+  return foreign?.has(object) === true;
+}
+
+function isOwnBuilder(build: Callable): boolean {
+  // Arrow tables are built by the application's library.
+  return (
+    engineClassName(build) !== undefined || /^plasmid-store\/(collections|tensor)$/.test(nameOf(build)?.module ?? "")
+  );
 }
 
 /**
@@ -69,6 +88,7 @@ export const reduced: Composite = {
       ? (Reflect.construct(build, DECODES_LAZILY in build ? [args[0], decoder.options] : args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
     const value: { [VIEW_FIELDS]?(): ViewFields[] } = expectObject(object, build.name || "the build function");
+    if (foreign !== undefined && !isOwnBuilder(build as Callable)) foreign.add(value);
     if (decoder.views === null) return value;
     if (VIEW_FIELDS in value) for (const fields of value[VIEW_FIELDS]!()) decoder.views.fields.push(fields);
     else decoder.views.ranUserCode = true;
@@ -130,7 +150,9 @@ export const serialized: Composite = {
     }
     built++;
     if (decoder.views !== null) decoder.views.ranUserCode = true;
-    return expectObject(serializer.deserialize(data, type as Class), "deserialize");
+    const value = expectObject(serializer.deserialize(data, type as Class), "deserialize");
+    foreign?.add(value);
+    return value;
   },
 
   fill: (_, fields) => fields.length === 2,
@@ -183,6 +205,8 @@ function isConstructor(callable: Callable): boolean {
     return false;
   }
 }
+
+export const formData: Composite = { ...reduced, fields: value => [formDataOf, [[...(value as Iterable<unknown>)]]] };
 
 /** File type tests, in the order of the constants `UV_DIRENT_FILE` (1) to `UV_DIRENT_BLOCK`. */
 const DIRENT_KINDS = [
