@@ -80,7 +80,7 @@ export const functionType: Composite<Function> = {
   },
 };
 
-function traitsOf(fn: Function): number {
+export function traitsOf(fn: Function): number {
   const source = sourceOf(fn);
   let traits: number = source.kind;
   const prototype: unknown = fn.prototype;
