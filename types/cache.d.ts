@@ -214,7 +214,7 @@ export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "sig
   gc?: "auto" | "on-pressure" | "never";
   /**
    * `"fresh"` (default): each call returns its own copy of the value. `"shared"`: calls in a thread return the same
-   * deeply frozen value until it changes, which avoids decoding.
+   * deeply frozen value until it changes, which avoids decoding. Results of reducers and serializers are not frozen.
    */
   decoded?: "fresh" | "shared";
   /**

@@ -233,8 +233,9 @@ export interface EncoderOptions {
   /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
-   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
-   * Default: false, which rejects them.
+   * By default, an error of an unregistered class is encoded as the nearest built-in error class, with its name and
+   * encodable properties, unless `code` can send its class. True never sends the class, and uses its name if the error
+   * has none of its own. False rejects such errors instead of converting them.
    */
   plainErrors?: boolean;
   /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
@@ -426,9 +427,14 @@ export interface ResolveOptions {
 
 /** The result of `inspectSerializability`. */
 export interface Serializability {
+  /** Whether it can be encoded with these options. With those of a default store, `needsCode` must be empty too. */
   readonly ok: boolean;
   /** The parts that cannot be encoded, in the order of encoding; at most 1,000. */
   readonly failures: readonly FailTuple[];
+  /** The parts that can be encoded only with `code: true`, or after `register`. */
+  readonly needsCode: readonly FailTuple[];
+  /** The parts that are encoded with a warning, because they may not work in the reader. */
+  readonly losses: readonly FailTuple[];
 }
 
 /**

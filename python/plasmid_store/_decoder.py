@@ -20,6 +20,7 @@ from ._tables import Tables
 from .types import MAX_SAFE_INTEGER, BigInt, Map, undefined
 
 _DATA_VIEW = 12
+_ACCESSORS = b"\xb1plasmid.accessors"
 _TENSOR_DTYPES = frozenset(
     "bool int8 uint8 int16 uint16 int32 uint32 int64 uint64 float16 float32 float64".split()
 )
@@ -242,16 +243,19 @@ class Decoder(ListReader):
     def _extras(self, _: int) -> Any:
         """Reads an object with extra JavaScript state.
 
-        Flags such as "frozen" are ignored. Any other state is an error.
+        Flags such as "frozen" and the source of getters are ignored. Any other state is an error.
         """
         count = self._container_length(0x90, 0xDC)
         value = self._value()
         if self._data[self._at] != 0xC0:
             self._fail("an instance of a class has no counterpart in Python: put a plain object")
-        if count != 4:
-            self._fail("an object with hidden, symbol or array properties: put a plain object")
         for _ in range(3):
             self._value()
+        if count == 6 and self._data[self._at : self._at + len(_ACCESSORS)] == _ACCESSORS:
+            self._value()
+            self._value()
+        elif count != 4:
+            self._fail("an object with hidden, symbol or array properties: put a plain object")
         return value
 
     def _instance(self, _: int) -> NoReturn:

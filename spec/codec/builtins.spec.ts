@@ -374,10 +374,11 @@ describe("Node.js errors with a code", () => {
     });
   }
 
-  test("an error whose prototype belongs to no class is refused", () => {
+  test("an error whose prototype belongs to no class becomes a plain one, unless `plainErrors` is false", () => {
     const prototype = Object.assign(Object.create(TypeError.prototype), { code: "E_MINE", toString: () => "mine" });
-    expect(() => encode(Object.setPrototypeOf(new TypeError("x"), prototype))).toThrow(
-      "its prototype does not belong to a class",
-    );
+    const error = Object.setPrototypeOf(new TypeError("x"), prototype);
+    const back = decode(encode(error)) as Error & { code: string };
+    expect([back.constructor, back.message, back.code]).toEqual([TypeError, "x", "E_MINE"]);
+    expect(() => encode(error, { plainErrors: false })).toThrow("its prototype does not belong to a class");
   });
 });

@@ -99,7 +99,7 @@ describe("errors of encode", () => {
     expect(encodeError({ all: Map.prototype }, { standard: true }).path).toBe("$.all");
   });
 
-  test("an error of an unregistered class is refused, unless `plainErrors` turns it into a plain one", async () => {
+  test("an error of an unregistered class becomes a plain one, unless `plainErrors` is false", async () => {
     class HttpError extends TypeError {
       status = 404;
       readonly #secret = 1;
@@ -130,7 +130,9 @@ describe("errors of encode", () => {
     ]);
     expect(back.map(error => [error.message, error.stack])).toEqual(errors.map(error => [error.message, error.stack]));
     expect([back[0]!.status, back[0]!.code, (back[0]!.cause as Error).name]).toEqual([404, 1, "HttpError"]);
-    for (const error of errors.slice(1, 4)) expect(encodeError(error).message).toContain("{ plainErrors: true }");
+    expect((decode(encode(errors)) as Error[]).map(error => error.name)).toEqual(errors.map(error => error.name));
+    for (const error of errors.slice(1, 4))
+      expect(encodeError(error, { plainErrors: false }).message).toContain("{ plainErrors: true }");
   });
 
   test("the error message names the path, the type and the remedy", () => {

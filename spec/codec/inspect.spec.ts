@@ -126,12 +126,27 @@ describe("inspectSerializability", () => {
     expect(printed(cyclic)).toContain("It can be serialized.");
   });
 
+  test("reports and prints the parts that a default store refuses or does not preserve", () => {
+    class User {}
+    const masked = Object.defineProperty({}, "toJSON", { value: Math.max.bind(null) });
+    let text = "";
+    const stream = { write: (written: string) => (text = written) };
+    const { ok, needsCode, losses } = inspectSerializability({ user: new User(), on: [() => 1], masked }, { stream });
+    expect([ok, needsCode.map(part => part.path), losses.map(part => part.path)]).toEqual([
+      true,
+      ["$.user", "$.on[0]"],
+      ["$.masked"],
+    ]);
+    expect(text).toMatch(/not with the default options.*code: true.*\$\.user: .*register\("User".*\$\.masked: /s);
+    expect(inspectSerializability({ later: Promise.resolve() }, { stream }).needsCode).toEqual([]);
+  });
+
   test("prints to the console by default, and returns the result", () => {
     const lines: unknown[] = [];
     const { log } = console;
     console.log = (...args: unknown[]) => lines.push(...args);
     try {
-      expect(inspectSerializability(1)).toEqual({ ok: true, failures: [] });
+      expect(inspectSerializability(1)).toEqual({ ok: true, failures: [], needsCode: [], losses: [] });
     } finally {
       console.log = log;
     }

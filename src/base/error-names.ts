@@ -34,6 +34,9 @@ export function recognizeErrors(base: ErrorClass): void {
         if (instanceOf.call(base, error)) return instanceOf.call(this, error);
         const name = names.get(this);
         if (name === undefined || !(error instanceof Error)) return false;
+        // The codec decodes an error of an unregistered class, such as TaskError, as an Error with its name and code.
+        if (error.constructor === Error && String(Reflect.get(error, "code")).startsWith("ERR_PLASMID_"))
+          return this === base || error.name === name;
         // Ask the other copy's class, which has its own name registry.
         const type = error.constructor as { [HAS_NAME]?: (name: string) => boolean } | null | undefined;
         return type?.[HAS_NAME]?.(name) === true;

@@ -9,10 +9,19 @@ import type { Destination } from "./wire/parts.ts";
 export interface TypeOptions {
   readonly code: boolean;
   readonly plainErrors: boolean;
+  /** Null during the first attempt at a message. */
+  readonly repairs: Repairs | null;
+  /** Receives objects that may not be preserved, one per prototype or property key; see `warnOfLosses`. */
+  readonly suspects: Map<unknown, object>;
 }
 
-/** The keys of the non-enumerable properties that the encoder omits, by the object that owns them. */
-export type HiddenProperties = ReadonlyMap<object, ReadonlySet<unknown>>;
+/** What the encoder changes in a value that it could not encode as it is. */
+export interface Repairs {
+  /** The keys of the non-enumerable properties to omit, by the object that owns them. */
+  readonly omitted: ReadonlyMap<object, ReadonlySet<unknown>>;
+  /** The copies to write in place of errors of unregistered classes. */
+  readonly copies: ReadonlyMap<object, object>;
+}
 
 /** State that an extension type keeps while one message is encoded. */
 export interface MessageState {
@@ -24,12 +33,12 @@ export interface MessageState {
 export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly acceptReferences: boolean;
   readonly errorStacks: boolean;
+  /** Whether a plain error without a name of its own gets that of its class. */
+  readonly namesErrors: boolean;
   /** Receives the SharedArrayBuffers; null if they are not allowed. */
   readonly shared: SharedArrayBuffer[] | null;
   /** Whether SharedArrayBuffers are copied like other buffers, for readers in other processes. */
   readonly copiesShared: boolean;
-  /** Non-enumerable properties to omit because they can't be encoded; null until one is found. */
-  readonly hidden: HiddenProperties | null;
   /** Data that the caller supplies to an extension type, such as the bytes of Blobs. It can outlive the message. */
   readonly attachment: object | null;
   /** The store that the message is for, if any. */
@@ -61,6 +70,8 @@ export interface DecodeContext extends BackReferenceReader {
   readonly options: object | undefined;
   readKey(): string | null;
   readExtSize(lead: number): number;
+  /** Creates the object of a `Composite`. */
+  create(type: object, fields: readonly unknown[], slot: number, at: number): object;
   resolve(name: Name, at: number): unknown;
   sharedBuffer(index: number, at: number): SharedArrayBuffer;
 }

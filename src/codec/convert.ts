@@ -44,7 +44,7 @@ export class InertDecoder extends Decoder {
   override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
     if (CONTAINERS.has(type.code)) return super.create(type, fields, slot, at);
     const value = opaqueValueOf(type);
-    this.settle(slot, value);
+    if (slot >= 0) this.settle(slot, value);
     return value;
   }
 

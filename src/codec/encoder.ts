@@ -3,9 +3,12 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Size, tryParseSize } from "../base/units/size.ts";
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
-import { findHidden } from "./graph/hidden.ts";
+import type { Repairs } from "./context.ts";
+import { ErrorCopier } from "./graph/error-copier.ts";
+import { warnOfLosses } from "./graph/losses.ts";
+import { findRepairs } from "./graph/repairs.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
-import { explainRevoked, hiddenValueErrors, removedValueErrors } from "./graph/unsupported-value.ts";
+import { explainRevoked, removedValueErrors, repairableErrors } from "./graph/unsupported-value.ts";
 import { ValueWriter } from "./graph/value-writer.ts";
 import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { writeInline } from "./types/view-encodings.ts";
@@ -36,8 +39,9 @@ export interface EncoderOptions {
   /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
-   * Encodes errors of unregistered classes as the nearest built-in error class, preserving their names and properties.
-   * Default: false, which rejects them.
+   * By default, an error of an unregistered class is encoded as the nearest built-in error class, with its name and
+   * encodable properties, unless `code` can send its class. True never sends the class, and uses its name if the error
+   * has none of its own. False rejects such errors instead of converting them.
    */
   plainErrors?: boolean;
   /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
@@ -120,6 +124,8 @@ export class Encoder extends ValueWriter {
   readonly shared: SharedArrayBuffer[] | null;
   private readonly options: EncoderOptions | undefined;
   private active = false;
+  /** @internal False for trial encodings, which must not use up a warning. */
+  warns = true;
 
   constructor(options?: EncoderOptions) {
     super(stringsExceed);
@@ -129,7 +135,8 @@ export class Encoder extends ValueWriter {
     this.acceptReferences = options?.acceptReferences ?? options?.references !== undefined;
     this.code = options?.code === true;
     this.errorStacks = options?.errorStacks !== false;
-    this.plainErrors = options?.plainErrors === true;
+    this.plainErrors = options?.plainErrors ?? !this.code;
+    this.namesErrors = options?.plainErrors === true;
     this.shared = options?.shared ?? null;
     this.format = checkFormat(options?.format);
     this.identity = options?.identity !== false;
@@ -229,20 +236,37 @@ export class Encoder extends ValueWriter {
       return this.attempt(value);
     } catch (error) {
       if (!(error instanceof EncodeError)) throw error;
-      if (hiddenValueErrors.has(error)) this.hidden = findHidden(this, value);
-      // Retry only if `hidden` lists properties to omit, or if the bad value vanished once read (as in `os.cpus()`).
-      if (this.hidden === null && !removedValueErrors.has(error)) throw error;
+      if (repairableErrors.has(error)) this.repairs = this.findRepairs(value);
+      this.checkSuspects(value, false);
+      // Retry only if there are repairs, or if the bad value vanished once read (as in `os.cpus()`).
+      if (this.repairs === null && !removedValueErrors.has(error)) throw error;
       // The path search also fails if format 2's write order entered a cycle at a reducer, so retry in format 1.
       if (removedValueErrors.has(error)) this.format = 1;
     }
-    // Second attempt: each unsupported value has either disappeared or is in a property that `hidden` now omits.
+    // Second attempt: each unsupported value has either disappeared or is left out by a repair.
     this.ownChunks.clear();
     try {
       return this.attempt(value);
     } finally {
-      this.hidden = null;
+      this.repairs = null;
       this.format = format;
     }
+  }
+
+  /** @internal */
+  findRepairs(value: unknown): Repairs | null {
+    if (this.options?.plainErrors === false) return findRepairs(this, value, null);
+    let trial: Encoder | undefined;
+    return findRepairs(this, value, error => {
+      trial ??= new Encoder({ acceptReferences: this.acceptReferences, plainErrors: false });
+      return new ErrorCopier(trial).run(error) as object;
+    });
+  }
+
+  /** @internal Called at the end of a message that has `suspects`. */
+  protected checkSuspects(value: unknown, isEncoded: boolean): void {
+    if (isEncoded && this.warns) warnOfLosses(this, this.destination?.valueIn?.(value) ?? value, "$");
+    else this.suspects.clear();
   }
 
   /** Fast path for a lone Uint8Array. Skips object and range tracking, which dominate the cost of a short message. */
@@ -267,8 +291,11 @@ export class Encoder extends ValueWriter {
         end = this.write(value, 0, 0);
       }
       if (this.usedRanges.unsettled) end = this.rewriteViews(end);
-      return this.addHeader(end);
+      end = this.addHeader(end);
+      if (this.suspects.size > 0) this.checkSuspects(value, true);
+      return end;
     } catch (error) {
+      this.checkSuspects(value, false);
       throw (error instanceof TypeError ? explainRevoked(this, value, error) : null) ?? error;
     } finally {
       this.active = false;

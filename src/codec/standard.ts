@@ -1,6 +1,6 @@
-import { isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
+import { effectivePrototypeOf, isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
-import { isArrayPrototype } from "./registry/with-extras.ts";
+import { isArrayPrototype } from "./registry/extras.ts";
 import { lostPrototypeReason } from "./types/builtin-objects.ts";
 import { membersOf } from "./types/collections.ts";
 import { EngineDate, writeTimestamp } from "./types/date.ts";
@@ -99,7 +99,7 @@ export class StandardWriter {
       this.open(value, value, value.length, elementStep);
       return output.writeArrayHeader(value.length, p);
     }
-    const prototype = Object.getPrototypeOf(value) as object | null;
+    const prototype = effectivePrototypeOf(value);
     if (prototype === null || isObjectPrototype(prototype)) {
       const misplaced = lostPrototypeReason(value);
       if (misplaced !== null) this.refuse("an object of a built-in class", misplaced);

@@ -28,8 +28,11 @@ export function isSameKind(a: Kind | null, b: Kind | null): boolean {
   );
 }
 
+/** The objects of the current entry that the codec may not preserve. */
+export const suspects: Map<unknown, object> = new Map();
+
 /** Must match the options of the encoder of embedded messages. */
-const TYPE_OPTIONS: TypeOptions = { code: false, plainErrors: false };
+const TYPE_OPTIONS: TypeOptions = { code: false, plainErrors: true, repairs: null, suspects };
 
 /**
  * Returns the kind of an object that is not an array, if the codec would write nothing else but its enumerable

@@ -66,7 +66,7 @@ export function pendingOf(store: GatedStore): PendingObjects {
 export interface ValueAccess {
   readonly codec: Pick<
     ObjectCodec,
-    "snapshot" | "preserve" | "recording" | "withEncoded" | "withLongMessages" | "disallowUserCode"
+    "snapshot" | "preserve" | "recording" | "withEncoded" | "withLongMessages" | "wrapsValues" | "disallowUserCode"
   >;
   readonly writer: Pick<
     Writer,

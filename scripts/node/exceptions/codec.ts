@@ -28,7 +28,7 @@ export const TESTS: ExceptedTests = {
     ["Bun.sql", "sql keeps its rows"],
     ["fs.Stats only wraps the class, so the message names the real one", "a registered serializer for Stats"],
   ],
-  "spec/codec/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` turns it"]],
+  "spec/codec/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` is false"]],
   "spec/codec/memory.spec.ts": [
     ["V8 keeps the size that a WeakMap had between two collections, which exceeds the margin", "memory/functions.ts"],
     ["it has a Temporal string that Node.js 26 rejects, and Node.js 24 has no Temporal", "memory/types.ts"],

@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "./callable.ts";
@@ -37,15 +38,38 @@ export function prototypeReason(value: object): string | null {
 }
 
 const NO_CLASS =
-  "its prototype does not belong to a class; register() a function that has this prototype, or copy its data to a plain object";
+  "call register() or registerSerializer() for a function that has this prototype, or copy its data to a plain object";
 
 const ARROW_TABLE =
   'it is an Arrow table, and no Arrow library is configured; pass the library to useArrow() of "plasmid-store/arrow"';
 
 const PLAIN_ERROR = "copy it to a plain Error, as encode() does with { plainErrors: true }";
 
-/** Explains why an object can't be encoded. `isKnown` means that it extends a built-in type the codec supports. */
-export function objectReason(value: object, isKnown: boolean): string {
+/** Advises the methods that convert an object to data, as the first of several remedies. Empty if it has none. */
+export function conversionAdvice(value: object): string {
+  const has = (name: string) => attempt(() => typeof Reflect.get(value, name)) === "function";
+  // Without these options, the result of a Mongoose document still contains instances.
+  const calls = has("$toObject")
+    ? ["toObject({ flattenObjectIds: true, flattenMaps: true })"]
+    : ["toJS", "toJSON", "toObject"].filter(has).map(name => `${name}()`);
+  return calls.length === 0 ? "" : `store the result of its ${calls.join(" or ")}; otherwise, `;
+}
+
+/** Advice for an instance that can't be restored from its properties. */
+export function rebuildAdvice(value: object): string {
+  const type = constructorOf(value)?.name || "value.constructor";
+  return `${conversionAdvice(value)}call registerSerializer(${type}, …) on both sides, or give it a method Symbol.for("plasmid.reduce")`;
+}
+
+/**
+ * Explains why an object can't be encoded. `isKnown` means that it extends a built-in type the codec supports.
+ * `obstacleOf` explains why registering its class would not help.
+ */
+export function objectReason(
+  value: object,
+  isKnown: boolean,
+  obstacleOf: (value: object, type: Callable) => string | null,
+): string {
   if (value instanceof Promise || types.isPromise(value)) return "promises are not data; await it first";
   if (value instanceof WeakMap || value instanceof WeakSet || value instanceof WeakRef) {
     return "its contents can't be listed; use a Map, a Set or the target object instead";
@@ -53,12 +77,13 @@ export function objectReason(value: object, isKnown: boolean): string {
   if (value instanceof SharedArrayBuffer) return "its memory is shared with this process only; encode a copy: .slice()";
   const prototype = prototypeReason(value);
   if (prototype !== null) return prototype;
+  const convert = conversionAdvice(value);
   const native = isKnown ? null : nativeAncestor(value);
   if (native !== null) {
-    return `it holds native state (${native}), which cannot leave this process; leave it out, or call registerSerializer() for its class`;
+    return `it holds native state (${native}), which cannot leave this process; ${convert}leave it out, or call registerSerializer() for its class`;
   }
   const type = constructorOf(value);
-  if (type === undefined) return NO_CLASS;
+  if (type === undefined) return `its prototype does not belong to a class; ${convert}${NO_CLASS}`;
   if (type.name === "Table" && "schema" in value && "numRows" in value) return ARROW_TABLE;
   const isError = value instanceof Error || types.isNativeError(value);
   if (isError && isNative(type)) {
@@ -68,12 +93,14 @@ export function objectReason(value: object, isKnown: boolean): string {
   if (hasNamesake(type)) {
     return (
       `its class is not the ${shown} that is registered, but another with the same name, perhaps from a second copy of its package; ` +
-      `call register("Another${shown}", value.constructor) on both sides, or copy its data to a plain object`
+      `${convert}call register("Another${shown}", value.constructor) on both sides, or copy its data to a plain object`
     );
   }
+  const obstacle = attempt(() => obstacleOf(value, type));
+  if (obstacle) return obstacle;
   const remedy = isError ? PLAIN_ERROR : "copy its data to a plain object";
   return (
-    `its class is not registered; call register("${shown}", ${shown}) on both sides (pass value.constructor if it is not exported) ` +
+    `its class is not registered; ${convert}call register("${shown}", ${shown}) on both sides (pass value.constructor if it is not exported) ` +
     `or registerSerializer(${shown}, …), give it a method Symbol.for("plasmid.reduce"), or ${remedy}`
   );
 }
@@ -123,6 +150,21 @@ export function constructorOf(value: object): Callable | undefined {
   const ctor = ownConstructor(prototype);
   const own = ctor?.prototype === prototype ? ctor : undefined;
   return own !== undefined && nameOf(own) !== undefined ? own : (registeredClass(prototype) ?? own);
+}
+
+/**
+ * Returns an object's prototype, or the end of its chain (null or `Object.prototype`) if those before are empty. Parsers
+ * of query strings and cookies use an empty prototype, because that is faster than `Object.create(null)`.
+ */
+export function effectivePrototypeOf(value: object): object | null {
+  const first = Object.getPrototypeOf(value) as object | null;
+  if (first === Object.prototype) return first;
+  let at = first;
+  for (; at !== null && !Object.hasOwn(at, "constructor"); at = Object.getPrototypeOf(at) as object | null) {
+    if (types.isProxy(at) || registeredClass(at) !== undefined) return first;
+    if (Reflect.ownKeys(at).some(key => key !== Symbol.toStringTag)) return first;
+  }
+  return at === first || at === null || isObjectPrototype(at) ? at : first;
 }
 
 /** Whether a prototype is `Object.prototype` of this or another realm (`node:vm`). */

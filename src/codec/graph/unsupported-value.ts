@@ -12,9 +12,10 @@ import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { codeSupport } from "../registry/by-code.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
-import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
+import { isPlain, typeOf } from "../registry/select.ts";
 import { hiddenAt } from "../registry/with-extras.ts";
 import { membersOf } from "../types/collections.ts";
+import { isUnknownError } from "../types/error.ts";
 import { symbolReason } from "../types/scalars.ts";
 import { isSparse, sparseArray } from "../types/sparse-array.ts";
 import { isBareBuffer } from "../types/views.ts";
@@ -39,13 +40,13 @@ export function explainUnsupported(
     found?.reason ?? unsupportedReason(value, encoder) ?? "it changes while it is read; encode a copy of it";
   const options = cause === undefined ? undefined : { cause };
   const error = new EncodeError(`${describe(value)} can't be encoded: ${reason}`, path, options);
-  if (found?.isHidden === true) hiddenValueErrors.add(error);
+  if (found?.isRepairable === true) repairableErrors.add(error);
   if (found === null) removedValueErrors.add(error);
   return error;
 }
 
-/** Errors whose unsupported value was reached through a non-enumerable property. */
-export const hiddenValueErrors = new WeakSet<EncodeError>();
+/** Errors whose unsupported value was reached through a non-enumerable property or an error of an unregistered class. */
+export const repairableErrors = new WeakSet<EncodeError>();
 /** Errors whose value was gone when the encoder searched for its path, because a getter had removed it. */
 export const removedValueErrors = new WeakSet<EncodeError>();
 
@@ -70,10 +71,10 @@ export function unsupportedReason(value: unknown, encoder: EncodeContext): strin
     const type = typeIn(value, encoder);
     if (type === null) return null;
     if (type.kind === "leaf") return type.unsupportedReason(value, encoder);
-    type.fields(value, encoder);
-    const base = type.wraps === true ? baseTypeOf(value) : null;
-    if (base?.kind === "leaf") return base.unsupportedReason(value, encoder);
-    base?.fields(value, encoder);
+    const wrapped = type.fields(value, encoder)[0] as object;
+    const base = type.wraps === true ? baseTypeOf(wrapped) : null;
+    if (base?.kind === "leaf") return base.unsupportedReason(wrapped, encoder);
+    base?.fields(wrapped, encoder);
     return null;
   } catch (error) {
     if (error instanceof UnsupportedValue) return error.message;
@@ -117,7 +118,7 @@ export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
   if (type?.kind !== "composite" || type.wraps !== true) return fieldsOf(type, value, encoder);
   const extras = type.fields(value, encoder);
   return [
-    ...fieldsOf(baseTypeOf(value), value, encoder),
+    ...fieldsOf(baseTypeOf(extras[0] as object), extras[0] as object, encoder),
     {
       step: (i, key) => type.step(i + 1, key),
       needed: 0,
@@ -138,12 +139,11 @@ function fieldsOf(type: Leaf | Composite | null, value: object, encoder: EncodeC
 
 function typeIn(value: object, encoder: EncodeContext): Leaf | Composite | null {
   const prototype = Object.getPrototypeOf(value) as object | null;
-  if (Array.isArray(value) ? isPlainArray(value) : prototype === Object.prototype && isPlainObject(value)) return null;
-  return typeOf(value, prototype, encoder);
+  return isPlain(value, prototype, encoder) ? null : typeOf(value, prototype, encoder);
 }
 
 /** Describes a value in a few words. */
-function describe(value: unknown): string {
+export function describe(value: unknown): string {
   if (isRevoked(value)) return "a revoked Proxy";
   if (typeof value === "function") return value.name === "" ? "a function" : `function ${value.name}`;
   if (typeof value === "symbol") return String(value);
@@ -162,8 +162,7 @@ interface Found {
   readonly value: unknown;
   readonly steps: string[];
   readonly reason: string | null;
-  /** Whether the path to the value passes through a non-enumerable property. */
-  readonly isHidden: boolean;
+  readonly isRepairable: boolean;
 }
 
 const CYCLE = "its own arguments contain it; return them as the state of the reduce method: [build, args, state]";
@@ -175,10 +174,15 @@ function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
   return attempt(() => walk(encoder, root)) ?? null;
 }
 
+/** Returns the path of the first object that passes `test`, or that of `root` if there is none. */
+export function pathOfFirst(encoder: EncodeContext, root: unknown, test: (object: object) => boolean): string {
+  return formatPath(attempt(() => walk(encoder, root, test))?.steps ?? []);
+}
+
 const LATE_BUFFER =
   "an earlier view has written its bytes without its class, lock or properties; put it before its views";
 
-function walk(encoder: EncodeContext, root: unknown): Found | null {
+function walk(encoder: EncodeContext, root: unknown, test?: (object: object) => boolean): Found | null {
   const seen = new Set<unknown>();
   const viewed = new Set<unknown>();
   const stack: Visit[][] = [[{ object: null, step: () => "", needed: 0, children: [root], next: 0 }]];
@@ -194,7 +198,8 @@ function walk(encoder: EncodeContext, root: unknown): Found | null {
     }
     const child = visit.children[visit.next++];
     const found = (reason: string | null): Found => {
-      return { value: child, steps: stack.map(stepOf), reason, isHidden: stack.some(isAtHidden) };
+      const isRepairable = isUnknownError(child) || stack.some(mayOmitChild);
+      return { value: child, steps: stack.map(stepOf), reason, isRepairable };
     };
     if (unsupportedReason(child, encoder) !== null) return found(null);
     const isObject = (typeof child === "object" && child !== null) || typeof child === "function";
@@ -204,6 +209,7 @@ function walk(encoder: EncodeContext, root: unknown): Found | null {
       if (!stack.some(([outer]) => outer?.object === child && outer.next <= outer.needed)) continue;
       return found(CYCLE);
     }
+    if (test?.(child)) return found(null);
     seen.add(child);
     if (viewed.has(child) && !isBareBuffer(child as ArrayBuffer)) {
       return found(LATE_BUFFER);
@@ -220,8 +226,8 @@ function isCycleInTree(stack: readonly Visit[][], child: unknown): boolean {
   return ancestors.includes(child) && !ancestors.some(object => typeof object === "function");
 }
 
-function isAtHidden([visit]: Visit[]): boolean {
-  return visit?.hiddenAt?.(visit.next - 1) !== undefined;
+function mayOmitChild([visit]: Visit[]): boolean {
+  return visit?.hiddenAt?.(visit.next - 1) !== undefined || isUnknownError(visit?.object);
 }
 
 function stepOf([visit]: Visit[]): string {

@@ -4,7 +4,7 @@ import { shallowSizeOf } from "../../runtime/values/object-size.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";
-import type { HiddenProperties, MessageState, ValueEncoder } from "../context.ts";
+import type { MessageState, Repairs, ValueEncoder } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { NOT_WRITTEN, valuesWriterOf, writeWithGeneratedCode } from "../jit/object-writer.ts";
 import { mayPackArray, writePackedArray, writePackedMap, writePackedSet } from "../packed/containers.ts";
@@ -12,13 +12,14 @@ import { writeList } from "../packed/list.ts";
 import type { OpenRows } from "../packed/open-rows.ts";
 import { MIN_VIEWS, writeViews } from "../packed/views.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
-import { isPlainArray, isPlainObject, typeOf } from "../registry/select.ts";
+import { isPlain, isPlainArray, typeOf } from "../registry/select.ts";
 import { everySecond } from "../shapes/keys.ts";
 import type { WrittenShape } from "../shapes/shape-cache.ts";
 import { kindAmong, PLAIN, WrittenShapes } from "../shapes/written-shapes.ts";
 import { BackReferenceWriter } from "../tables/back-reference-writer.ts";
 import { isOrdinaryMember, ordinaryEntries } from "../types/builtin-objects.ts";
 import { sizeOfMap } from "../types/collections.ts";
+import { hasAccessors } from "../types/property.ts";
 import { writeBigInt, writeSymbol } from "../types/scalars.ts";
 import { isSparse, sparseArray, undefinedOrHole } from "../types/sparse-array.ts";
 import { isBareBuffer } from "../types/views.ts";
@@ -49,8 +50,13 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   abstract readonly errorStacks: boolean;
   abstract readonly plainErrors: boolean;
   abstract readonly shared: SharedArrayBuffer[] | null;
+  /** @internal */
+  namesErrors = false;
   copiesShared = false;
-  hidden: HiddenProperties | null = null;
+  /** @internal */
+  repairs: Repairs | null = null;
+  /** @internal */
+  suspects: Map<unknown, object> = new Map();
   attachment: object | null = null;
   /** @internal */
   destination: Destination | null = null;
@@ -123,7 +129,8 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     if (number >= 0) return this.writeRepeated(object, number, p);
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (prototype !== objectPrototype) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
-    if (depth >= c.MAX_RECURSION) return this.writeAs(this.typeIn(object), object, p, depth);
+    if (depth >= c.MAX_RECURSION || (this.code && hasAccessors(object)))
+      return this.writeAs(this.typeIn(object), object, p, depth);
     const size = shallowSizeOf(object);
     if (size > MAX_RECORD_SIZE) return this.writeDictionary(object, size, p, depth);
     const keys = Object.keys(object);
@@ -214,8 +221,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   typeIn(value: object): Leaf | Composite | null {
     if (typeof value === "function") return this.typeOf(value, null);
     const prototype = Object.getPrototypeOf(value) as object | null;
-    if (Array.isArray(value) ? isPlainArray(value) : prototype === objectPrototype && isPlainObject(value)) return null;
-    return this.typeOf(value, prototype);
+    return isPlain(value, prototype, this) ? null : this.typeOf(value, prototype);
   }
 
   typeOf(value: object, prototype: object | null): Leaf | Composite | null {
@@ -341,8 +347,9 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     let q = this.writeFieldsHeader(type, fields.length, p);
     let i = 0;
     if (type.wraps === true) {
-      const base = baseTypeOf(fields[i++] as object);
-      q = this.writeAs(base, base?.unwrap?.(value) ?? value, q, depth);
+      const wrapped = fields[i++] as object;
+      const base = baseTypeOf(wrapped);
+      q = this.writeAs(base, base?.unwrap?.(wrapped) ?? wrapped, q, depth);
     } else if (type.fieldsToCreate > 0) {
       this.beginCreate(value);
       q = this.writeField(type, fields[i++], q, depth);

@@ -2,6 +2,7 @@ import { IDENTITY } from "../../base/identity.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { Encoder } from "../encoder.ts";
 import { Bindings, captured } from "../functions/environment.ts";
+import { lossOf } from "../graph/losses.ts";
 import { type Contents, contentsOf, isReference, unsupportedReason } from "../graph/unsupported-value.ts";
 import { EncodeError } from "../wire/errors.ts";
 import { formatPath, memberStep } from "../wire/path.ts";
@@ -51,15 +52,20 @@ class Thrown {
 }
 
 /** Checks a whole value, continuing after failures. Visits each object once. */
-export function examine(root: unknown, name: string, encoder: Encoder): { tree: Examined; failures: FailTuple[] } {
+export function examine(
+  root: unknown,
+  name: string,
+  encoder: Encoder,
+): { tree: Examined; failures: FailTuple[]; losses: FailTuple[] } {
   const examiner = new Examiner(encoder);
   const tree = examiner.enter(root, name, "");
   while (examiner.advance());
-  return { tree, failures: examiner.failures };
+  return { tree, failures: examiner.failures, losses: examiner.losses };
 }
 
 class Examiner {
   readonly failures: FailTuple[] = [];
+  readonly losses: FailTuple[] = [];
   private readonly seen = new Set<unknown>();
   private readonly stack: Level[] = [];
 
@@ -89,7 +95,11 @@ class Examiner {
     if (isObject(value)) this.seen.add(value);
     const { reason, contents } = this.check(value);
     const shown = Thrown.is(value) ? undefined : value;
-    const failure = reason === null ? null : this.fail(shown, name, step, reason);
+    const failure = reason === null ? null : this.record(this.failures, shown, name, step, reason);
+    const { encoder, losses } = this;
+    const mayLose = reason === null && typeof value === "object" && value !== null && !isReference(value);
+    const loss = mayLose && losses.length < MAX_FAILURES ? lossOf(value, encoder) : null;
+    if (loss !== null) this.record(losses, value, name, step, loss);
     const examined: Examined = { name, value: shown, failure, failing: [], passing: [], passingCount: 0 };
     this.stack.push({ examined, contents, step, contentsIndex: 0, next: 0 });
     return examined;
@@ -115,11 +125,11 @@ class Examiner {
     return { reason: blamed ? null : reason, contents };
   }
 
-  private fail(value: unknown, name: string, step: string, reason: string): FailTuple {
+  private record(list: FailTuple[], value: unknown, name: string, step: string, reason: string): FailTuple {
     const parent = this.stack.findLast(level => !(level.examined.value instanceof Bindings))?.examined.value;
     const path = formatPath([...this.stack.map(level => level.step), step]);
     const failure = new FailTuple(name, path, value, parent, reason);
-    this.failures.push(failure);
+    list.push(failure);
     return failure;
   }
 

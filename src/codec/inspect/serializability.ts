@@ -1,8 +1,7 @@
 import { checkOptions } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { Encoder } from "../encoder.ts";
-import { findHidden } from "../graph/hidden.ts";
-import type { Examined } from "./examine.ts";
+import type { Examined, examine } from "./examine.ts";
 import { type FailTuple, show } from "./failure.ts";
 
 /** The options of `inspectSerializability`. */
@@ -32,9 +31,14 @@ const OPTION_NAMES = new OptionNames<InspectOptions>("inspectSerializability", {
 
 /** The result of `inspectSerializability`. */
 export interface Serializability {
+  /** Whether it can be encoded with these options. With those of a default store, `needsCode` must be empty too. */
   readonly ok: boolean;
   /** The parts that cannot be encoded, in the order of encoding; at most 1,000. */
   readonly failures: readonly FailTuple[];
+  /** The parts that can be encoded only with `code: true`, or after `register`. */
+  readonly needsCode: readonly FailTuple[];
+  /** The parts that are encoded with a warning, because they may not work in the reader. */
+  readonly losses: readonly FailTuple[];
 }
 
 const LINE = "=".repeat(66);
@@ -51,26 +55,49 @@ const SHOWN_FAILURES = 20;
 export function inspectSerializability(value: unknown, options: InspectOptions = {}): Serializability {
   checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
   const { name = "value", depth = 3, code = true, references = true, stream } = options;
-  const encoder = new Encoder({ code, acceptReferences: references });
-  encoder.hidden = findHidden(encoder, value);
-  // Loaded on first use, because every program imports this file.
-  const { examine, lastFailure } = require("./examine.ts") as typeof import("./examine.ts");
-  const { tree, failures } = examine(value, name, encoder);
-  if (failures.length === 0) {
-    const failure = lastFailure(value, name, encoder);
-    if (failure !== null) failures.push(failure);
-  }
+  const { tree, failures, losses } = check(value, name, code, references);
+  const failed = new Set(failures.map(({ path }) => path));
+  const needsCode = code ? check(value, name, false, references).failures.filter(({ path }) => !failed.has(path)) : [];
   if (stream !== null) {
-    const text = `${report(tree, failures, depth).join("\n")}\n`;
+    const unstated = options.code === undefined ? needsCode : [];
+    const lines = [
+      ...report(tree, failures, depth, unstated.length > 0),
+      ...section(
+        "These parts need { code: true } or register(). By default, put() and encode() refuse them:",
+        unstated,
+      ),
+      ...section("These parts are accepted, but not fully preserved:", losses),
+    ];
+    const text = `${lines.join("\n")}\n`;
     if (stream === undefined) console.log(text.trimEnd());
     else stream.write(text);
   }
-  return { ok: failures.length === 0, failures };
+  return { ok: failures.length === 0, failures, needsCode, losses };
 }
 
-function report(tree: Examined, failures: readonly FailTuple[], depth: number): string[] {
+function check(value: unknown, name: string, code: boolean, acceptReferences: boolean): ReturnType<typeof examine> {
+  const encoder = new Encoder({ code, acceptReferences });
+  encoder.warns = false;
+  encoder.repairs = encoder.findRepairs(value);
+  // Loaded on first use, because every program imports this file.
+  const examiner = require("./examine.ts") as typeof import("./examine.ts");
+  const result = examiner.examine(value, name, encoder);
+  const failure = result.failures.length === 0 ? examiner.lastFailure(value, name, encoder) : null;
+  if (failure !== null) result.failures.push(failure);
+  return result;
+}
+
+function section(title: string, parts: readonly FailTuple[]): string[] {
+  if (parts.length === 0) return [];
+  const lines = parts.slice(0, SHOWN_FAILURES).map(({ path, reason }) => `${INDENT}${path}: ${reason}`);
+  if (parts.length > SHOWN_FAILURES) lines.push(`${INDENT}... and ${parts.length - SHOWN_FAILURES} more`);
+  return [title, "", ...lines, LINE];
+}
+
+function report(tree: Examined, failures: readonly FailTuple[], depth: number, needsCode: boolean): string[] {
   const lines = [LINE, `Checking serializability of ${tree.name}: ${show(tree.value)}`, LINE];
-  if (failures.length === 0) return [...lines, "It can be serialized.", LINE];
+  if (failures.length === 0)
+    return [...lines, `It can be serialized${needsCode ? ", but not with the default options" : ""}.`, LINE];
   lines.push(verdict(tree, failures));
   printChildren(tree, 1, depth, lines);
   lines.push(LINE, failures.length === 1 ? "Variable:" : "Variables:", "");

@@ -1,5 +1,6 @@
 import type { ValueDecoder, ValueEncoder } from "../context.ts";
 import { Shape } from "../jit/shape.ts";
+import { hasAccessors } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 import { MIN_COLUMNS, readColumns, writeColumns } from "./columns.ts";
 import { addObjects } from "./distinct.ts";
@@ -29,13 +30,20 @@ export class RecordPacker implements Packer {
     const objects = values as readonly object[];
     const { keys } = this.shape;
     const columns = this.shape.gather(objects);
-    if (columns === null || !addObjects(encoder, objects, Object.prototype, keys, columns)) return -1;
+    if (columns === null || (encoder.code && mayHaveAccessors(objects, columns))) return -1;
+    if (!addObjects(encoder, objects, Object.prototype, keys, columns)) return -1;
     let q = encoder.writeArrayHeader(keys.length, encoder.writeOpenExtHeader(c.EXT_RECORDS, 0, p));
     for (const key of keys) q = encoder.writeString(key, q);
     q = writeColumns(encoder, columns, q, depth);
     encoder.closeExt(p, q);
     return q;
   }
+}
+
+/** Checking every record takes several times as long as packing them, so lists of plain data are sampled. */
+function mayHaveAccessors(objects: readonly object[], columns: readonly List[]): boolean {
+  const hasMethods = columns.some(column => typeof column[0] === "function");
+  return (hasMethods ? objects : [objects[0]!, objects.at(-1)!]).some(hasAccessors);
 }
 
 /** Reads a list of records that ends at `end`. `slot` is the back-reference number reserved for the list. */

@@ -2,7 +2,7 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isHeadersLazy } from "../../runtime/values/native-class.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
-import { isObjectPrototype, ownConstructor } from "../classes/unsupported-reasons.ts";
+import { effectivePrototypeOf, isObjectPrototype, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { blob } from "../types/blob.ts";
 import { boxed } from "../types/boxed.ts";
@@ -97,7 +97,7 @@ export function isPrototypeOfType(prototype: object, type: Leaf | Composite): bo
 /** Returns an object's extension type, ignoring subclasses and own properties; null for arrays and plain objects. */
 export function baseTypeOf(value: object): Leaf | Composite | null {
   if (Array.isArray(value)) return null;
-  const prototype = Object.getPrototypeOf(value) as object | null;
+  const prototype = effectivePrototypeOf(value);
   if (prototype === null) return nullObject as Composite;
   if (isObjectPrototype(prototype)) return null;
   if (prototype === OpaqueValue.prototype) return opaqueType(value as OpaqueValue);

@@ -1,5 +1,3 @@
-import { isNative } from "../../runtime/values/is-native.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isDirentClass } from "../classes/engine-classes.ts";
@@ -8,24 +6,27 @@ import { customOf, isSerialized, REDUCE } from "../classes/serializers.ts";
 import {
   constructorOf,
   functionReason,
-  isObjectPrototype,
   nativeAncestor,
   objectReason,
   prototypeReason,
+  rebuildAdvice,
   UnsupportedValue,
 } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { isOrdinaryObject, lostPrototypeReason } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
-import { dirent, reduced, serialized } from "../types/custom.ts";
+import { dirent, formData, reduced, serialized } from "../types/custom.ts";
 import { error, isLegacyError, isPlainError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
+import { hasAccessors } from "../types/property.ts";
 import { sharedBuffer } from "../types/views.ts";
 import { codeSupport } from "./by-code.ts";
 import { baseTypeOf, isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
-import { hasExtras, isArrayPrototype, isOwnArrayPrototype, withExtras } from "./with-extras.ts";
+import { hasExtras, isArrayPrototype, isClasslessArray } from "./extras.ts";
+import { hasPrivateState, unregistrableReason } from "./private-state.ts";
+import { withExtras } from "./with-extras.ts";
 
 /** Whether an array has no subclass and no named properties, and is extensible. */
 export function isPlainArray(array: readonly unknown[]): boolean {
@@ -37,6 +38,15 @@ export function isPlainObject(object: object): boolean {
   return isOrdinaryObject(object, Object.keys(object));
 }
 
+/** Whether an array or object needs no extension type. If false, `typeOf` decides. */
+export function isPlain(value: object, prototype: object | null, { code }: TypeOptions): boolean {
+  if (Array.isArray(value)) return isPlainArray(value);
+  return prototype === Object.prototype && isPlainObject(value) && !(code && hasAccessors(value));
+}
+
+/** The prototypes of which an instance has been checked for losses. */
+export const checkedPrototypes: WeakSet<object> = new WeakSet();
+
 /**
  * Selects an object's extension type. Returns null for a plain array or object, which the encoder writes directly.
  *
@@ -47,7 +57,9 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   if (prototype !== null) {
     const type = typeByPrototype.get(prototype);
     if (type?.isBare?.(value) === true && !isSerialized(prototype)) return type;
+    if (prototype !== Object.prototype && !checkedPrototypes.has(prototype)) allowed.suspects.set(prototype, value);
   }
+  if (allowed.repairs?.copies.has(value)) return withExtras;
   const custom = customOf(value);
   if (custom !== null) return custom === REDUCE ? reduced : serialized;
   const base = baseTypeOf(value);
@@ -57,6 +69,7 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   const misplaced = mayHaveLostPrototype(value, base, native) ? lostPrototypeReason(value) : null;
   if (misplaced !== null) throw new UnsupportedValue(misplaced);
   if (native === "Dirent" && isDirentClass(constructorOf(value))) return dirent;
+  if (native === "FormData" && constructorOf(value)?.name === native) return formData;
   checkClass(value, prototype, base, native, allowed);
   if (!hasExtras(value, base, allowed)) return base;
   if (base !== (sharedBuffer as unknown)) return withExtras;
@@ -96,14 +109,16 @@ function checkClass(
   const isKnown = base !== (instance as unknown);
   const isRestorable = ctor !== undefined && (allowed.code || nameOf(ctor) !== undefined);
   // Check private state first, because advising the user to register such a class would not help.
-  if (ctor !== undefined && hasPrivateState(ctor)) throw new UnsupportedValue(PRIVATE_STATE);
-  if (!isRestorable || native !== null) throw new UnsupportedValue(objectReason(value, isKnown));
+  if (ctor !== undefined && hasPrivateState(ctor))
+    throw new UnsupportedValue(`${PRIVATE_STATE}; ${rebuildAdvice(value)}`);
+  if (isRestorable && native === null) return;
+  throw new UnsupportedValue(objectReason(value, isKnown, unregistrableReason));
 }
 
 /** Whether `prototype` belongs to the built-in class itself (Map, Array, etc.) rather than to a subclass. */
 function isOwnPrototype(value: object, prototype: object, base: Leaf | Composite | null): boolean {
-  if (base !== null) return isPrototypeOfType(prototype, base);
-  return Array.isArray(value) ? isOwnArrayPrototype(prototype) : isObjectPrototype(prototype);
+  if (base !== null) return base === (nullObject as unknown) || isPrototypeOfType(prototype, base);
+  return !Array.isArray(value) || isClasslessArray(value);
 }
 
 const LOST_ARRAY =
@@ -116,22 +131,4 @@ function inheritsFromArray(value: object): boolean {
 const SHARED =
   "its memory is shared, but not its properties or class; remove these, or encode a copy of its bytes: .slice()";
 
-const PRIVATE_STATE =
-  'its class has #private fields or accessors, which the encoder cannot read; give it a method Symbol.for("plasmid.reduce"), or registerSerializer()';
-
-const privateStates = new WeakMap<object, boolean>();
-
-/** Whether a class or a superclass declares #private fields or accessors, which the encoder can't read. Cached. */
-function hasPrivateState(type: object): boolean {
-  return getOrInsertComputed(privateStates, type, type => {
-    const parent = Object.getPrototypeOf(type) as object | null;
-    return declaresPrivate(type) || (typeof parent === "function" && hasPrivateState(parent));
-  });
-}
-
-function declaresPrivate(type: object): boolean {
-  if (typeof type !== "function" || isNative(type as never)) return false;
-  // The regular expression avoids loading the parser for classes that contain no private names.
-  if (!/#[\p{ID_Start}$_]|\b__privateAdd/u.test(Function.prototype.toString.call(type))) return false;
-  return (require("../functions/source.ts") as typeof import("../functions/source.ts")).sourceOf(type).hasPrivateState;
-}
+const PRIVATE_STATE = "its class has #private fields or accessors, which the encoder cannot read";

@@ -1,19 +1,19 @@
-import * as types from "node:util/types";
-import { isNative } from "../../runtime/values/is-native.ts";
-import { isStatsDetail } from "../../runtime/values/native-class.ts";
-import type { Callable } from "../classes/callable.ts";
-import { isEngineClass } from "../classes/intrinsics.ts";
-import { nameOf } from "../classes/names.ts";
-import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
-import { constructorOf, ownConstructor } from "../classes/unsupported-reasons.ts";
-import type { DecodeContext, TypeOptions } from "../context.ts";
+import { OpaqueValue } from "../classes/opaque.ts";
+import type { DecodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
-import { isPlainError } from "../types/error.ts";
-import { indexCount, isFarIndex, setProperty } from "../types/property.ts";
-import { symbolReason } from "../types/scalars.ts";
+import { isFarIndex, setProperty } from "../types/property.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep, type Step } from "../wire/path.ts";
-import { basePrototypeOf, baseTypeOf, isPrototypeOfType } from "./by-prototype.ts";
+import { basePrototypeOf, baseTypeOf } from "./by-prototype.ts";
+import {
+  accessorSupport,
+  accessorsOf,
+  extraClass,
+  extraKeys,
+  inheritedKeysOf,
+  isOpaqueClass,
+  OPAQUE_CLASS,
+} from "./extras.ts";
 
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;
@@ -26,8 +26,8 @@ const CONFIGURABLE = 4;
 
 const FIRST_KEY = 4;
 
-/** Key under which a decoded object keeps the name of its unregistered subclass, so that it encodes back unchanged. */
-const OPAQUE_CLASS = Symbol.for("plasmid.class");
+/** Key of the first extra property if it lists accessors. Their values are written too, for readers without `code`. */
+const ACCESSORS = "plasmid.accessors";
 
 const step: Step = (index, key) => {
   if (index === 1) return ".constructor";
@@ -50,20 +50,22 @@ export const withExtras: Composite = {
   fieldsToCreate: 1,
   wraps: true,
 
-  fields(value, encoder) {
+  fields(original, encoder) {
+    const value = encoder.repairs?.copies.get(original) ?? original;
     if (value instanceof OpaqueValue) return [value, ...(value.around ?? [])];
     const base = baseTypeOf(value);
     const type = extraClass(value, base, encoder);
     const level = integrityLevelOf(value);
-    const omitted = encoder.hidden?.get(value);
-    const extra = extraKeys(value, base, encoder.code).filter(
-      key => omitted?.has(key) !== true && (key !== OPAQUE_CLASS || !isOpaqueClass(type)),
-    );
-    const keys = new Set([...extra, ...fixedKeys(value, base, level)]);
-    let flags = "";
-    const members: unknown[] = [];
+    const extra = extraKeys(value, base, encoder).filter(key => key !== OPAQUE_CLASS || !isOpaqueClass(type));
+    const inherited = inheritedKeysOf(value, base, encoder);
+    const keys = new Set([...extra, ...fixedKeys(value, base, level), ...inherited]);
+    const { sent } = accessorsOf(value, base, encoder);
+    let flags = sent.length === 0 ? "" : String(CONFIGURABLE);
+    const members: unknown[] = sent.length === 0 ? [] : [ACCESSORS, sent];
     for (const key of keys) {
-      const descriptor = Object.getOwnPropertyDescriptor(value, key);
+      const descriptor = inherited.includes(key)
+        ? { get: () => Reflect.get(value, key), configurable: true }
+        : Object.getOwnPropertyDescriptor(value, key);
       if (descriptor === undefined) continue;
       const member = memberOf(value, key, descriptor);
       if (member === NONE) continue;
@@ -83,7 +85,7 @@ export const withExtras: Composite = {
     return typeof object === "object" ? object : null;
   },
 
-  fill(object, fields) {
+  fill(object, fields, decoder) {
     const [, type, level, flags] = fields;
     if (typeof flags !== "string" || fields.length !== FIRST_KEY + flags.length * 2) return false;
     if (object instanceof OpaqueValue) {
@@ -99,18 +101,21 @@ export const withExtras: Composite = {
       if (basePrototypeOf(prototype) !== Object.getPrototypeOf(object)) return false;
       Object.setPrototypeOf(object, prototype);
     }
+    let accessors: unknown[] | undefined;
     for (let i = 0; i < flags.length; i++) {
-      if (!define(object, fields[FIRST_KEY + i * 2], fields[FIRST_KEY + 1 + i * 2], flags.charCodeAt(i) - 0x30))
-        return false;
+      const key = fields[FIRST_KEY + i * 2];
+      const value = fields[FIRST_KEY + 1 + i * 2];
+      const bits = flags.charCodeAt(i) - 0x30;
+      if (key === ACCESSORS) {
+        if (decoder.code) accessors = accessorSupport().defineAccessors(object, value as never, decoder);
+        // A decoder that only converts the message defines none, and passes the list on.
+        if (accessors?.length !== 0) continue;
+      }
+      if (!define(object, key, accessors?.includes(key) ? NONE : value, bits)) return false;
     }
     return setIntegrityLevel(object, level);
   },
 };
-
-/** Whether a value stands for a class that was not looked up, or whose source text was not evaluated. */
-function isOpaqueClass(type: unknown): boolean {
-  return type instanceof OpaqueName || (type instanceof OpaqueValue && type.type >= c.EXT_FUNCTION);
-}
 
 const NONE = Symbol("none");
 
@@ -130,71 +135,6 @@ export function hiddenAt(fields: readonly unknown[], index: number): unknown {
   if (member < 0 || member % 2 === 0) return undefined;
   const flags = (fields[FIRST_KEY - 1] as string).charCodeAt(member >> 1) - 0x30;
   return (flags & ENUMERABLE) === 0 ? fields[index - 1] : undefined;
-}
-
-/** Whether an object has "extras": a subclass, added properties, or a frozen, sealed or non-extensible state. */
-export function hasExtras(value: object, base: Leaf | Composite | null, allowed: TypeOptions): boolean {
-  if (value instanceof OpaqueValue) return value.around !== null;
-  if (!Object.isExtensible(value)) return true;
-  // A type with no `prototypes`, such as a class instance, writes the class itself, so the class is not an extra.
-  if (base?.isBare?.(value) === true) return base.prototypes.length > 0 && extraClass(value, base, allowed) !== null;
-  return extraClass(value, base, allowed) !== null || extraKeys(value, base, allowed.code).length > 0;
-}
-
-function extraClass(value: object, base: Leaf | Composite | null, allowed: TypeOptions): unknown {
-  const opaque = Object.getOwnPropertyDescriptor(value, OPAQUE_CLASS)?.value as unknown;
-  if (isOpaqueClass(opaque)) return opaque;
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  if (Array.isArray(value)) return isOwnArrayPrototype(prototype) ? null : constructorOf(value);
-  if (base === null || base.prototypes.length === 0) return null;
-  return isPrototypeOfType(prototype as object, base) || isPlainError(value, allowed) ? null : constructorOf(value);
-}
-
-/** Tests for `Array.prototype` of any realm. Unlike a subclass's prototype, it is itself an array. */
-export function isArrayPrototype(prototype: object | null): boolean {
-  if (prototype === Array.prototype) return true;
-  return Array.isArray(prototype) && isEngineClass(ownConstructor(prototype), "Array");
-}
-
-/** Whether arrays with this prototype are encoded as plain arrays. That includes Bun.sql's unexported result class. */
-export function isOwnArrayPrototype(prototype: object | null): boolean {
-  if (isArrayPrototype(prototype)) return true;
-  const ctor = prototype === null ? undefined : ownConstructor(prototype);
-  return ctor?.name === "SQLResultArray" && nameOf(ctor) === undefined;
-}
-
-/** Returns the own keys that the base type does not write, except for those that `isOmitted` drops. */
-function extraKeys(value: object, base: Leaf | Composite | null, code: boolean): (string | symbol)[] {
-  return allExtraKeys(value, base).filter(key => !isOmitted(value, key, code));
-}
-
-/**
- * Whether a non-enumerable property is omitted because it is certainly unencodable: its key or value is a unique
- * symbol, or its value is a function. The encoder checks other values later.
- */
-function isOmitted(value: object, key: string | symbol, code: boolean): boolean {
-  const descriptor = Object.getOwnPropertyDescriptor(value, key);
-  if (descriptor === undefined) return false;
-  // Omit the native, enumerable `toJSON` that Bun adds to the output buffers of a ShellError.
-  if (key === "toJSON" && ArrayBuffer.isView(value) && typeof descriptor.value === "function") {
-    if (isNative(descriptor.value as Callable)) return true;
-  }
-  if (descriptor.enumerable === true) return typeof key === "symbol" && isStatsDetail(key);
-  if (typeof key === "symbol" && symbolReason(key) !== null) return true;
-  const member = descriptor.value as unknown;
-  if (typeof member === "symbol") return symbolReason(member) !== null;
-  return typeof member === "function" && !code && nameOf(member as Callable) === undefined;
-}
-
-function allExtraKeys(value: object, base: Leaf | Composite | null): (string | symbol)[] {
-  const keys = Reflect.ownKeys(value);
-  if (Array.isArray(value)) return keys.slice(indexCount(keys)).filter(key => key !== "length");
-  if (types.isTypedArray(value)) return keys.slice(indexCount(keys));
-  if (base?.owns !== undefined) return keys.filter(key => base.owns?.(value, key) !== true);
-  if (base !== null && base.prototypes.length > 0) return keys;
-  // An `arguments` object is written as a plain object with index keys, without its non-enumerable properties.
-  if (keys.length === Object.keys(value).length || types.isArgumentsObject(value)) return [];
-  return keys.filter(key => typeof key === "symbol" || !Object.prototype.propertyIsEnumerable.call(value, key));
 }
 
 /**
@@ -224,6 +164,7 @@ function flagsOf({ writable, get, enumerable, configurable }: PropertyDescriptor
   );
 }
 
+/** Defines a property. With the value `NONE`, only sets the flags of an accessor. */
 function define(object: object, key: unknown, value: unknown, flags: number): boolean {
   if ((typeof key !== "string" && typeof key !== "symbol") || !(flags >= 0 && flags < 8)) return false;
   // Don't let extras add array elements or change the length: a tiny message could allocate a huge array.
@@ -233,12 +174,9 @@ function define(object: object, key: unknown, value: unknown, flags: number): bo
   }
   const writable = (flags & WRITABLE) !== 0;
   const enumerable = (flags & ENUMERABLE) !== 0;
-  return Reflect.defineProperty(object, key, {
-    value,
-    writable,
-    enumerable,
-    configurable: (flags & CONFIGURABLE) !== 0,
-  });
+  const configurable = (flags & CONFIGURABLE) !== 0;
+  if (value === NONE) return Reflect.defineProperty(object, key, { enumerable, configurable });
+  return Reflect.defineProperty(object, key, { value, writable, enumerable, configurable });
 }
 
 /** Whether defining `key` leaves an array's length and set of indexes unchanged. */

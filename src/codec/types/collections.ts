@@ -31,6 +31,8 @@ export const map: Composite<Map<unknown, unknown>> = {
   fieldsToCreate: 0,
 
   fields(value) {
+    // A reactive Proxy has no entries of its own, but forwards the methods.
+    if (types.isProxy(value)) return [...value].flat();
     const fields = new Array<unknown>(mapSize.call(value) * 2);
     let i = 0;
     forEachEntry.call(value, (entry, key) => {
@@ -60,6 +62,7 @@ export const set: Composite<Set<unknown>> = {
   fieldsToCreate: 0,
 
   fields(value) {
+    if (types.isProxy(value)) return [...value];
     const fields = new Array<unknown>(setSize.call(value));
     let i = 0;
     forEachMember.call(value, entry => {

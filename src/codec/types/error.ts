@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { isPrototypeOfErrorCode, ORIGIN } from "../../runtime/values/error-codes.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import {
@@ -5,11 +6,13 @@ import {
   currentClass,
   engineClass,
   getterOf,
+  globalClass,
   isEngineClass,
   isPolyfill,
   withoutStack,
 } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
+import { customOf } from "../classes/serializers.ts";
 import { constructorOf, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../context.ts";
 import type { Composite } from "../extension.ts";
@@ -61,7 +64,7 @@ export const error: Composite<Error> = {
     const fields: unknown[] = [null, kindOf(value)];
     for (const key of HIDDEN)
       if (isHidden(value, key)) fields.push(key, (value as unknown as Record<string, unknown>)[key]);
-    if (isPlain) fields.push(...inheritedFields(value, fields[1] as string));
+    if (isPlain) fields.push(...inheritedFields(value, fields[1] as string, encoder.namesErrors));
     const prototype = Object.getPrototypeOf(value) as Record<string, unknown> | null;
     if (prototype !== null && isCodedPrototype(prototype)) {
       const inherited = INHERITED.filter(key => !Object.hasOwn(value, key) && prototype[key] !== fields[1]);
@@ -116,22 +119,50 @@ export function isLegacyError(value: object): boolean {
   return ctor !== undefined && !isNative(ctor) && KINDS.has(nativeAncestor(value) ?? "");
 }
 
+/** Whether a value is an error whose class a reader can't look up. */
+export function isUnknownError(value: unknown): value is Error {
+  if (!attempt(() => value instanceof EngineError || (isError(value) && KINDS.has(nativeAncestor(value!) ?? ""))))
+    return false;
+  if (isBuiltinPrototype(Object.getPrototypeOf(value) as object | null) || customOf(value as Error) !== null)
+    return false;
+  const ctor = constructorOf(value as Error);
+  return ctor === undefined || nameOf(ctor) === undefined;
+}
+
+function isBuiltinPrototype(prototype: object | null): boolean {
+  if (prototype === null || isStandardPrototype(prototype) || isCodedPrototype(prototype)) return true;
+  const ctor = ownConstructor(prototype);
+  // A class that replaces a global one stands for it.
+  const isGlobal =
+    ctor !== undefined && [kindOf(prototype as Error), "DOMException"].some(name => globalClass(name) === ctor);
+  return isGlobal || isEngineClass(ctor, "DOMException");
+}
+
+/** Returns the keys of the data and getters that an error inherits, up to the first prototype for which `isKept`. */
+export function inheritedKeys(value: object, isKept: (prototype: object) => boolean = isBuiltinPrototype): string[] {
+  const keys = new Set<string>();
+  for (let at = Object.getPrototypeOf(value); at !== null && !isKept(at); at = Object.getPrototypeOf(at)) {
+    for (const [key, { value: member }] of Object.entries(Object.getOwnPropertyDescriptors(at)))
+      if (typeof member !== "function" && key !== "__proto__" && !Object.hasOwn(value, key)) keys.add(key);
+  }
+  return [...keys];
+}
+
 /** Whether `plainErrors` applies, so that an error of an unregistered class is written as a built-in error. */
 export function isPlainError(value: object, { plainErrors }: TypeOptions): boolean {
   if (!plainErrors || !(value instanceof EngineError || isError(value))) return false;
-  if (isStandardPrototype(Object.getPrototypeOf(value) as object | null)) return false;
-  const ctor = constructorOf(value);
-  if (ctor === undefined || nameOf(ctor) !== undefined) return false;
+  const ctor = isUnknownError(value) ? constructorOf(value) : undefined;
+  if (ctor === undefined) return false;
   // Bun's module loading errors lack Error's internal slots, but have getters for the same properties.
   return isError(value) || isNative(ctor) || isLegacyError(value) || accepts(domName, value);
 }
 
 /** Returns the inherited `message`, `code` and `name`, which an error would lose if encoded as a built-in error. */
-function inheritedFields(value: Error & { readonly code?: unknown }, kind: string): unknown[] {
+function inheritedFields(value: Error & { readonly code?: unknown }, kind: string, namesErrors: boolean): unknown[] {
   const fields: unknown[] = [];
   if (!Object.hasOwn(value, "message") && value.message !== "") fields.push("message", value.message);
   if (!Object.hasOwn(value, "code") && value.code !== undefined) fields.push("code", value.code);
-  const name = value.name === kind ? constructorOf(value)?.name : value.name;
+  const name = namesErrors && value.name === kind ? constructorOf(value)?.name : value.name;
   if (!Object.hasOwn(value, "name") && name) fields.push("name", name);
   return fields;
 }

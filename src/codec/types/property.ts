@@ -1,3 +1,4 @@
+import * as types from "node:util/types";
 import { ownKeyCount } from "../../runtime/values/object-size.ts";
 import { NIL, STR8 } from "../wire/constants.ts";
 
@@ -100,6 +101,13 @@ export function isIndex(key: string | symbol | undefined): boolean {
 /** Whether an object with `count` enumerable string keys has no other keys and is extensible. */
 export function hasNoExtraKeys(object: object, count: number): boolean {
   return ownKeyCount(object) === count && Object.isExtensible(object);
+}
+
+/** Whether an object has own getters or setters. Those of a Proxy's target are not what its readers see. */
+export function hasAccessors(object: object): boolean {
+  for (const key of Reflect.ownKeys(object))
+    if (Object.getOwnPropertyDescriptor(object, key)?.writable === undefined) return !types.isProxy(object);
+  return false;
 }
 
 /** Whether an object has no own properties and is extensible. */

@@ -67,6 +67,8 @@ export function withPartValues(references: readonly object[]): readonly object[]
 
 /** The store that an encoder writes for. */
 export interface Destination {
+  /** Returns the caller's value, if messages wrap it in a record. Paths in warnings start there. */
+  valueIn?: (root: unknown) => unknown;
   /** Identifies the store on this machine. */
   readonly store: string;
   /** Whether the store's readers understand format 3. Otherwise, a value must have no parts. */

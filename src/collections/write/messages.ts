@@ -3,11 +3,13 @@ import { nameOf } from "../../codec/classes/names.ts";
 import { SEND_CODE } from "../../codec/classes/unsupported-reasons.ts";
 import { Encoder } from "../../codec/encoder.ts";
 import type { Composite } from "../../codec/extension.ts";
+import { warnOfLosses } from "../../codec/graph/losses.ts";
 import { AWAIT_BLOB } from "../../codec/types/blob.ts";
 import { reduced } from "../../codec/types/custom.ts";
 import { EncodeError } from "../../codec/wire/errors.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import * as f from "../format.ts";
+import { suspects } from "../kind.ts";
 import type { Message } from "../read/value-reader.ts";
 import { retain } from "../refs.ts";
 import { AreaBuilder } from "./area-builder.ts";
@@ -17,9 +19,20 @@ import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
 const IN_PLACE_BYTES = 32768;
 const BUFFER_ALIGNMENT = 64;
 
+let checker: Encoder | undefined;
+/** Whether a message of the current entry omitted unencodable parts. Finding them again is slow. */
+let needsRepairs = false;
+
 /** Records the highest format version of nested collections, because the outer collection must declare it too. */
 class EmbeddedEncoder extends Encoder {
   nestedVersion = 1;
+
+  /** Leaves the check to the builder, which knows the whole entry and its key. */
+  protected override checkSuspects(_value: unknown, isEncoded: boolean): void {
+    if (isEncoded) for (const [subject, object] of this.suspects) suspects.set(subject, object);
+    if (this.repairs !== null) needsRepairs = true;
+    this.suspects.clear();
+  }
 
   override fieldsOf(type: Composite, value: object): readonly unknown[] {
     const fields = super.fieldsOf(type, value);
@@ -28,6 +41,17 @@ class EmbeddedEncoder extends Encoder {
     }
     return fields;
   }
+}
+
+/** Warns about the `suspects` of an entry that the codec does not preserve. */
+export function checkEntry(value: unknown, path: string): void {
+  checker ??= new Encoder({ acceptReferences: true });
+  if (needsRepairs) checker.repairs = checker.findRepairs(value);
+  needsRepairs = false;
+  checker.suspects = new Map(suspects);
+  suspects.clear();
+  warnOfLosses(checker, value, path);
+  checker.repairs = null;
 }
 
 /** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */

@@ -39,7 +39,7 @@ export function isBlobState(blob: Blob, key: string | symbol): boolean {
   );
 }
 
-/** Node.js 26 keeps the nanoseconds for `mtimeInstant` and the like under unique symbols. */
-export function isStatsDetail(key: symbol): boolean {
-  return /^(kP|p)artial(A|M|C|Birth)timeNs$/.test(key.description ?? "");
+/** Unique symbols hold the nanoseconds of `fs.Stats` in Node.js 26, and the names of never-indexed HTTP/2 headers. */
+export function isRuntimeDetail(key: symbol): boolean {
+  return /^((kP|p)artial(A|M|C|Birth)timeNs|sensitiveHeaders)$/.test(key.description ?? "");
 }

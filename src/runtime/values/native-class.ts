@@ -60,7 +60,7 @@ export function isBlobState(_blob: Blob, _key: string | symbol): boolean {
   return false;
 }
 
-/** Whether a key holds a detail of `fs.Stats` that no other process could restore. */
-export function isStatsDetail(_key: symbol): boolean {
+/** Whether a key holds a detail of the runtime's own objects that no other process could restore. */
+export function isRuntimeDetail(_key: symbol): boolean {
   return false;
 }

@@ -1,6 +1,9 @@
 import { getOrInsert } from "../../runtime/values/maps.ts";
-import type { EncodeContext, HiddenProperties } from "../context.ts";
+import type { EncodeContext, Repairs } from "../context.ts";
+import { isUnknownError } from "../types/error.ts";
 import { contentsOf, isReference, unsupportedReason } from "./unsupported-value.ts";
+
+type CopyError = (error: Error) => object;
 
 /** A non-enumerable ("hidden") property and its value. */
 interface Hidden {
@@ -10,14 +13,14 @@ interface Hidden {
 }
 
 /**
- * Finds the non-enumerable properties under `root` from which an unsupported value is reachable. Returns null if there
- * are none, or if a getter throws. Visits each object once.
+ * Finds the non-enumerable properties and the errors of unregistered classes under `root` from which an unsupported
+ * value is reachable. Returns null if there are none, or if a getter throws. Visits each object once.
  */
-export function findHidden(encoder: EncodeContext, root: unknown): HiddenProperties | null {
+export function findRepairs(encoder: EncodeContext, root: unknown, copyError: CopyError | null): Repairs | null {
   try {
     const search = new Search(encoder);
     search.run(root);
-    return search.found();
+    return search.found(copyError);
   } catch {
     return null;
   }
@@ -49,20 +52,25 @@ class Search {
     }
   }
 
-  found(): HiddenProperties | null {
+  found(copyError: CopyError | null): Repairs | null {
+    const copies = new Map<object, object>();
     const pending = [...this.bad];
     for (let value = pending.pop(); value !== undefined; value = pending.pop()) {
+      if (copyError !== null && isUnknownError(value)) {
+        copies.set(value, copyError(value));
+        continue;
+      }
       for (const owner of this.dependents.get(value) ?? []) {
         if (this.bad.has(owner)) continue;
         this.bad.add(owner);
         pending.push(owner);
       }
     }
-    const found = new Map<object, Set<unknown>>();
+    const omitted = new Map<object, Set<unknown>>();
     for (const { owner, key, value } of this.hidden) {
-      if (this.bad.has(value)) getOrInsert(found, owner, new Set()).add(key);
+      if (this.bad.has(value) && !copies.has(value as object)) getOrInsert(omitted, owner, new Set()).add(key);
     }
-    return found.size === 0 ? null : found;
+    return omitted.size + copies.size === 0 ? null : { omitted, copies };
   }
 
   private visit(value: unknown): void {

@@ -1,0 +1,62 @@
+import { isNative } from "../../runtime/values/is-native.ts";
+import type { Callable } from "../classes/callable.ts";
+import { nameOf } from "../classes/names.ts";
+import { constructorOf } from "../classes/unsupported-reasons.ts";
+import type { DecodeContext } from "../context.ts";
+import { captured } from "./environment.ts";
+import { functionType, traitsOf } from "./function-type.ts";
+import { preparedText, sourceOf } from "./source.ts";
+import { unsupportedCode } from "./unsupported-code.ts";
+
+/** A getter or setter in a message: a function, its source text and traits, or null if the property lacks it. */
+type Part = Function | readonly [text: string, traits: number] | null;
+export type Accessor = readonly [key: string | symbol, get: Part, set: Part];
+
+/**
+ * Returns the own accessors of an object that can be sent, and the keys of the others. An object without methods must
+ * stay readable without the `code` option, so its accessors are sent as strings, and can't capture variables.
+ */
+export function accessorsOf(object: object): { sent: Accessor[]; lost: (string | symbol)[] } {
+  const properties = Reflect.ownKeys(object).map(key => ({ ...Object.getOwnPropertyDescriptor(object, key), key }));
+  const hasCode = [constructorOf(object), ...properties.map(({ value }) => value)].some(
+    member => typeof member === "function" && !isNative(member) && nameOf(member as Callable) === undefined,
+  );
+  const sent: Accessor[] = [];
+  const lost: (string | symbol)[] = [];
+  for (const { key, get, set } of properties) {
+    if ([get, set].every(fn => fn === undefined || isNative(fn))) continue;
+    const [getter, setter] = [get, set].map(fn => (fn === undefined ? null : partOf(fn, hasCode)));
+    if (getter === undefined || setter === undefined) lost.push(key);
+    else sent.push([key, getter, setter]);
+  }
+  return { sent, lost };
+}
+
+function partOf(fn: Function, hasCode: boolean): Part | undefined {
+  if (isNative(fn) || unsupportedCode(fn) !== null) return undefined;
+  const source = sourceOf(fn);
+  const environment = captured(fn);
+  const globals = source.free.filter(name => environment?.find(name) == null);
+  // A name such as `self` or `performance` may be a variable that hides the global, and then only the value is right.
+  if (!globals.every(name => /^(?:[A-Z]|(?:undefined|console|parseInt|parseFloat|isNaN)$)/.test(name)))
+    return undefined;
+  if (globals.length === source.free.length && !source.usesThis) return [preparedText(source, String), traitsOf(fn)];
+  return hasCode ? fn : undefined;
+}
+
+/** Replaces a decoded object's properties with accessors, and returns their keys. Throws if the list is malformed. */
+export function defineAccessors(object: object, accessors: readonly Accessor[], decoder: DecodeContext): unknown[] {
+  const defined: unknown[] = [];
+  for (const [key, ...parts] of accessors) {
+    const [get, set] = parts.map(part =>
+      Array.isArray(part)
+        ? decoder.create(functionType, [part[0], part[1], null, null], -1, decoder.p)
+        : (part ?? undefined),
+    );
+    // A decoder that only converts messages returns placeholders.
+    if (typeof (get ?? set) !== "function") break;
+    Object.defineProperty(object, key, { get, set, configurable: true } as PropertyDescriptor);
+    defined.push(key);
+  }
+  return defined;
+}

@@ -1,0 +1,117 @@
+import { isMap, isSet } from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import { inspect } from "../../runtime/values/values.ts";
+import { customOf } from "../classes/serializers.ts";
+import { nativeAncestor } from "../classes/unsupported-reasons.ts";
+import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
+import { isReference } from "./unsupported-value.ts";
+
+/** Maximum number of objects copied per thrown value. Further objects are kept if encodable, otherwise omitted. */
+const MAX_COPIES = 100_000;
+
+/** Error properties that hold another thrown value. If that value can't be encoded, a description replaces it. */
+const THROWN_KEYS: ReadonlySet<PropertyKey> = new Set(["cause", "error", "suppressed"]);
+
+const OMITTED = Symbol("omitted");
+
+interface TrialEncoder {
+  warns: boolean;
+  encode(value: unknown): unknown;
+}
+
+/** Copies one thrown value without the parts that an encoder rejects; see `encodableError`. */
+export class ErrorCopier {
+  readonly #encoder: TrialEncoder;
+  /** Maps originals to copies. Copies start empty and are filled later, so that cycles need no recursion. */
+  readonly #copies = new Map<object, object>();
+  readonly #encodablePrototypes = new Map<object, boolean>();
+
+  constructor(encoder: TrialEncoder) {
+    this.#encoder = encoder;
+    encoder.warns = false;
+  }
+
+  run(thrown: unknown): unknown {
+    const root = this.#copyOrDescribe(thrown);
+    // The iterator also visits entries that `#fill` adds during the loop.
+    for (const [original, copy] of this.#copies) attempt(() => this.#fill(original, copy));
+    return root;
+  }
+
+  #copyOrDescribe(value: unknown): unknown {
+    const copy = this.#copy(value);
+    if (copy !== OMITTED) return copy;
+    return attempt(() => inspect(value, { depth: 2 })) ?? "a value that cannot be read";
+  }
+
+  #copy(value: unknown): unknown {
+    if (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol") return value;
+    if (typeof value === "object" && value !== null) {
+      const copy = this.#copies.get(value) ?? attempt(() => this.#createEmpty(value));
+      if (copy !== undefined) {
+        this.#copies.set(value, copy);
+        return copy;
+      }
+    }
+    return this.#isEncodable(value) ? value : OMITTED;
+  }
+
+  /** Returns an empty object to copy `value` into, or undefined if `value` can only be kept or omitted whole. */
+  #createEmpty(value: object): object | undefined {
+    if (this.#copies.size >= MAX_COPIES || isReference(value)) return undefined;
+    const isCustom = customOf(value) !== null;
+    if (isCustom && this.#isEncodable(value)) return undefined;
+    const copy = emptyErrorLike(value) ?? emptyContainerLike(value);
+    const prototype = Object.getPrototypeOf(value) as object;
+    if (copy === undefined || isCustom || prototype === Object.getPrototypeOf(copy)) return copy;
+    const builtIn = Object.getPrototypeOf(copy) as object;
+    Object.setPrototypeOf(copy, prototype);
+    if (getOrInsertComputed(this.#encodablePrototypes, prototype, () => this.#isEncodable(copy))) return copy;
+    const { EventEmitter } = process.getBuiltinModule("node:events");
+    // Don't copy sockets, streams and servers: they reference much of the process, and don't explain the error.
+    return value instanceof EventEmitter ? undefined : Object.setPrototypeOf(copy, builtIn);
+  }
+
+  #fill(original: object, copy: object): void {
+    if (copy instanceof Map) {
+      for (const entry of original as Map<unknown, unknown>) {
+        const [key, value] = entry.map(item => this.#copy(item));
+        if (key !== OMITTED && value !== OMITTED) Map.prototype.set.call(copy, key, value);
+      }
+    } else if (copy instanceof Set) {
+      for (const item of original as Set<unknown>) Set.prototype.add.call(copy, this.#copyOrDescribe(item));
+    }
+    const isError = copy instanceof Error;
+    for (const key of isError ? errorKeys(original, copy) : Reflect.ownKeys(original)) {
+      attempt(() => {
+        if (this.#copy(key) === OMITTED) return;
+        const member: unknown = Reflect.get(original, key);
+        // Replace an unencodable array element or error cause with a description. Omit other unencodable properties.
+        const isNeeded = Array.isArray(copy) || (isError && THROWN_KEYS.has(key));
+        const value = isNeeded ? this.#copyOrDescribe(member) : this.#copy(member);
+        if (value === OMITTED || (value === undefined && !Object.hasOwn(original, key))) return;
+        const enumerable = Object.prototype.propertyIsEnumerable.call(original, key);
+        const configurable = !(Array.isArray(copy) && key === "length");
+        Object.defineProperty(copy, key, { value, writable: true, enumerable, configurable });
+      });
+    }
+  }
+
+  #isEncodable(value: unknown): boolean {
+    return attempt(() => this.#encoder.encode(value)) !== undefined;
+  }
+}
+
+function emptyContainerLike(value: object): object | undefined {
+  if (Array.isArray(value)) return [];
+  if (value instanceof Map || isMap(value)) return new Map();
+  if (value instanceof Set || isSet(value)) return new Set();
+  return nativeAncestor(value) === null ? {} : undefined;
+}
+
+/** Returns the keys to copy: the error's own, plus inherited ones that the copy lacks, such as a `status` getter. */
+function errorKeys(original: object, copy: object): (string | symbol)[] {
+  const own = Reflect.ownKeys(original).filter(key => !isOrigin(original, key));
+  return [...own, ...inheritedKeys(original, prototype => Object.prototype.isPrototypeOf.call(prototype, copy))];
+}

@@ -1,0 +1,76 @@
+import * as types from "node:util/types";
+import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import type { Callable } from "../classes/callable.ts";
+import { isObject } from "../classes/intrinsics.ts";
+import { nameOf } from "../classes/names.ts";
+import { customOf } from "../classes/serializers.ts";
+import { conversionAdvice, rebuildAdvice } from "../classes/unsupported-reasons.ts";
+import { REFERENCE_MARK } from "../wire/constants.ts";
+
+/** Objects of an instance that `holds` searches. */
+const MAX_SEARCHED = 200;
+
+/**
+ * Returns a cached test of a class and its superclasses. `declares` loads the parser, so it runs only for source text
+ * that matches `hint`.
+ */
+function inheritedTest(hint: RegExp, declares: (type: Callable) => boolean): (type: Callable) => boolean {
+  const results = new WeakMap<Callable, boolean>();
+  const compute = (type: Callable): boolean => {
+    if (!isNative(type) && hint.test(Function.prototype.toString.call(type)) && declares(type)) return true;
+    const parent: unknown = Object.getPrototypeOf(type);
+    return typeof parent === "function" && test(parent as Callable);
+  };
+  const test = (type: Callable): boolean => getOrInsertComputed(results, type, compute);
+  return test;
+}
+
+/** Whether a class has #private or `accessor` fields, which the encoder can't read. */
+export const hasPrivateState: (type: Callable) => boolean = inheritedTest(
+  /#[\p{ID_Start}$_]|\b__privateAdd/u,
+  type => (require("../functions/source.ts") as typeof import("../functions/source.ts")).sourceOf(type).hasPrivateState,
+);
+
+/** Whether a class has #private methods, or private members that a compiler has rewritten. */
+const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
+  /#[\p{ID_Start}$_]|(?<!\.(?:assign|apply|bind|call|captureStackTrace))\(_?this\d*,\s*[\w$]+[,)]|\.(?:add|set)\(_?this/u,
+  type =>
+    (
+      require("../functions/private-members.ts") as typeof import("../functions/private-members.ts")
+    ).declaresPrivateMembers(type),
+);
+
+/** Explains why an instance may not work if it is restored from its properties; null if no reason is known. */
+export function uncopiedStateReason(value: object, type: Callable): string | null {
+  if (hasPrivateMembers(type))
+    return `its class has #private members or keeps state in a WeakMap, so the methods of a copy may throw; ${rebuildAdvice(value)}`;
+  // A Mongoose document has one for each array. If the instance is itself a Proxy, its class does not rely on them.
+  if (types.isProxy(value) || !holds(value, types.isProxy)) return null;
+  return `it holds a Proxy, which no longer tracks changes in a copy; ${rebuildAdvice(value)}`;
+}
+
+/** Explains why registering an instance's class would not be enough; null if no reason is known. */
+export function unregistrableReason(value: object, type: Callable): string | null {
+  const isFunction = (part: object) =>
+    typeof part === "function" && part !== type && nameOf(part as Callable) === undefined;
+  const reason = uncopiedStateReason(value, type);
+  if (reason !== null || value instanceof Error || !holds(value, isFunction)) return reason;
+  return `its class is not registered, and it holds functions; ${conversionAdvice(value)}copy the data that you need to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides`;
+}
+
+/** Whether one of the objects or functions nearest to `root` passes `test`. Calls no getters. */
+function holds(root: object, test: (part: object) => boolean): boolean {
+  const reached = new Set([root]);
+  for (const object of reached) {
+    if (ArrayBuffer.isView(object) || REFERENCE_MARK in object || customOf(object) !== null) continue;
+    if (test(object)) return true;
+    // Listing the keys of a long array would take longer than encoding it.
+    const keys = typeof object === "function" || Array.isArray(object) ? ["0"] : Object.keys(object);
+    for (const key of keys.slice(0, MAX_SEARCHED - reached.size)) {
+      const member: unknown = Object.getOwnPropertyDescriptor(object, key)?.value;
+      if (isObject(member)) reached.add(member);
+    }
+  }
+  return false;
+}
