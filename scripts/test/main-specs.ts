@@ -17,8 +17,8 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   "cluster/directory": "connection names url",
   "cluster/objects": "chunk-sums chunks download exported-objects receiver reference-updates",
   "code-cache": "chunks directory",
-  codec: `alone buffers classes code copy-bytes dictionaries encoder engine-classes error-values errors forged format graphs
-    hidden isomorphic messagepack msgpack-suite names out-of-band ranges ray reentrant round-trip
+  codec: `accessors alone buffers classes code copy-bytes dictionaries encoder engine-classes error-values errors forged format graphs
+    hidden isomorphic losses messagepack msgpack-suite names ordinary-values out-of-band ranges ray reentrant round-trip
     structured-clone types vectors whole-view-message windows`,
   collections: "merging model queries store",
   compat: "compat names",

@@ -288,3 +288,17 @@ for key in arguments:
   const answers = (await runPython(program, store.name, ...values.map((_, i) => `v${i}`))).split("\n");
   for (const [i, [, message]] of values.entries()) expect(answers[i]).toStartWith(`ERR_PLASMID_DECODE ${message}`);
 });
+
+pythonTest("a getter that was stored as code is read as its value", async () => {
+  const store = freshStore({ code: true });
+  store.put(
+    {
+      net: 2,
+      get gross() {
+        return this.net * 2;
+      },
+    },
+    { name: "price", pin: true },
+  );
+  expect(await runPython('say(repr(Store.open(name).get("price")))', store.name)).toBe("{'net': 2, 'gross': 4}");
+});
