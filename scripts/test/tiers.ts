@@ -18,6 +18,7 @@ const STAGE_SPECS = {
     "spec/{bundle,bundled-tasks,package,prebuild}.spec.ts",
     "spec/deploy/containers.spec.ts",
     "spec/frameworks/**",
+    "spec/libraries/**",
     "spec/native/compile.spec.ts",
     "spec/node/{install,tasks}.spec.ts",
     "spec/python/old-pip.spec.ts",

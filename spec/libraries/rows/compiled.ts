@@ -1,0 +1,105 @@
+/** An application's classes, as its compiler emits them. */
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { byRegister, bySerializer, load, type Row, type Rows, registered, serializer } from "../row.ts";
+
+const SOURCE = `
+  const doubled = (method: any, _: unknown) => function (this: unknown) { return 2 * method.call(this); };
+  const tracked = (..._: unknown[]) => {};
+  const totals = new WeakMap<object, number>();
+
+  export class Field { #rate = 3; constructor(public net: number) {} total() { return this.net * this.#rate; } }
+  export class Inherited extends Field {}
+  export class Method { constructor(public net: number) {} #rate() { return 3; } total() { return this.net * this.#rate(); } }
+  export class Getter { constructor(public net: number) {} get #rate() { return 3; } total() { return this.net * this.#rate; } }
+  export class Auto { @tracked accessor rate = 3; constructor(public net: number) {} total() { return this.net * this.rate; } }
+
+  export class Parameters { step = 1; constructor(public net: number, private rate = 3) {} total() { return this.net * this.rate; } }
+  export class Decorated { @tracked rate = 3; constructor(public net: number) {} @doubled total() { return this.net * this.rate; } }
+  export class Static { static #rate = 3; constructor(public net: number) {} total() { return this.net * Static.#rate; } }
+  export class Memoized {
+    constructor(public net: number) {}
+    total() { if (!totals.has(this)) totals.set(this, 3 * this.net); return totals.get(this); }
+  }`;
+
+const PRIVATE = {
+  Field: "a #field",
+  Inherited: "an inherited #field",
+  Method: "a #method",
+  Getter: "a #getter",
+  Auto: "a decorated accessor",
+};
+/** Compiled, these resemble classes with private members, but their instances have none. */
+const PUBLIC = {
+  Parameters: "parameter properties",
+  Decorated: "decorators",
+  Static: "a static #field",
+  Memoized: "a WeakMap as a cache",
+};
+
+const tsc = (target: string) => (): string =>
+  load("typescript").transpileModule(SOURCE, { compilerOptions: { target, module: "ESNext" } }).outputText;
+
+const esbuild =
+  (target: string, minify = false) =>
+  (): string =>
+    load("esbuild").transformSync(SOURCE, { loader: "ts", format: "esm", target, minify }).code;
+
+const swc =
+  (target: string, minify = false) =>
+  (): string =>
+    load("@swc/core").transformSync(SOURCE, {
+      minify,
+      jsc: {
+        target,
+        parser: { syntax: "typescript", decorators: true },
+        transform: { decoratorVersion: "2022-03" },
+        ...(minify && { minify: { compress: true, mangle: true, module: true } }),
+      },
+    }).code;
+
+const NATIVE = ["Field", "Inherited", "Auto"];
+
+/** `refused` lists the classes that 0.5 refused although they were registered. The others must still be accepted. */
+const COMPILERS: [name: string, compile: () => string, refused: string[]][] = [
+  ["tsc ES2015", tsc("ES2015"), []],
+  ["tsc ES2021", tsc("ES2021"), []],
+  ["tsc ES2022", tsc("ES2022"), NATIVE],
+  ["esbuild ES2021", esbuild("es2021"), Object.keys(PRIVATE)],
+  ["esbuild ES2021 minified", esbuild("es2021", true), []],
+  ["esbuild ES2022 minified", esbuild("es2022", true), ["Field", "Inherited"]],
+  ["swc ES5", swc("es5"), []],
+  ["swc ES2021", swc("es2021"), []],
+  ["swc ES2021 minified", swc("es2021", true), []],
+  ["swc ES2022", swc("es2022"), NATIVE],
+];
+
+export const COMPILED: Rows = {};
+
+for (const [compiler, compile, refused] of COMPILERS) {
+  const file = join(import.meta.dirname, `${compiler.replaceAll(" ", "-")}.mjs`);
+  for (const [name, feature] of Object.entries({ ...PRIVATE, ...PUBLIC })) {
+    const type = () => {
+      // The first process that needs the module compiles it for all. The spec never runs two at once.
+      if (!existsSync(file)) writeFileSync(file, compile());
+      return load(file)[name];
+    };
+    const title = `${compiler} class with ${feature}`;
+    const row: Row = { create: () => new (type())(7), use: value => [value instanceof type(), value.total()] };
+    const remedy = bySerializer(
+      serializer(
+        type,
+        value => value.net,
+        (net, type) => new type(net),
+      ),
+    );
+    if (name in PUBLIC) COMPILED[title] = { ...row, refused: byRegister(type) };
+    else
+      COMPILED[`${title}, registered`] = {
+        ...row,
+        setup: registered(type),
+        [refused.includes(name) ? "refused" : "warned"]: remedy,
+      };
+    if (name === "Field") COMPILED[`${title}, unregistered`] = { ...row, refused: remedy };
+  }
+}
