@@ -1,5 +1,6 @@
 import { checkOptions } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
+import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
@@ -193,10 +194,12 @@ export abstract class PoolClient implements TaskPool {
   }
 
   // Returns a builder of the argument list to store. It adds the caller's context, and with `code` the function.
-  #listOf(task: Task): (args: readonly unknown[]) => readonly unknown[] {
+  #listOf(task: Task, holds?: DisposableStack): (args: readonly unknown[]) => readonly unknown[] {
     const context = captureContext();
     if (!task.options.code) return args => withContext(args, context);
     const code = this.#functions.put(this.store, task);
+    // Later chunks of a `map` need the captured refs, even if the caller disposes of its own.
+    if (Array.isArray(code)) for (const ref of code) holds?.use(ref[RETAIN_REFERENCE]());
     return args => withContext([code, ...args], context);
   }
 
@@ -220,7 +223,8 @@ export abstract class PoolClient implements TaskPool {
     const { module } = task;
     const name = task.identity.key;
     const consumes = args.some(mayFreeSpace);
-    const directRefs = consumes && args.some(mayContainRefs) ? args.filter(isRef).length : undefined;
+    const directRefs =
+      consumes && (task.options.code || args.some(mayContainRefs)) ? args.filter(isRef).length : undefined;
     const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : undefined;
     const { near, signal } = options;
     return storedArgs => {
@@ -382,10 +386,11 @@ export abstract class PoolClient implements TaskPool {
     const settings = checkMap(items, options);
     this.shutdown.checkAccepts(this);
     const abortable = (settings.signal ?? settings.timeoutMs) !== undefined && { hasSignal: true as const };
+    using holds = new DisposableStack();
     const pool: MapPool = {
       store: this.store,
       workers: () => this.workers + this.otherWorkers,
-      listOf: this.#listOf(called),
+      listOf: this.#listOf(called, holds),
       submit: (args, list, stopped) =>
         this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true, stopped, ...abortable }) as
           | ObjectRef

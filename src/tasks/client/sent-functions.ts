@@ -1,6 +1,6 @@
 import { decode, Encoder } from "../../codec/index.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { storeOfRef } from "../../store/access.ts";
+import { refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Task, TaskSettings } from "./task.ts";
 
@@ -21,8 +21,13 @@ const functions = new Map<number, { readonly ref: ObjectRef; readonly sent: Task
 /** Functions above this encoded size are encoded only once, since redoing it for every call would be too slow. */
 const MAX_REENCODED_BYTES = 256 * 1024;
 
+/** A stored function, followed by the refs that it captures, if any. The arguments of each call keep those alive. */
+export type SentCode = ObjectRef<Uint8Array> | [ObjectRef<Uint8Array>, ...ObjectRef[]];
+
 interface SentFunction {
   readonly ref: ObjectRef<Uint8Array>;
+  /** Weak copies of the captured refs. A function with any is encoded for every call, to get the refs themselves. */
+  readonly captured: readonly ObjectRef[];
   /** The encoded function, for detecting changes to captured variables. Undefined once changes are ignored. */
   bytes: Uint8Array | undefined;
 }
@@ -33,26 +38,28 @@ export class SentFunctions {
   #encoder: Encoder | undefined;
 
   /** Stores the function with its current captured values, reusing the last object if unchanged. @throws EncodeError */
-  put(store: Store, task: Task): ObjectRef<Uint8Array> {
+  put(store: Store, task: Task): SentCode {
     const known = this.#last.get(task);
     // A connected pool changes its store if the server has recreated it.
     const last = known && storeOfRef(known.ref) === store ? known : undefined;
     if (last !== undefined && last.bytes === undefined) return last.ref;
-    if (last?.bytes !== undefined && last.bytes.length > MAX_REENCODED_BYTES)
+    if (last?.captured.length === 0 && last.bytes!.length > MAX_REENCODED_BYTES)
       return freeze(task, last, `they exceed ${MAX_REENCODED_BYTES / 1024} KiB`);
     const { retryOn, retries, retryDelayMs, returns } = task.options;
     let bytes: Uint8Array;
     try {
-      this.#encoder ??= new Encoder({ code: true, bufferThreshold: Number.POSITIVE_INFINITY });
+      this.#encoder ??= new Encoder({ code: true, acceptReferences: true, bufferThreshold: Number.POSITIVE_INFINITY });
       bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, retryDelayMs, returns } });
     } catch (error) {
-      if (last === undefined) throw error;
+      if (last?.captured.length !== 0) throw error;
       return freeze(task, last, `they can no longer be encoded (${(error as Error).message})`);
     }
-    if (last !== undefined && Buffer.compare(last.bytes!, bytes) === 0) return last.ref;
-    const ref = store.put(bytes);
-    this.#last.set(task, { ref, bytes });
-    return ref;
+    const refs = this.#encoder.references.splice(0) as ObjectRef[];
+    const isSame =
+      last && Buffer.compare(last.bytes!, bytes) === 0 && refs.every((r, i) => r.equals(last.captured[i]!));
+    const ref = isSame ? last.ref : store.put(bytes);
+    if (!isSame) this.#last.set(task, { ref, bytes, captured: refs.map(one => weakCopyOf(one)) });
+    return refs.length === 0 ? ref : [ref, ...refs];
   }
 }
 
@@ -65,10 +72,13 @@ function freeze({ name }: Task, sent: SentFunction, reason: string): ObjectRef<U
 }
 
 /** Loads a function that `SentFunctions.put` stored. */
-export async function functionOf(store: Store, ref: ObjectRef<Uint8Array>): Promise<TaskFunction> {
+export async function functionOf(store: Store, code: SentCode): Promise<TaskFunction> {
+  const ref = Array.isArray(code) ? code[0] : code;
   const cached = functions.get(ref.slot);
   if (cached?.ref.equals(ref)) return cached.sent;
-  const sent = decode(await store.get(ref), { code: true }) as TaskFunction;
+  // Borrowed, because the cache outlives the call.
+  const references = (Array.isArray(code) ? code.slice(1) : []).map(one => refsOf(store).borrow(one));
+  const sent = decode(await store.get(ref), { code: true, references }) as TaskFunction;
   if (functions.size === MAX_CACHED_FUNCTIONS) functions.clear();
   functions.set(ref.slot, { ref: weakCopyOf(ref), sent });
   return sent;

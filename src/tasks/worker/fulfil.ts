@@ -13,6 +13,8 @@ export interface UsedArguments {
   readonly args: ObjectRef;
   /** Whether the task would be retried if this process died, in which case its arguments are needed again. */
   readonly isNeeded: boolean;
+  /** Holds the refs that a sent function has borrowed, which a generator or a result may need after `args` is freed. */
+  readonly code?: unknown;
 }
 
 /** The refs that will receive a call's results, with the context needed to store them. */

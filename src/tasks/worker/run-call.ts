@@ -8,7 +8,7 @@ import type { Store } from "../../store/store.ts";
 import { type Cancellation, contextOf, type JobContext, runInContext } from "../client/context.ts";
 import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
-import { functionOf, type TaskFunction } from "../client/sent-functions.ts";
+import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
 import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
@@ -110,7 +110,7 @@ async function callFunction(
   const { mayRetry, isOnNode } = runnable;
   const stored = (await store.get(args)) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
-  const found = defined ?? (await functionOf(store, stored[0] as ObjectRef<Uint8Array>));
+  const found = defined ?? (await functionOf(store, stored[0] as SentCode));
   if (defined === undefined) onSent(found);
   const { run, options } = found;
   let values = list as never[];
@@ -127,7 +127,8 @@ async function callFunction(
   const isList = results.length > 1 || (!each && options.returns === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
-  const resultsOf = { task, results, onFailure, errors, cancellation, used: { args, isNeeded: retriesOnCrash } };
+  const used = { args, isNeeded: retriesOnCrash, code: defined === undefined ? stored[0] : undefined };
+  const resultsOf = { task, results, onFailure, errors, cancellation, used };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {
     const waits = running.hooks && [...running.hooks.values()].flatMap(hook => hook() ?? []);
