@@ -1,4 +1,4 @@
-import { rememberClass } from "../../src/codec/functions/function-type.ts";
+import { rememberClass } from "../../src/codec/functions/class-copies.ts";
 import { type Callable, capture, scope } from "../../src/codec/index.ts";
 import type { Sample } from "./samples.ts";
 
@@ -9,7 +9,7 @@ function code<T = Callable>(text: string): T {
 }
 
 /** A class with an id that is always the same. */
-function named<T extends object>(id: string, type: T): T {
+function named<T extends Callable>(id: string, type: T): T {
   rememberClass(id, type);
   return type;
 }

@@ -5,7 +5,7 @@ import { platform } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { root } from "../../scripts/paths.ts";
-import { forgetClasses } from "../../src/codec/functions/function-type.ts";
+import { forgetClasses } from "../../src/codec/functions/class-copies.ts";
 import { capture, DecodeError, Decoder, decode, encode, register, scope } from "../../src/codec/index.ts";
 import { outputOf } from "../support/child-output.ts";
 import fc from "../support/fast-check.ts";
@@ -36,7 +36,7 @@ describe("encoder and decoder must both allow code", () => {
       },
       () => ({ Math }),
     );
-    for (const value of [() => 1, seen, Math.max]) {
+    for (const value of [() => 1, seen, Math.max, Array.isArray, process.nextTick]) {
       const bytes = encode({ a: [value] }, { code: true });
       try {
         decode(bytes);
@@ -271,9 +271,9 @@ describe("functions", () => {
         (
           () => () =>
             object
-        )().bind,
+        )().bind(null),
       ),
-    ).toContain("native");
+    ).toContain("a bound function");
   });
 
   test("can capture `this` and share variables with other functions", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { toFormat1 } from "../../src/codec/convert.ts";
-import { forgetClasses } from "../../src/codec/functions/function-type.ts";
+import { forgetClasses } from "../../src/codec/functions/class-copies.ts";
 import { DecodeError, decode, EncodeError, Encoder, encode, encodeAsync, register } from "../../src/codec/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import fc from "../support/fast-check.ts";

@@ -91,7 +91,7 @@ class Describer {
     if (name !== undefined) return { type: "name", ...describeName(name) };
     return isEncodedByName(value)
       ? { type: "builtin", parts: this.all(builtinType.fields(value, null as never)) }
-      : { type: "function", parts: this.all(functionType.fields(value, null as never)) };
+      : { type: "function", parts: this.all(functionType.fields(value, null as never).map(withoutState)) };
   }
 
   private custom(value: object): Record<string, Description> | null {
@@ -268,4 +268,9 @@ function ownsKey(value: object, key: string | symbol): boolean {
   if (types.isStringObject(value)) return isArrayKey(key);
   if (!(value instanceof Error) || typeof key !== "string") return false;
   return ERROR_ORIGIN.includes(key) || (ERROR_MEMBERS.includes(key) && isHidden(value, key));
+}
+
+/** The hash above a class's flags is derived from its other fields, and older messages lack it. */
+function withoutState(field: unknown, index: number): unknown {
+  return index === 1 ? (field as number) % 128 : field;
 }

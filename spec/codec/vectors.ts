@@ -1,5 +1,5 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { forgetClasses } from "../../src/codec/functions/function-type.ts";
+import { forgetClasses } from "../../src/codec/functions/class-copies.ts";
 import { decode, encode, encodeAsync } from "../../src/codec/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import { codeSamples } from "./code-samples.ts";

@@ -1,6 +1,9 @@
 // `values-peer.ts write|read FILE`, on either runtime: encodes a wide set of values, or checks the other runtime's bytes.
 import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { Readable } from "node:stream";
+import { types } from "node:util";
 import { capture, decode, encodeAsync, register, registerModule, registerSerializer } from "plasmid-store/codec";
 import { SharedList, SharedMap } from "plasmid-store/collections";
 import { Tensor } from "plasmid-store/tensor";
@@ -97,6 +100,30 @@ const VALUES: Record<string, [value: unknown, facts?: (value: any) => unknown]> 
       () => ({ vat }),
     ),
     gross => gross(100),
+  ],
+  builtins: [
+    [
+      ...[Array.isArray, Object.keys, Object.prototype.hasOwnProperty, Uint8Array.from, Promise.all, Date.now],
+      ...[
+        Buffer.from,
+        Buffer.isBuffer,
+        URL.canParse,
+        AbortSignal.timeout,
+        TextEncoder,
+        CustomEvent,
+        structuredClone,
+        fetch,
+      ],
+      ...[
+        process.nextTick,
+        process.hrtime.bigint,
+        performance.now,
+        crypto.randomUUID,
+        EventEmitter,
+        Readable.from,
+        types.isDate,
+      ],
+    ],
   ],
   collections: [
     [SharedMap.from({ a: { b: [1] }, é: new Date(1) }), SharedList.from([1n, "\ud800"])],

@@ -187,6 +187,84 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(await pool.map(local, [1, 2, 3], { chunk: 2 })).toEqual([7, 14, 21]);
   });
 
+  test("runs a class with the variables and static fields of each call", async () => {
+    let rate = 1;
+    class Price {
+      static fee = 0;
+      of(net: number): number {
+        return net * rate + Price.fee;
+      }
+    }
+    const price = new (capture(Price, () => ({ rate })))();
+    const run = () => [100 * rate, price.of(100)];
+    const both = task(
+      import.meta,
+      "both",
+      capture(run, () => ({ rate, price })),
+      { code: true },
+    );
+    for (rate = 1; rate < 5; rate++, Price.fee++)
+      expect(await pool.run(both)).toEqual([100 * rate, 100 * rate + Price.fee]);
+  });
+
+  test("keeps a captured ref alive for its calls, retries and chunks", async () => {
+    const read = async (ref: ObjectRef<number>): Promise<number> => (await import(entry)).Pool.current.get(ref);
+    const entry = join(import.meta.dir, "../../src/tasks/index.ts");
+    capture(read, () => ({ entry }));
+    let ref: ObjectRef<number>;
+    let runs = 0;
+    const add = async (x: number) => {
+      if (++runs === 1) throw new RangeError("early");
+      return x + (await read(ref));
+    };
+    capture(add, () => ({ read, ref, runs }));
+    const options = {
+      code: true,
+      retries: 10,
+      retryDelay: 1,
+      retryOn: (error: unknown) => error instanceof RangeError,
+    };
+    const adding = task(import.meta, "adding", add, options);
+    const isHeld = () => pool.store.objects().some(info => info.ref === `${ref}` && info.thisProcess.hasRefs);
+    for (const base of [10, 20]) {
+      ref = pool.store.put(base);
+      const gate = Promise.withResolvers<number>();
+      const mapped = pool.map(
+        adding,
+        (async function* () {
+          yield await gate.promise;
+        })(),
+      );
+      const result = pool.run(adding, 1);
+      ref[Symbol.dispose]();
+      expect(await result).toBe(base + 1);
+      expect(isHeld()).toBe(true);
+      gate.resolve(2);
+      expect(await mapped).toEqual([base + 2]);
+    }
+  });
+
+  test("lets go of a captured ref after the call, although the task remains", async () => {
+    const all = [];
+    for (let i = 0; i < 4; i++) {
+      const ref = await pool.store.putAsync(new Uint8Array((CAPACITY_MIB / 3) * 2 ** 20));
+      all.push(
+        task(
+          import.meta,
+          "kind",
+          capture(
+            () => typeof ref,
+            () => ({ ref }),
+          ),
+          { code: true },
+        ),
+      );
+      const result = all[i]!.submit();
+      ref[Symbol.dispose]();
+      expect(await pool.get(result)).toBe("object");
+    }
+  });
+
   test("runs the functions of a loop, which have the same name", async () => {
     const refs = [2, 3].map(factor => {
       const times = (x: number) => x * factor;

@@ -13,12 +13,26 @@ export interface BuiltinName {
 }
 
 /** Global namespaces whose members can be encoded by name, such as `Math.max`. */
-const NAMESPACES = ["Math", "JSON", "Reflect", "Atomics", "Intl", "console", "Bun", "process", "performance", "crypto"];
+const NAMESPACES = [
+  "Math",
+  "JSON",
+  "Reflect",
+  "Atomics",
+  "Intl",
+  "WebAssembly",
+  "Temporal",
+  "console",
+  "Bun",
+  "process",
+  "performance",
+  "crypto",
+];
 const PLAIN_MODULES =
-  "assert async_hooks buffer child_process cluster console crypto diagnostics_channel dns dns/promises events fs fs/promises http http2 https module net os path path/win32 perf_hooks querystring readline readline/promises stream stream/consumers stream/promises string_decoder timers timers/promises tls tty url util util/types v8 vm worker_threads zlib";
+  "assert assert/strict async_hooks buffer child_process cluster console crypto dgram diagnostics_channel dns dns/promises events fs fs/promises http http2 https module net os path path/win32 perf_hooks querystring readline readline/promises stream stream/consumers stream/promises stream/web string_decoder timers timers/promises tls tty url util/types util v8 vm worker_threads zlib";
 const MODULES = [...PLAIN_MODULES.split(" ").map(name => `node:${name}`), "bun:sqlite"];
 
-let names: Map<unknown, BuiltinName> | null = null;
+type Names = Map<unknown, BuiltinName>;
+let names: Names | null = null;
 
 /** Returns the name of a built-in function or namespace, or null for other values. */
 export function builtinName(value: unknown): BuiltinName | null {
@@ -49,8 +63,11 @@ function mayBeModule(value: unknown): boolean {
 
 /** Returns the default export if `value` is a module namespace, so that `import * as path` matches `import path`. */
 function defaultOf(value: unknown): unknown {
-  const isNamespace = Object.prototype.toString.call(value) === "[object Module]";
-  return isNamespace ? (value as { default?: unknown }).default : undefined;
+  const exports: unknown = attempt(() => Object.getOwnPropertyDescriptor(value, "default")?.value);
+  if (Object.prototype.toString.call(value) === "[object Module]") return exports;
+  // In CommonJS, compilers copy the exports to an ordinary object.
+  const keys = names!.get(exports)?.name === "" ? Object.keys(exports as object) : [];
+  return keys.length > 0 && keys.every(key => Object.hasOwn(value as object, key)) ? exports : undefined;
 }
 
 /**
@@ -61,10 +78,7 @@ function defaultOf(value: unknown): unknown {
 export function builtinNamed({ module, name }: BuiltinName): unknown {
   let holder: unknown = module === null ? globalThis : importNow(module);
   if (name === "" || isWholeDefault(holder, name)) return holder;
-  for (const step of name.split(".")) {
-    if (holder === null || holder === undefined || !Object.hasOwn(holder, step)) return undefined;
-    holder = (holder as Record<string, unknown>)[step];
-  }
+  for (const step of name.split(".")) holder = (holder as Record<string, unknown> | undefined)?.[step];
   return holder;
 }
 
@@ -90,22 +104,18 @@ function importNow(module: string): unknown {
   return process.getBuiltinModule(module);
 }
 
-function listGlobals(): Map<unknown, BuiltinName> {
+function listGlobals(): Names {
   const found = new Map<unknown, BuiltinName>();
-  found.set(globalThis, { module: null, name: "globalThis" });
-  indexMembers(found, null, globalThis, "");
-  for (const name of NAMESPACES) {
-    const holder = (globalThis as unknown as Record<string, unknown>)[name];
-    if (holder === undefined) continue;
-    found.set(holder, { module: null, name });
-    indexMembers(found, null, holder as object, `${name}.`);
-  }
-  return found;
+  indexMembers(found, globalThis, { module: null, name: "" });
+  for (const name of NAMESPACES)
+    if (name in globalThis) found.set(Reflect.get(globalThis, name), { module: null, name });
+  for (const [holder, name] of [...found]) indexMembers(found, holder as object, name);
+  return found.set(globalThis, { module: null, name: "globalThis" });
 }
 
 let modulesListed = false;
 
-function listModules(found: Map<unknown, BuiltinName>): void {
+function listModules(found: Names): void {
   if (modulesListed) return;
   modulesListed = true;
   for (const module of MODULES) {
@@ -113,25 +123,39 @@ function listModules(found: Map<unknown, BuiltinName>): void {
     const exports = attempt(() => importNow(module) as object | undefined);
     if (exports === undefined) continue;
     if (!found.has(exports)) found.set(exports, { module, name: "" });
-    indexMembers(found, module, exports, "");
+    indexMembers(found, exports, { module, name: "" });
+  }
+  // Node.js loads many global classes on first use.
+  const classes = Object.getOwnPropertyNames(globalThis).filter(key => /^([A-Z]|fetch$|structuredClone$)/.test(key));
+  indexMembers(found, globalThis, { module: null, name: "" }, classes);
+  // Longer names come last, because the other runtime is less likely to have them.
+  const holders = [...found].filter(([holder]) => holder !== globalThis) as [Function, BuiltinName][];
+  for (const [holder, { module, name }] of holders) {
+    indexMembers(found, holder, { module, name });
+    if (module === null && holder.prototype)
+      indexMembers(found, holder.prototype, { module, name: `${name}.prototype` });
   }
 }
 
-/** Globals and their members that are not indexed, because initializing them takes 50 ms. */
-const SLOW_MEMBERS = ["Console", "_stderr", "_stdout", "sql", "stderr", "stdin", "stdout"];
-/** Exports whose getters emit a deprecation warning on Node.js. None is a function. */
-const DEPRECATED_EXPORTS = ["fips", "F_OK", "R_OK", "W_OK", "X_OK"];
+/** Members whose initialization takes 50 ms or emits a deprecation warning, or that the application sets. */
+const SKIPPED = /^(_?std(err|in|out)|sql|fips|[FRWX]_OK|constructor|prepareStackTrace)$|\./;
+/** The global objects whose methods Node.js implements in JavaScript, besides its own classes. */
+const SCRIPTED = /^(console|crypto|performance|process)\b/;
+const INHERITING = /^(crypto|performance|Uint8Array)$/;
 
-/** Adds the functions of `holder` to `found`. Skips non-native globals, which the application may have added. */
-function indexMembers(found: Map<unknown, BuiltinName>, module: string | null, holder: object, prefix: string): void {
-  for (const key of Object.getOwnPropertyNames(holder)) {
-    if ((module === null ? SLOW_MEMBERS : DEPRECATED_EXPORTS).includes(key)) continue;
-    const member = Object.getOwnPropertyDescriptor(holder, key);
-    // Some module exports are lazy getters.
-    const value: unknown = module !== null && member?.get !== undefined ? member.get.call(holder) : member?.value;
-    if (typeof value !== "function" || found.has(value) || key.includes(".")) continue;
-    const own = module !== null || isNative(value);
-    if (own) found.set(value, { module, name: prefix + key });
+/** Adds the functions of `holder` to `found`. Skips those that the application may have added to the engine's globals. */
+function indexMembers(found: Names, holder: object, { module, name }: BuiltinName, lazy?: string[]): void {
+  const isClass = typeof holder === "function" && !Function.prototype.toString.call(holder).includes("[native code]");
+  const isScripted = module !== null || isClass || SCRIPTED.test(name);
+  // Some module exports are lazy getters.
+  const callsGetters = lazy !== undefined || (module !== null && name === "");
+  const owners = INHERITING.test(name) ? [holder, Object.getPrototypeOf(holder)] : [holder];
+  for (const key of lazy ?? owners.flatMap(owner => Object.getOwnPropertyNames(owner))) {
+    if (SKIPPED.test(key) || (module === null && key === "Console")) continue;
+    const member = Object.getOwnPropertyDescriptor(Object.hasOwn(holder, key) ? holder : owners[1], key);
+    const value: unknown = callsGetters ? attempt(() => Reflect.get(holder, key)) : member?.value;
+    if (typeof value !== "function" || found.has(value) || !(isScripted || isNative(value))) continue;
+    found.set(value, { module, name: name === "" ? key : `${name}.${key}` });
   }
 }
 

@@ -3,6 +3,9 @@ import { type Captures, mark } from "./runtime.ts";
 
 export { type Captures, scope } from "./runtime.ts";
 
+/** For each thunk, whether several functions share its variables. */
+export const isShared = new WeakMap<Captures, boolean>();
+
 /**
  * Declares the outer variables of a function or class, so that its code can be encoded:
  * `capture(fn, () => ({ a, b }))`. Each encoding calls the thunk for the current values. The thunk may return the
@@ -31,5 +34,7 @@ export function capture<F extends Function>(fn: F, captures: Captures, shared?: 
         : "a function that returns the variables as its second argument";
     throw new InvalidArgumentError(`capture() needs ${what}`, {}, "Write capture(fn, () => ({ a, b })).");
   }
+  isShared.set(captures, isShared.has(captures));
+  if (typeof shared === "function") isShared.set(shared, true);
   return mark(fn, captures, shared);
 }

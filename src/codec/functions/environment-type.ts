@@ -43,10 +43,7 @@ export const bindingsType: Composite<Bindings> = {
   owns: () => true,
 
   fields({ environment }) {
-    const values = environment.read();
-    const fields: unknown[] = [null, environment, true, environment.outer?.bindings ?? null];
-    for (const name of environment.names()) fields.push(name, toEncodable(values[name]));
-    return fields;
+    return [null, environment, true, environment.outer?.bindings ?? null, ...variablesOf(environment).flat()];
   },
 
   create([mark, environment]) {
@@ -66,6 +63,16 @@ export const bindingsType: Composite<Bindings> = {
     return true;
   },
 };
+
+/** Lets a decoded function be sent on with its imports by name. */
+export const decodedImports = new WeakMap<object, Imported>();
+
+/** Returns the name of each variable, and the value to encode for it. */
+export function variablesOf(environment: Environment): [string, unknown][] {
+  const values = environment.read();
+  const imports = environment instanceof BuiltEnvironment ? decodedImports : undefined;
+  return environment.names().map(name => [name, toEncodable(imports?.get(values[name] as object) ?? values[name])]);
+}
 
 /**
  * Converts a captured value for encoding. A `scope` thunk becomes its environment, imports and built-in namespaces

@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
@@ -5,15 +6,21 @@ import * as c from "../wire/constants.ts";
 import { memberStep } from "../wire/path.ts";
 import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builtin.ts";
 import { capture } from "./capture.ts";
+import { addCopy, classId } from "./class-copies.ts";
+import { reusableClass, stateOf, UNIQUE } from "./class-state.ts";
 import { BuiltEnvironment, captured } from "./environment.ts";
+import { decodedImports } from "./environment-type.ts";
 import { buildStandalone } from "./factory.ts";
 import { membersOf, parentOf, setMember } from "./members.ts";
+import { restoredSource } from "./restore-names.ts";
 import { Imported } from "./runtime.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
 /** Bit flags of an encoded function; bits 0 and 1 hold its `KIND`. The values are part of the wire format. */
 const TRAIT = { strict: 4, closed: 8, closedPrototype: 16, noConstructor: 32, isClass: 64 } as const;
+/** Above the flags, a class has its `stateOf`. */
+const STATE_UNIT = 128;
 
 /** An encoded function is an array: this many fixed fields, then the function's properties. */
 const HEAD = 6;
@@ -38,7 +45,7 @@ export const functionType: Composite<Function> = {
   fields(fn) {
     const reason = unsupportedCode(fn);
     if (reason !== null) throw new TypeError(reason);
-    const source = sourceOf(fn);
+    const source = restoredSource(fn);
     const environment = captured(fn);
     const text = preparedText(source, name => environment?.find(name)?.read()[name]);
     const head = [text, traitsOf(fn), source.isClass ? classId(fn) : null, environment, environment?.bindings ?? null];
@@ -50,8 +57,8 @@ export const functionType: Composite<Function> = {
     if (typeof text !== "string" || typeof traits !== "number") return null;
     if (id !== null && typeof id !== "string") return null;
     if (environment !== null && !(environment instanceof BuiltEnvironment)) return null;
-    const known = id === null ? undefined : knownClass(id);
-    if (known !== undefined) return known as Function;
+    const known = id === null ? undefined : reusableClass(id, Math.floor(traits / STATE_UNIT));
+    if (known !== undefined) return known;
     const fn = build(text, traits, environment, decoder);
     if (fn === null) return null;
     if (environment !== null) capture(fn, environment.captures);
@@ -72,10 +79,10 @@ export const functionType: Composite<Function> = {
       if (key !== null && typeof key !== "string" && typeof key !== "symbol") return false;
       if (!setMember(fn, fields[i] as number, key as string, fields[i + 2])) return false;
     }
+    if (typeof id === "string") addCopy(id, fn, (traits & TRAIT.closed) !== 0);
     // `preventExtensions` also restores sealed and frozen objects, because each member already has its own flags.
     if (traits & TRAIT.closed) Object.preventExtensions(fn);
     if (traits & TRAIT.closedPrototype) Object.preventExtensions(fn.prototype);
-    if (typeof id === "string") rememberClass(id, fn);
     return true;
   },
 };
@@ -90,7 +97,8 @@ export function traitsOf(fn: Function): number {
   if (typeof prototype !== "object" || prototype === null) return traits;
   if (!Object.isExtensible(prototype)) traits |= TRAIT.closedPrototype;
   if (!Object.hasOwn(prototype, "constructor")) traits |= TRAIT.noConstructor;
-  return traits;
+  // What `stateOf` cannot read is refused when the encoder reaches it, with its path.
+  return source.isClass ? traits + (attempt(() => stateOf(fn)) ?? UNIQUE) * STATE_UNIT : traits;
 }
 
 function build(
@@ -159,6 +167,7 @@ export const builtinType: Composite = {
     }
     if (!isObject(value))
       decoder.fail(`there is no ${name} ${module === null ? "among the globals" : `in ${module}`} here`);
+    if (module !== null) decodedImports.set(value as object, new Imported(value, module, name));
     return value as object;
   },
 
@@ -168,38 +177,4 @@ export const builtinType: Composite = {
 /** Selects the type for a function when the `code` option is set. */
 export function codeType(fn: Function): Composite {
   return (isEncodedByName(fn) ? builtinType : functionType) as unknown as Composite;
-}
-
-// A class that is sent by value gets a permanent id. If it arrives twice or returns to its sender, it resolves to the
-// same class, so `instanceof` works across messages. The idea is from cloudpickle.
-
-const idOf = new WeakMap<object, string>();
-const classOf = new Map<string, WeakRef<object>>();
-const collected = new FinalizationRegistry<string>(id => {
-  if (classOf.get(id)?.deref() === undefined) classOf.delete(id);
-});
-
-/** Returns a class's id, assigning one on first use. */
-function classId(type: object): string {
-  let id = idOf.get(type);
-  if (id === undefined) {
-    id = crypto.randomUUID();
-    rememberClass(id, type);
-  }
-  return id;
-}
-
-function knownClass(id: string): object | undefined {
-  return classOf.get(id)?.deref();
-}
-
-export function rememberClass(id: string, type: object): void {
-  idOf.set(type, id);
-  classOf.set(id, new WeakRef(type));
-  collected.register(type, id);
-}
-
-/** Clears the id table, so that tests can simulate a second process. */
-export function forgetClasses(): void {
-  classOf.clear();
 }

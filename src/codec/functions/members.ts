@@ -1,3 +1,5 @@
+import { hasInstance } from "./class-copies.ts";
+import { restoredSource } from "./restore-names.ts";
 import { type Source, sourceOf } from "./source.ts";
 
 /** Flags that describe one property of an encoded function or class. The values are part of the wire format. */
@@ -35,9 +37,10 @@ export function parentOf(fn: Function): object | null {
  */
 export function membersOf(fn: Function): unknown[] {
   const source = sourceOf(fn);
+  const restored = restoredSource(fn);
   const members: unknown[] = [];
   for (const key of Reflect.ownKeys(fn)) {
-    if (typeof key === "string" && (SKIPPED_KEYS.includes(key) || isDefault(fn, key, source))) continue;
+    if (typeof key === "string" && (SKIPPED_KEYS.includes(key) || isDefault(fn, key, restored))) continue;
     pushMember(members, fn, key, source, 0);
   }
   const prototype = Object.getOwnPropertyDescriptor(fn, "prototype")?.value as unknown;
@@ -72,6 +75,7 @@ function defaultPrototypeParent(fn: Function, source: Source): unknown {
 
 function pushMember(members: unknown[], holder: object, key: PropertyKey, source: Source, baseFlags: number): void {
   const { value, get, set, writable, enumerable, configurable } = Object.getOwnPropertyDescriptor(holder, key)!;
+  if (value === hasInstance) return;
   if ([value, get, set].every(fn => fn === undefined || isInSource(fn, source)) && (get ?? set ?? value)) return;
   const flags = baseFlags + (enumerable ? MEMBER.enumerable : 0) + (configurable ? MEMBER.configurable : 0);
   // The decoder defines the setter first. It must leave the property configurable so that it can add the getter.

@@ -1,4 +1,4 @@
-import type { Expression, Node, Program } from "acorn";
+import type { AnyNode, Expression, Node, Program } from "acorn";
 import type { Scope, ScopeManager } from "eslint-scope";
 
 /** A syntax tree and its scope analysis. */
@@ -40,6 +40,14 @@ export function childrenOf(node: Node): Node[] {
     }
   }
   return children;
+}
+
+/** Maps each descendant to its parent, outermost first. */
+export function parentsOf(node: Node, parents = new Map<AnyNode, AnyNode>()): Map<AnyNode, AnyNode> {
+  // The TypeScript parser omits some ranges, which the scope analysis needs.
+  node.range ??= [node.start, node.end];
+  for (const child of childrenOf(node)) parentsOf(child, parents.set(child as AnyNode, node as AnyNode));
+  return parents;
 }
 
 export function isNode(value: unknown): value is Node {

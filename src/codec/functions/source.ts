@@ -31,10 +31,13 @@ export function sourceOf(fn: Function): Source {
 function sourceOfText(fn: Function): Source {
   const text = Function.prototype.toString.call(fn);
   const sloppy = isSloppy(fn);
-  const key = sloppy ? `sloppy ${text}` : text;
+  return cachedSource(sloppy ? `sloppy ${text}` : text, () => text, sloppy);
+}
+
+export function cachedSource(key: string, textOf: () => string, sloppy: boolean): Source {
   let source = sources.get(key);
   if (source === undefined) {
-    source = analyse(text, sloppy);
+    source = analyse(textOf(), sloppy);
     if (sources.size >= MAX_CACHED_SOURCES) sources.clear();
     sources.set(key, source);
   }

@@ -6,7 +6,8 @@ import { builtinName } from "./builtin.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
 import { captured, type Environment } from "./environment.ts";
 import { injectedHelpers, isVariableName } from "./factory.ts";
-import { keyText, type Source, sourceOf } from "./source.ts";
+import { restoredSource } from "./restore-names.ts";
+import { keyText, type Source } from "./source.ts";
 
 /** Explains why a function or class can't be sent by value, or returns null. Doesn't check the captured values. */
 export function unsupportedCode(fn: Function): string | null {
@@ -15,15 +16,20 @@ export function unsupportedCode(fn: Function): string | null {
 }
 
 function sourceReason(fn: Function): string | null {
-  const source = sourceOf(fn);
+  const source = restoredSource(fn);
   return source.problem ?? captureReason(fn, source);
 }
 
-/** Whether a function is encoded by name, because it is a built-in that can't be rebuilt from source. */
+/** Built-ins whose source looks like an application's. Looking up every function would load all modules (100 ms). */
+const SELF_CONTAINED =
+  /^(Certificate|EventEmitter|Resolver|Url|blob|eventLoopUtilization|isBuffer|text|toNamespacedPath|toUSVString|triggerAsyncId|urlToHttpOptions)$/;
+
+/** Whether a function is encoded by name, because it is a built-in. */
 export function isEncodedByName(fn: Function): boolean {
   // Functions of node:os have source text, but a native `Symbol.toPrimitive` method that can't be rebuilt.
   const mayBeOwn = !isNative(fn as Callable) && !Object.hasOwn(fn, Symbol.toPrimitive);
-  return !(mayBeOwn && sourceReason(fn) === null) && builtinName(fn) !== null;
+  const isSuspect = typeof fn.name === "string" && SELF_CONTAINED.test(fn.name);
+  return !(mayBeOwn && !isSuspect && sourceReason(fn) === null) && builtinName(fn) !== null;
 }
 
 function nativeReason(fn: Function): string {
@@ -78,7 +84,7 @@ function missingReason(fn: Function, missing: readonly string[]): string {
   const plural = missing.length > 1 ? "are" : "is";
   const name = fn.name === "" || !isVariableName(fn.name) ? "fn" : fn.name;
   // Users can't add `capture` calls to a dependency, and the preload does not rewrite dependencies.
-  return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules on Bun; if it is from a package, register() it on both sides`;
+  return `${missing.join(", ")} ${plural} neither captured nor global; write capture(${name}, () => ({ ${names} })), or preload plasmid-store/capture, which does it in ES modules, also for a compiler's helpers; if it is from a package, register() it on both sides`;
 }
 
 /** Rejects source text unless the caller enabled the `code` option. */

@@ -1,0 +1,85 @@
+// A compiler turns `capture(() => join(a), () => ({ join, a }))` into `capture(() => (0, t.join)(e), () => ({ join:
+// t.join, a: e }))`. The thunk's source thus shows which expression in the function stands for each key.
+
+import type { AnyNode, Identifier } from "acorn";
+import { attempt } from "../../base/attempt.ts";
+import { helperNamed, namesFunction } from "./compiler-helpers.ts";
+import { applyEdits, type Edit } from "./edits.ts";
+import { captured, type Environment } from "./environment.ts";
+import { onlyExpression, parentsOf, parse } from "./parser.ts";
+import { cachedSource, KIND, type Source, sourceOf } from "./source.ts";
+
+/** Such a name may equal the key of another variable by chance. */
+const isMinified = (name: string): boolean => name.length <= 2;
+
+/** Like `sourceOf`, but the text calls captured variables by their keys, and includes its compiler's helpers. */
+export function restoredSource(fn: Function): Source {
+  const source = sourceOf(fn);
+  const environment = captured(fn);
+  const missing = source.free.filter(name => !(name in globalThis) && !attempt(() => environment?.find(name)));
+  if (missing.length === 0 && !source.free.some(isMinified)) return source;
+  const thunks: string[] = [];
+  for (let scope: Environment | null = environment; scope !== null; scope = scope.outer)
+    thunks.push(String(scope.captures));
+  const key = [source.strict, source.text, missing, ...thunks].join("\0");
+  return cachedSource(key, () => restore(source, missing, new Map(thunks.flatMap(keysOf).reverse())), !source.strict);
+}
+
+/** Returns `[expression, key]` for each property of the object literal that a thunk returns. */
+function keysOf(thunk: string): [string, string][] {
+  const { body } = Object(attempt(() => onlyExpression(parse(`(${thunk})`, "script").program)));
+  const returned: AnyNode | undefined = body?.body?.[0]?.argument ?? body;
+  return (returned?.type === "ObjectExpression" ? returned.properties : []).flatMap(property => {
+    if (property.type !== "Property" || property.computed || property.key.type !== "Identifier") return [];
+    const { value, key } = property;
+    const isImport = value.type === "CallExpression" && pathOf(value.callee) === "$plasmidImported";
+    const path = pathOf(isImport ? value.arguments[0]! : value);
+    return path === undefined ? [] : [[path, key.name] as [string, string]];
+  });
+}
+
+/** Formats a variable, or a property of one. */
+function pathOf(node: AnyNode): string | undefined {
+  if (node.type === "Identifier") return node.name;
+  const isPath = node.type === "MemberExpression" && !node.computed && node.object.type === "Identifier";
+  return isPath ? `${pathOf(node.object)}.${pathOf(node.property)}` : undefined;
+}
+
+function restore({ text, kind, strict }: Source, missing: string[], keys: ReadonlyMap<unknown, string>): string {
+  const wrapped = kind === KIND.expression ? `( ${text}\n)` : `({${text}})`;
+  const { program, scopes, outermost } = parse(wrapped, strict ? "module" : "script");
+  const parents = parentsOf(program);
+  const edits = new Map<number, Edit>();
+  const shorthands = new Set(
+    parents.keys().flatMap(node => (node.type === "Property" && node.shorthand ? [node.start] : [])),
+  );
+  const replace = ({ start, end }: AnyNode, text: string) =>
+    edits.set(start, { start, end, text: shorthands.has(start) ? `${wrapped.slice(start, end)}: ${text}` : text });
+  const restored = new Set<string>();
+  const free = outermost.through.map(({ identifier }) => identifier as Identifier);
+  for (const [name, uses] of Map.groupBy(free, use => use.name)) {
+    const isMissing = missing.includes(name);
+    if (keys.get(name) === name || !(isMissing || isMinified(name))) continue;
+    const helper = helperNamed(isMinified(name) && uses.every(use => namesFunction(use, parents)) ? "__name" : name);
+    for (const use of uses) {
+      const node = keys.has(name) ? use : parents.get(use)!;
+      // A method needs its object. Compilers call an import as `(0, t.join)()`.
+      const isMethod =
+        node !== use &&
+        Reflect.get(parents.get(node)!, "callee") === node &&
+        parents.get(node)!.type === "CallExpression";
+      const key = isMethod ? undefined : keys.get(pathOf(node));
+      if (key !== undefined) {
+        restored.add(key);
+        replace(node, key);
+      } else if (helper !== undefined && (isMissing || keys.values().some(key => key === name)))
+        replace(use, `(${helper})`);
+    }
+  }
+  // The function's own variables must not shadow the restored names.
+  for (const { name, identifiers, references } of scopes.scopes.flatMap(scope => scope.variables))
+    if (restored.has(name))
+      for (const node of [...identifiers, ...references.map(use => use.identifier)])
+        replace(node as Identifier, `${name}$plasmid`);
+  return applyEdits(wrapped, [...edits.values()]).slice(2, -2);
+}
