@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { parseSize } from "../src/base/units/size.ts";
-import { attributedImports, rewrite, stripDocComments } from "../src/capture/rewrite.ts";
+import { stripDocComments } from "../src/capture/output.ts";
+import { attributedImports, rewrite } from "../src/capture/rewrite.ts";
 import { collectSettings, resolveSettings } from "../src/server/settings/resolve.ts";
 import { temporaryFolder } from "./support/program.ts";
 

@@ -6,8 +6,6 @@ const runtime =
 
 const needsRuntime = `plasmid-store needs Node.js 24 or newer, or Bun 1.4.5 or newer, but was resolved for neither, and runs on ${runtime}. Import it only in server code, and leave it out of bundles for browsers and edge runtimes.`;
 
-const needsBun = `The preload plasmid-store/capture needs Bun 1.4.5 or newer, but this is ${runtime}: list the variables of a closure with capture(fn, { … }) instead, or install Bun with "npm install --global bun".`;
-
 const isBundled = 'This program was bundled for another runtime than Bun. Use "bun build --target bun", or leave plasmid-store out of the bundle.';
 
 function fail(message) {
@@ -15,7 +13,7 @@ function fail(message) {
 }
 
 export function loadSource(source) {
-  if (typeof Bun !== "object") fail(source.includes("/capture/") ? needsBun : needsRuntime);
+  if (typeof Bun !== "object") fail(needsRuntime);
   // If this code was bundled, the sources are no longer next to it.
   if (!import.meta.url.endsWith("/types/needs-bun.js")) fail(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);

@@ -66,7 +66,7 @@ export function nodeEntryOf({ source, defaultName }: EntryApi, names: readonly s
     return `${notice}
 import { loadEntry } from "../../src/runtime/node-entry/load.js";
 
-export const { ${names.join(", ")} } = loadEntry("${source}");
+${names.length === 0 ? "" : `export const { ${names.join(", ")} } = `}loadEntry("${source}");
 `;
   return `${notice}
 import { loadDriver } from "../../src/runtime/node-entry/load.js";
@@ -109,8 +109,6 @@ const runtime =
 
 const needsRuntime = \`plasmid-store needs Node.js 24 or newer, or Bun ${bun} or newer, but was resolved for neither, and runs on \${runtime}. Import it only in server code, and leave it out of bundles for browsers and edge runtimes.\`;
 
-const needsBun = \`The preload plasmid-store/capture needs Bun ${bun} or newer, but this is \${runtime}: list the variables of a closure with capture(fn, { … }) instead, or install Bun with "npm install --global bun".\`;
-
 const isBundled = 'This program was bundled for another runtime than Bun. Use "bun build --target bun", or leave plasmid-store out of the bundle.';
 
 function fail(message) {
@@ -118,7 +116,7 @@ function fail(message) {
 }
 
 export function loadSource(source) {
-  if (typeof Bun !== "object") fail(source.includes("/capture/") ? needsBun : needsRuntime);
+  if (typeof Bun !== "object") fail(needsRuntime);
   // If this code was bundled, the sources are no longer next to it.
   if (!import.meta.url.endsWith("/types/needs-bun.js")) fail(isBundled);
   return process.getBuiltinModule("node:module").createRequire(import.meta.url)(source);

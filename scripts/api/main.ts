@@ -40,7 +40,7 @@ async function generate(): Promise<Map<string, string>> {
     const path = `types/${entry.name}.js`;
     files.set(path, await format(path, substituteOf(entry, names)));
     const forNode = `types/node/${entry.name}.js`;
-    if (names.length > 0) files.set(forNode, await format(forNode, nodeEntryOf(entry, names)));
+    files.set(forNode, await format(forNode, nodeEntryOf(entry, names)));
   }
   const entries = await Promise.all(
     api.entries.map(async entry => {

@@ -1,6 +1,6 @@
 /**
  * Bundles the library for Node.js, which cannot run the TypeScript of a package. In the bundle, `NAME.node.ts` replaces
- * `NAME.ts` of src/runtime. It is CommonJS, so that `import` and `require` share it. It has the same chunks as the
+ * `NAME.ts`. It is CommonJS, so that `import` and `require` share it. It has the same chunks as the
  * code for Bun, because V8 needs time and memory even for code that never runs.
  *
  * A git install runs this script, so `files` in package.json must list what it imports.
@@ -16,6 +16,7 @@ export const NODE_BUNDLE = "prebuilds/node/plasmid.cjs";
 
 /** Entry points that the package loads by path. */
 const INTERNAL_ENTRIES = [
+  "src/capture/index.ts",
   "src/cli/main.ts",
   "src/native/symbols.ts",
   "src/server/memory-worker-main.ts",

@@ -14,9 +14,9 @@ import { OTHER_SPECS } from "./exceptions/tasks.ts";
 import { installNode } from "./install.ts";
 import { bundleForNode } from "./single-file.ts";
 
-/** Programs, and code for the preload or for browsers. */
+/** Programs, and code for Bun's loader or for browsers. */
 const NOT_MODULES =
-  /^src\/(capture|code-cache|server\/page\/client)\/|\/(main|[\w-]+-worker-main|housekeeping-worker)\.ts$|\.(node|d)\.ts$/;
+  /^src\/(code-cache|server\/page\/client)\/|\/(main|[\w-]+-worker-main|housekeeping-worker)\.ts$|\.(node|d)\.ts$/;
 
 const transpiler = new Bun.Transpiler({ loader: "ts" });
 

@@ -15,6 +15,7 @@ import { Cache, FileLog } from "../../src/capture/cache.ts";
 import { Sources } from "../../src/capture/sources.ts";
 import { logName, versionOf } from "../../src/capture/start.ts";
 import { runProgram, temporaryFolder } from "../support/program.ts";
+import { preloaded } from "./preloaded.ts";
 
 const FILTER = /\.ts$/;
 const RUNTIME = "/runtime.ts";
@@ -39,10 +40,7 @@ function project(path: string): { write(k: number): void; run(): Promise<string>
   return {
     write: k => writeFileSync(join(path, "f.ts"), `const k = ${k}; export const f = () => k + ${k};`),
     async run() {
-      const { stdout, stderr } = await runProgram(join(path, "main.ts"), path, {
-        ...process.env,
-        PLASMID_CAPTURE_CACHE: join(path, "cache"),
-      });
+      const { stdout, stderr } = await runProgram(join(path, "main.ts"), path, preloaded(path));
       return stdout.trim() + stderr;
     },
   };

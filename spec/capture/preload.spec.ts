@@ -3,6 +3,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { runProgram, temporaryFolder, well } from "../support/program.ts";
+import { preloaded } from "./preloaded.ts";
 
 /** Runs main.ts of these files in a project whose bunfig.toml preloads plasmid-store/capture. */
 async function run(files: Record<string, string>): Promise<string> {
@@ -19,7 +20,9 @@ async function run(files: Record<string, string>): Promise<string> {
       export function send(value: unknown, expression: string): string {
         const hex = encode(value, { code: true }).toHex();
         const program = \`import { receive } from "./receive.ts"; const v = receive("\${hex}"); console.log(JSON.stringify(\${expression}));\`;
-        const { stdout, stderr } = Bun.spawnSync([process.execPath, "--config=/dev/null", "-e", program], { cwd: import.meta.dir });
+        const flags = process.versions.bun ? ["--config=/dev/null"] : [];
+        const env = { ...process.env, NODE_OPTIONS: ${JSON.stringify(process.env.NODE_OPTIONS ?? "")} };
+        const { stdout, stderr } = Bun.spawnSync([process.execPath, ...flags, "-e", program], { cwd: import.meta.dir, env });
         return (stdout.toString() + stderr.toString()).trim();
       }`,
     ...files,
@@ -28,10 +31,7 @@ async function run(files: Record<string, string>): Promise<string> {
     mkdirSync(dirname(join(folder.path, path)), { recursive: true });
     writeFileSync(join(folder.path, path), text);
   }
-  const { stdout, ...ended } = await runProgram(join(folder.path, "main.ts"), folder.path, {
-    ...process.env,
-    PLASMID_CAPTURE_CACHE: join(folder.path, "cache"),
-  });
+  const { stdout, ...ended } = await runProgram(join(folder.path, "main.ts"), folder.path, preloaded(folder.path));
   expect(ended).toEqual(well);
   return stdout.trim();
 }
@@ -173,12 +173,14 @@ test("packages stay unchanged, and imports from them are sent by name", async ()
   const output = await run({
     "node_modules/dependency/package.json": '{ "name": "dependency", "main": "index.js" }',
     "node_modules/dependency/index.js":
-      "const hidden = { n: 40 }; module.exports = { add: n => n + hidden.n, hidden };",
+      "const hidden = { n: 40 }; exports.add = n => n + hidden.n; exports.hidden = hidden;",
     "main.ts": `import { add, hidden } from "dependency";
       import { send } from "./send.ts";
-      console.log(send((n: number) => add(n) + hidden.n, "v(2)"), add.toString().includes("plasmid"));`,
+      console.log(send((n: number) => add(n) + hidden.n, "v(2)"), add.toString().includes("plasmid"));
+      const { decode, encode } = await import("plasmid-store/codec");
+      console.log(send(decode(encode(() => add(1), { code: true }), { code: true }), "v()"));`,
   });
-  expect(output).toBe("82 false");
+  expect(output).toBe("82 false\n41");
 });
 
 test("default imports of CommonJS modules and JSON files keep their values", async () => {
@@ -216,10 +218,11 @@ test("a Worker with the preload can send functions", async () => {
   const output = await run({
     "worker.ts": `import { encode } from "plasmid-store/codec";
       const by = Math.sqrt(9);
-      postMessage(encode((n: number) => n * by, { code: true }));`,
+      (await import("node:worker_threads")).parentPort!.postMessage(encode((n: number) => n * by, { code: true }));`,
     "main.ts": `import { decode } from "plasmid-store/codec";
+      import { Worker } from "node:worker_threads";
       const worker = new Worker(new URL("./worker.ts", import.meta.url), { preload: ["plasmid-store/capture"] });
-      worker.onmessage = ({ data }) => { console.log((decode(data, { code: true }) as (n: number) => number)(5)); worker.terminate() };`,
+      worker.on("message", data => { console.log((decode(data, { code: true }) as (n: number) => number)(5)); worker.terminate() });`,
   });
   expect(output).toBe("15");
 });

@@ -7,7 +7,8 @@ function rewritten(text: string, path = "/module.ts"): string {
   expect(result.split("\n").length).toBe(text.split("\n").length + 1);
   // The result is still TypeScript.
   const loader = path.endsWith("x") ? "tsx" : "ts";
-  expect(() => new Bun.Transpiler({ loader }).transformSync(result)).not.toThrow();
+  if (process.versions.bun) expect(() => new Bun.Transpiler({ loader }).transformSync(result)).not.toThrow();
+  else expect(() => process.getBuiltinModule("node:module").stripTypeScriptTypes(result)).not.toThrow();
   return result.replace(/import \{ \w+ as [^}]*? \} from "\/runtime\.ts";/, "").replace(/\nexport \{\};$/, "");
 }
 
@@ -43,6 +44,11 @@ describe("rewrite", () => {
       "methods are captured with their object",
       "const a = 1; const o = { m() { return a }, get g() { return a }, n() {} };",
       "const a = 1; const o = $plasmidMethods({ m() { return a }, get g() { return a }, n() {} }, { m: [() => ({ a })], g: [() => ({ a })] });",
+    ],
+    [
+      "a getter and its setter share one list of captures",
+      "const a = 1, b = 2; run({ get g() { return a }, set g(x) { b } });",
+      "const a = 1, b = 2; run($plasmidMethods({ get g() { return a }, set g(x) { b } }, { g: [() => ({ a, b })] }));",
     ],
     [
       "methods with computed names share one list of captures",

@@ -3,9 +3,16 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { runProgram, temporaryFolder, well } from "../support/program.ts";
+import { preloaded } from "./preloaded.ts";
 import { MAINS, MODULES } from "./valid-modules.ts";
 
-const names = Object.keys(MODULES).filter(name => !/tsconfig\.json$|^node_modules/.test(name));
+/** These need JSX, decorators, text imports, or CommonJS in a package of ES modules. */
+const ONLY_ON_BUN = /equals|common(-like)?\.ts|beside-types|decorators|^json|^main-|sx$/;
+const runsHere = (name: string): boolean => process.versions.bun !== undefined || !ONLY_ON_BUN.test(name);
+
+const names = Object.keys(MODULES)
+  .filter(runsHere)
+  .filter(name => !/tsconfig\.json$|^node_modules/.test(name));
 
 /** Loads each module, and prints what it exports or throws. */
 const ALL = `for (const name of ${JSON.stringify(names)}) {
@@ -18,7 +25,7 @@ async function output(folder: string, program: string, preload: boolean): Promis
   const config = join(folder, "bunfig.toml");
   if (preload) writeFileSync(config, 'preload = ["plasmid-store/capture"]');
   else rmSync(config, { force: true });
-  const env = { ...process.env, PLASMID_CAPTURE_CACHE: join(folder, "cache") };
+  const env = preload ? preloaded(folder) : process.env;
   const { stdout, ...ended } = await runProgram(join(folder, program), folder, env);
   expect({ program, preload, ...ended }).toEqual({ program, preload, ...well });
   return stdout;
@@ -36,7 +43,7 @@ test("every valid module behaves as it does without the preload, at the first st
   expect(plain).not.toContain("failed:");
   expect(plain.split("\n").filter(line => line.startsWith("#")).length).toBe(names.length);
   for (const _ of ["first start", "from the cache"]) expect(await output(folder.path, "all.ts", true)).toBe(plain);
-  for (const name of Object.keys(MAINS)) {
+  for (const name of Object.keys(MAINS).filter(runsHere)) {
     expect(await output(folder.path, name, true)).toBe(await output(folder.path, name, false));
   }
 });

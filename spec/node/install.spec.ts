@@ -134,7 +134,7 @@ describe("from a tarball that npm has installed", () => {
       const specifiers = Object.entries(manifest.exports)
         .filter(([, conditions]) => Object.hasOwn(Object(conditions), "node"))
         .map(([subpath]) => join(manifest.name, subpath));
-      expect(specifiers).toHaveLength(Object.keys(manifest.exports).length - ["capture", "package.json"].length);
+      expect(specifiers).toHaveLength(Object.keys(manifest.exports).length - ["package.json"].length);
       const program = `(async () => {
       const seen = new Map();
       for (const specifier of ${JSON.stringify(specifiers)}) {

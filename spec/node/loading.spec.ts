@@ -87,9 +87,8 @@ test("snapshots need no FileHandle, which Yarn's Plug'n'Play replaces, and no ch
   expect(await outputOf(patch + ROUND_TRIP, [], { FILE: join(folder.path, "shop.save") })).toBe("1\n2\n3\n");
 });
 
-test("the capture preload says that it needs Bun, and what to use instead", async () => {
-  const output = await outputOf("", ["--import", "plasmid-store/capture"]);
-  expect(output).toMatch(/plasmid-store\/capture needs Bun .* but this is Node\.js 24.* capture\(fn/);
+test("the capture preload can be imported, and prints nothing", async () => {
+  expect(await outputOf("", ["--import", "plasmid-store/capture"])).toBe("");
 });
 
 test("without V8's functions, the addon warns once, and releases objects when the event loop turns", async () => {

@@ -1,5 +1,7 @@
-import { appendFileSync, lstatSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, lstatSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { attempt } from "../base/attempt.ts";
+import { sha256 } from "../runtime/values/hash.ts";
 import {
   cacheDirectories,
   checksumOf,
@@ -8,7 +10,6 @@ import {
   type LoadedFile,
   type LoggedFile,
   logOf,
-  mapFile,
   stampOf,
 } from "./start.ts";
 
@@ -32,7 +33,16 @@ export class Cache {
   }
 
   read(name: string): Buffer | undefined {
-    return this.#directory === undefined ? undefined : mapFile(this.#directory, name);
+    return this.#directory === undefined ? undefined : attempt(() => readFileSync(join(this.#directory!, name)));
+  }
+
+  /** Returns the cached result of `compute`. The file starts with a hash, which detects damage. */
+  memoize(name: string, compute: () => Buffer): Buffer {
+    const cached = this.read(name);
+    if (cached && cached.toString("latin1", 0, 64) === sha256(cached.subarray(64))) return cached.subarray(64);
+    const bytes = compute();
+    this.write(name, Buffer.concat([Buffer.from(sha256(bytes)), bytes]));
+    return bytes;
   }
 
   /** Replaces the file atomically. */

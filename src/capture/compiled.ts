@@ -76,7 +76,7 @@ function positionsOf(text: string, tokens: readonly Token[]): Position[] {
   });
 }
 
-const DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+export const DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /**
  * Returns an inline source map for output that is the original source shifted down by one line. Bun uses it to show the
@@ -109,7 +109,7 @@ function sourceMap(name: string, positions: readonly Position[]): string {
 }
 
 /** Encodes a Base64 VLQ: five bits per digit, least significant first, with the sign in the lowest bit. */
-function encodeVlq(value: number): string {
+export function encodeVlq(value: number): string {
   let rest = value < 0 ? (-value << 1) | 1 : value << 1;
   let digits = "";
   do {

@@ -1,7 +1,8 @@
 import type { Node, Parser, Program } from "acorn";
 import type { Scope, ScopeManager } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
-import { childrenOf } from "../codec/functions/parser.ts";
+import { childrenOf, parentsOf } from "../codec/functions/parser.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { stripTypes } from "./strip-types.ts";
 import { correctAssertedArrows } from "./syntax.ts";
 
@@ -30,8 +31,7 @@ export function parseModule(text: string, jsx: boolean): Module {
   correctAssertedArrows(text, parsed);
   const assignsExports = parsed.body.some(statement => (statement.type as string) === "TSExportAssignment");
   const program = stripTypes(parsed) as Program;
-  const parents = new Map<Node, Node>();
-  linkParents(program, parents);
+  const parents = parentsOf(program);
   // Modules are strict, so `eval` cannot declare variables in the enclosing scope.
   const scopes = analyze(program as never, { ecmaVersion: 2022, sourceType: "module", jsx: true, ignoreEval: true });
   const scope = scopes.acquire(program as never, true) as Scope;
@@ -50,19 +50,11 @@ export function parseModule(text: string, jsx: boolean): Module {
 const parsers = new Map<boolean, typeof Parser>();
 
 function parserFor(jsx: boolean): typeof Parser {
-  return parsers.getOrInsertComputed(jsx, () => {
+  return getOrInsertComputed(parsers, jsx, () => {
     const acorn = require("acorn") as typeof import("acorn");
     const { tsPlugin } = require("@sveltejs/acorn-typescript") as typeof import("@sveltejs/acorn-typescript");
     return acorn.Parser.extend(tsPlugin({ jsx: jsx ? {} : false }) as never);
   });
-}
-
-function linkParents(node: Node, parents: Map<Node, Node>): void {
-  node.range ??= [node.start, node.end];
-  for (const child of childrenOf(node)) {
-    parents.set(child, node);
-    linkParents(child, parents);
-  }
 }
 
 /** Whether Bun runs the file as an ES module rather than CommonJS, so that an import may be added. */

@@ -1,10 +1,11 @@
-import type { Class, Function as FunctionNode, Node, ObjectExpression, Property } from "acorn";
+import type { AnyNode, Class, Function as FunctionNode, Node, ObjectExpression, Property } from "acorn";
 import type { Variable } from "eslint-scope";
-import { applyEdits, blank, type Edit } from "../codec/functions/edits.ts";
+import type { Edit } from "../codec/functions/edits.ts";
+import { getOrInsert } from "../runtime/values/maps.ts";
 import { type Cell, cellsOf, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass } from "./closure.ts";
 import { isModule, type Module, parseModule } from "./module.ts";
-import { loaderOf } from "./start.ts";
+import { outputOf } from "./output.ts";
 import { inferredName, skipTrivia } from "./syntax.ts";
 
 const CAPTURE = "$plasmidCapture";
@@ -42,10 +43,10 @@ export function attributedImports(text: string): string[] {
 /**
  * Instruments a module so that each function and class records what it captures. Line numbers are preserved.
  *
- * @param runtime absolute path of the module that exports `capture`
+ * @param runtime absolute path of the module that exports `capture`; null if the helpers are globals
  * @returns null if nothing is captured, or if the source or the result fails to parse; the module then runs unchanged
  */
-export function rewrite(text: string, path: string, runtime: string): string | null {
+export function rewrite(text: string, path: string, runtime: string | null): string | null {
   if (!HOLDS_CODE.test(text)) return null;
   let module: Module;
   try {
@@ -53,7 +54,7 @@ export function rewrite(text: string, path: string, runtime: string): string | n
   } catch {
     return null;
   }
-  if (!isModule(module, path)) return null;
+  if (runtime !== null && !isModule(module, path)) return null;
   const closures = closuresOf(module);
   const edits = new Rewriter(module, closures).edits();
   if (edits.length === 0) return null;
@@ -61,25 +62,13 @@ export function rewrite(text: string, path: string, runtime: string): string | n
   const names = Object.entries(HELPERS).filter(([, name]) => written.includes(`${name}(`));
   const imports = names.map(([exported, name]) => `${exported} as ${name}`).join(", ");
   const header = `import { ${imports} } from ${JSON.stringify(runtime)};`;
-  const rewritten = applyEdits(text, [insert(startOf(module.program), header), ...edits]);
-  const transpiler = new Bun.Transpiler({ loader: loaderOf(path) as "ts" });
-  return isValid(rewritten, transpiler) ? stripDocComments(rewritten, transpiler) : null;
-}
-
-/** Whether Bun's own parser accepts the source. */
-function isValid(text: string, transpiler: Bun.Transpiler): boolean {
-  try {
-    transpiler.scan(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return outputOf(text, runtime === null ? edits : [insert(startOf(module.program), header), ...edits], path);
 }
 
 /** The methods and accessors of an object that close over anything. */
 interface Methods {
-  /** Source text of the form `key: [captures]`, one for each method whose name is not computed. */
-  readonly table: string[];
+  /** Those whose names are not computed. A getter and its setter have the same key. */
+  readonly table: Map<string, Closure[]>;
   readonly computed: Closure[];
 }
 
@@ -106,7 +95,10 @@ class Rewriter {
     for (const closure of this.closures) this.add(closure);
     for (const [object, { table, computed }] of this.methods) {
       const rest = computed.length === 0 ? "" : `, [${this.arguments(joined(object, computed))}]`;
-      this.wrap(object, `${METHODS}(`, `, { ${table.join(", ")} }${rest})`);
+      const entries = [...table].map(
+        ([key, all]) => `${key}: [${this.arguments(all[1] ? joined(object, all) : all[0]!)}]`,
+      );
+      this.wrap(object, `${METHODS}(`, `, { ${entries.join(", ")} }${rest})`);
     }
     const declared = [...new Set(this.cells.values())].map(cell => insert(cell.at, declaration(cell)));
     return [...declared, ...this.opening, ...this.found];
@@ -145,9 +137,9 @@ class Rewriter {
     const object = this.module.parents.get(property) as ObjectExpression;
     const key = this.module.text.slice(property.key.start, property.key.end);
     if ((key === "__proto__" && !property.computed) || object.type !== "ObjectExpression") return;
-    const methods = this.methods.getOrInsert(object, { table: [], computed: [] });
+    const methods = getOrInsert(this.methods, object, { table: new Map(), computed: [] });
     if (property.computed) methods.computed.push(closure);
-    else methods.table.push(`${key}: [${this.arguments(closure)}]`);
+    else getOrInsert(methods.table, key, []).push(closure);
   }
 
   private addExpression(closure: Closure, parent: Node): void {
@@ -207,7 +199,7 @@ class Rewriter {
 
   /** Returns the source of `capture`'s other arguments: a thunk of the variables, and the shared scope if any. */
   private arguments({ node, variables, usesThis, usesJsx }: Closure): string {
-    const own = variables.filter(variable => !this.cells.has(variable)).map(variable => this.member(variable));
+    const own = variables.filter(variable => !this.cells.has(variable)).map(variable => this.member(variable, node));
     if (usesThis) own.push("this: this");
     if (usesJsx) own.push(...this.jsxMembers(node, usesThis));
     const cells = [...variables.map(variable => this.cells.get(variable)), ...this.cellsNamedIn(node)].filter(
@@ -236,15 +228,33 @@ class Rewriter {
   }
 
   /** Returns the object literal entry that captures a variable. Package imports are sent by name, not by value. */
-  private member({ name, defs }: Variable): string {
-    const definition = defs[0] as unknown as { type: string; node: Node; parent: Node } | undefined;
-    if (definition?.type !== "ImportBinding") return name;
-    const { source } = definition.parent as Node & { source: { value: string } };
-    if (/^[./]|^file:/.test(source.value)) return name;
-    const { type, imported } = definition.node as Node & { imported?: { name?: string; value?: string } };
-    const exported = type === "ImportNamespaceSpecifier" ? "" : (imported?.name ?? imported?.value ?? "default");
-    return `${name}: ${IMPORTED}(${name}, ${JSON.stringify(source.value)}, ${JSON.stringify(exported)})`;
+  private member({ name, defs, references }: Variable, { start, end }: Node): string {
+    const { node, parent } = defs[0] as unknown as { node: AnyNode; parent?: AnyNode };
+    if (parent?.type === "ImportDeclaration") {
+      const { type, imported } = node as Node & { imported?: { name?: string; value?: string } };
+      const exported = type === "ImportNamespaceSpecifier" ? "" : (imported?.name ?? imported?.value ?? "default");
+      return importEntry(name, name, String(parent.source.value), exported);
+    }
+    const source = COMPILED_IMPORT.exec(this.module.text.slice(node.start, node.end))?.[1];
+    if (source === undefined) return name;
+    // Capture only the exports that the function uses. The encoder puts their keys into its source.
+    const uses = references.map(({ identifier }) => this.module.parents.get(identifier as never)!);
+    const paths = uses
+      .filter(use => use.start >= start && use.end <= end)
+      .map(use => this.module.text.slice(use.start, use.end));
+    if (!paths.every(path => /^import_\w+\.[\w$]+$/.test(path))) return importEntry(name, name, source, "");
+    return [...new Set(paths)]
+      .map(path => importEntry(path.replace(".", "$"), path, source, path.split(".")[1]!))
+      .join(", ");
   }
+}
+
+/** Matches the declaration to which esbuild compiles an import in CommonJS. */
+const COMPILED_IMPORT = /^(?:import_\w+ ?= ?|[\w$]+ ?= ?__toESM\()require\("([^"]+)"\)/;
+
+function importEntry(key: string, value: string, source: string, exported: string): string {
+  if (/^[./]|^file:/.test(source)) return key === value ? key : `${key}: ${value}`;
+  return `${key}: ${IMPORTED}(${value}, ${JSON.stringify(source)}, ${JSON.stringify(exported)})`;
 }
 
 function insert(at: number, text: string): Edit {
@@ -259,23 +269,4 @@ function declaration({ name, variables, outer, isTop }: Cell): string {
 
 function isMethod(property: Property): boolean {
   return property.method || property.kind !== "init";
-}
-
-/** Matches a doc comment at the start of a line. An unclosed one matches to the end, to avoid quadratic time. */
-const DOCUMENTATION = /^[ \t]*\/\*\*[\s\S]*?(?:\*\/|(?![\s\S]))/gm;
-
-/** Comments that affect tools, which must be kept. */
-const HAS_EFFECT = /@jsx|@bun|@license|@preserve|PURE__|NO_SIDE_EFFECTS__/;
-
-/** Strips doc comments so that Bun parses less at each startup. Line numbers are preserved. */
-export function stripDocComments(text: string, transpiler: Bun.Transpiler): string {
-  // Skip modules that may use macros, because the check below transpiles the module, which would run them.
-  if (/\bmacro\b/.test(text)) return text;
-  const shorter = text.replace(DOCUMENTATION, comment => (HAS_EFFECT.test(comment) ? comment : blank(comment)));
-  try {
-    // The pattern can also match inside a string, so check that the transpiled code is unchanged.
-    return transpiler.transformSync(shorter) === transpiler.transformSync(text) ? shorter : text;
-  } catch {
-    return text;
-  }
 }

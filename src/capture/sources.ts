@@ -1,16 +1,7 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { type Cache, FileLog } from "./cache.ts";
-import {
-  bytesOf,
-  CONSUMED,
-  checksumOf,
-  type LoadedFile,
-  logName,
-  type Rewritten,
-  resolve,
-  versionOf,
-} from "./start.ts";
+import { bytesOf, CONSUMED, type LoadedFile, logName, type Rewritten, resolve, versionOf } from "./start.ts";
 
 /** An import that needs special handling: its file was rewritten, or it has attributes (`with { type }`). */
 export type Found = { readonly kind: "rewritten" | "attributed"; readonly path: string };
@@ -119,14 +110,14 @@ export class Sources {
       .update(`${this.#version}\n${basename(path)}\n`)
       .update(source)
       .digest("hex");
-    const cached = this.#cache.read(key);
-    // A cache entry is one JSON header line followed by the rewritten source.
-    const end = cached?.indexOf(10) ?? -1;
-    if (cached !== undefined && end >= 0) {
-      const [isRewritten, attributed, relative, unhooked, sum] = JSON.parse(cached.toString("utf8", 0, end));
-      const text = cached.subarray(end + 1);
-      if (checksumOf(text) === sum) return { text: isRewritten ? text : null, attributed, relative, unhooked };
-    }
+    const entry = this.#cache.memoize(key, () => this.#entryOf(source, path));
+    const end = entry.indexOf(10);
+    const [isRewritten, attributed, relative, unhooked] = JSON.parse(entry.toString("utf8", 0, end));
+    return { text: isRewritten ? entry.subarray(end + 1) : null, attributed, relative, unhooked };
+  }
+
+  /** A cache entry is one JSON header line followed by the rewritten source. */
+  #entryOf(source: Buffer, path: string): Buffer {
     const { importsOf } = require("./imports.ts") as typeof import("./imports.ts");
     const { markAsTranspiled } = require("./compiled.ts") as typeof import("./compiled.ts");
     const { attributedImports, rewrite } = require("./rewrite.ts") as typeof import("./rewrite.ts");
@@ -135,11 +126,7 @@ export class Sources {
     const attributed = attributedImports(before);
     const { relative, unhooked } = importsOf(after ?? before, path);
     const text = bytesOf(after === null ? "" : (markAsTranspiled(after, path) ?? after));
-    const header = Buffer.from(
-      `${JSON.stringify([after !== null, attributed, relative, unhooked, checksumOf(text)])}\n`,
-    );
-    this.#cache.write(key, Buffer.concat([header, text]));
-    return { text: after === null ? null : text, attributed, relative, unhooked };
+    return Buffer.concat([Buffer.from(`${JSON.stringify([after !== null, attributed, relative, unhooked])}\n`), text]);
   }
 }
 

@@ -259,7 +259,7 @@ function isSame(a: Stamp, b: Stamp | undefined): boolean {
  * Maps a cache file into memory, because the caller may need only part of it. This is safe because cache files are
  * replaced or appended to, never truncated.
  */
-export function mapFile(directory: string, name: string): Buffer | undefined {
+function mapFile(directory: string, name: string): Buffer | undefined {
   try {
     const { buffer, byteOffset, length } = Bun.mmap(`${directory}/${name}`, { shared: false });
     return Buffer.from(buffer, byteOffset, length);
@@ -277,7 +277,7 @@ export function cacheDirectories(): string[] {
   if (configured !== undefined) return configured.startsWith("/") ? [configured] : [];
   const base = caches || (home && `${home}/.cache`);
   const directories = base ? [`${base}/plasmid/capture`] : [];
-  return [...directories, `${temporary || "/tmp"}/plasmid-capture-${process.getuid!()}`].filter(path =>
+  return [...directories, `${temporary || "/tmp"}/plasmid-capture-${process.getuid?.()}`].filter(path =>
     path.startsWith("/"),
   );
 }
@@ -311,7 +311,7 @@ export function logName(version: string, filter: RegExp): string {
 export function versionOf(runtime: string): string {
   const own = readdirSync(import.meta.dir).map(name => stampOf(`${import.meta.dir}/${name}`));
   const manifest = stampOf(`${import.meta.dir}/../../package.json`);
-  return [Bun.version, manifest, ...own, runtime, process.env.NODE_ENV].join("\n");
+  return [process.versions.bun, manifest, ...own, runtime, process.env.NODE_ENV].join("\n");
 }
 
 export function resolve(specifier: string, directory: string): string | undefined {

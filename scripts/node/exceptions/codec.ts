@@ -1,9 +1,12 @@
 /** The specs of values that do not apply to Node.js, with the reasons. */
 import type { ExceptedFiles, ExceptedTests } from "../../test/exceptions.ts";
 
-export const DIRECTORIES: readonly string[] = ["arrow", "codec", "collections", "tensor"];
+export const DIRECTORIES: readonly string[] = ["arrow", "capture", "codec", "collections", "tensor"];
 
 export const FILES: ExceptedFiles = {
+  "spec/capture/compiled.spec.ts": "it tests how to skip Bun's transpiler",
+  "spec/capture/extensions.spec.ts": "imports need extensions; spec/frameworks/compilers.spec.ts omits them with tsx",
+  "spec/capture/start.spec.ts": "only Bun's plugin keeps a log of a program's files",
   "spec/codec/alone.spec.ts": "it lists the loaded source files, and Node.js runs a bundle",
 };
 
@@ -12,6 +15,11 @@ const UNDETECTED =
   "URL URLSearchParams Headers WeakRef Iterator Request NumberFormat Instant ZonedDateTime PlainDate PlainTime PlainDateTime PlainYearMonth PlainMonthDay Duration";
 
 export const TESTS: ExceptedTests = {
+  "spec/capture/cache.spec.ts": [
+    ["only Bun's plugin keeps a log of a program's files", "a later start", "a program's log"],
+  ],
+  "spec/capture/preload.spec.ts": [["Node.js needs a compiler for JSX", "JSX works"]],
+  "spec/capture/rewrite.spec.ts": [["it needs Bun's transpiler", "functions in JSX", "documentation comments"]],
   "spec/codec/builtins.spec.ts": [
     [
       "Node.js detects a replaced prototype only on the standard containers, Dates, RegExps and errors, as documented",
