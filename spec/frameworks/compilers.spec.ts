@@ -137,6 +137,19 @@ describe("capture() works without the preload", () => {
     for (const runtime of [node, process.execPath]) expect(await succeed([runtime, "compiled.cjs"])).toBe(expected);
   });
 
+  test("with `using` under tsx", async () => {
+    const program = `import { decode, encode } from "plasmid-store/codec";
+      async function run(log: string[]) {
+        using a = { [Symbol.dispose]() { log.push("a") } }, none = null;
+        await using b = { async [Symbol.asyncDispose]() { await 0; log.push("b"); throw "late" } };
+        throw "early";
+      }
+      const log = [], copy = decode(encode(run, { code: true }), { code: true });
+      await copy(log).catch(({ error, suppressed }) => console.log(...log, error, suppressed));`;
+    writeFile(join(project, "using.ts"), program);
+    expect(await succeed([node, "--import", "tsx", "using.ts"])).toBe("b a late early");
+  });
+
   test.each(["explicit.mts", "explicit.cts"])("under tsx in %s", async name => {
     writeFile(join(project, name), EXPLICIT);
     expect(await succeed([node, "--import", "tsx", name])).toBe(expected);

@@ -48,6 +48,8 @@ export function attributedImports(text: string): string[] {
  */
 export function rewrite(text: string, path: string, runtime: string | null): string | null {
   if (!HOLDS_CODE.test(text)) return null;
+  // On Node.js, another loader can make the parser fail to load. That must not be cached as a result for this file.
+  if (runtime === null) parseModule("", false);
   let module: Module;
   try {
     module = parseModule(text, /x$/.test(path));

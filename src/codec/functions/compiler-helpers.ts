@@ -12,6 +12,10 @@ const HELPERS = Object.entries({
     "(...all) => all.reduce((a, b) => Object.defineProperties(a, Object.getOwnPropertyDescriptors({ ...b })))",
   "__spreadProps _object_spread_props": "(a, b) => Object.defineProperties(a, Object.getOwnPropertyDescriptors(b))",
   "__objRest __rest _object_without_properties": "({ ...o }, keys) => (keys.forEach(k => delete o[k]), o)",
+  __using:
+    "(all, o, isAsync) => { const f = (isAsync && o?.[Symbol.asyncDispose]) || o?.[Symbol.dispose]; all.push([isAsync, o == null ? () => {} : f.bind(o)]); return o; }",
+  __callDispose:
+    "(all, error, failed) => { const fail = e => { error = failed ? new SuppressedError(e, error) : e; failed = true; }, next = () => { for (let it; (it = all.pop()); ) try { const r = it[1](); if (it[0]) return Promise.resolve(r).catch(fail).then(next); } catch (e) { fail(e); } if (failed) throw error; }; return next(); }",
   __async: `(self, args, f) => ${RUN}`,
   __awaiter: `(self, args, _, f) => ${RUN}`,
   _async_to_generator: `f => function (...args) { const self = this; return ${RUN}; }`,

@@ -43,7 +43,9 @@ export const bindingsType: Composite<Bindings> = {
   owns: () => true,
 
   fields({ environment }) {
-    return [null, environment, true, environment.outer?.bindings ?? null, ...variablesOf(environment).flat()];
+    return ([null, environment, true, environment.outer?.bindings ?? null] as unknown[]).concat(
+      ...variablesOf(environment),
+    );
   },
 
   create([mark, environment]) {

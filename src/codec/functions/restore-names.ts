@@ -12,11 +12,19 @@ import { cachedSource, KIND, type Source, sourceOf } from "./source.ts";
 /** Such a name may equal the key of another variable by chance. */
 const isMinified = (name: string): boolean => name.length <= 2;
 
+const latest = new WeakMap<Function, [Environment | null, Source]>();
+
 /** Like `sourceOf`, but the text calls captured variables by their keys, and includes its compiler's helpers. */
 export function restoredSource(fn: Function): Source {
-  const source = sourceOf(fn);
   const environment = captured(fn);
-  const missing = source.free.filter(name => !(name in globalThis) && !attempt(() => environment?.find(name)));
+  // If the thunk throws, `unsupportedCode` reports that.
+  if (latest.get(fn)?.[0] !== environment)
+    attempt(() => latest.set(fn, [environment, sourceIn(environment, sourceOf(fn))]));
+  return latest.get(fn)?.[1] ?? sourceOf(fn);
+}
+
+function sourceIn(environment: Environment | null, source: Source): Source {
+  const missing = source.free.filter(name => !(name in globalThis) && !environment?.find(name));
   if (missing.length === 0 && !source.free.some(isMinified)) return source;
   const thunks: string[] = [];
   for (let scope: Environment | null = environment; scope !== null; scope = scope.outer)
