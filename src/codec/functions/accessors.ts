@@ -5,7 +5,8 @@ import { constructorOf } from "../classes/unsupported-reasons.ts";
 import type { DecodeContext } from "../context.ts";
 import { captured } from "./environment.ts";
 import { functionType, traitsOf } from "./function-type.ts";
-import { preparedText, sourceOf } from "./source.ts";
+import { restoredSource } from "./restore-names.ts";
+import { preparedText } from "./source.ts";
 import { unsupportedCode } from "./unsupported-code.ts";
 
 /** A getter or setter in a message: a function, its source text and traits, or null if the property lacks it. */
@@ -34,7 +35,7 @@ export function accessorsOf(object: object): { sent: Accessor[]; lost: (string |
 
 function partOf(fn: Function, hasCode: boolean): Part | undefined {
   if (isNative(fn) || unsupportedCode(fn) !== null) return undefined;
-  const source = sourceOf(fn);
+  const source = restoredSource(fn);
   const environment = captured(fn);
   const globals = source.free.filter(name => environment?.find(name) == null);
   // A name such as `self` or `performance` may be a variable that hides the global, and then only the value is right.
