@@ -166,6 +166,12 @@ PLASMID_API int32_t plasmid_open(const char *directory, const char *name, const 
  * store open; INVALID, NO_SPACE, SYSTEM, LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_resize(plasmid_store *store, uint64_t capacity);
 
+/* Returns the capacity that was chosen, or else that the store was created with, whatever it has grown to since. */
+PLASMID_API int64_t plasmid_first_capacity(plasmid_store *store);
+
+/* Adds to this process's quota, if it has one. */
+PLASMID_API int32_t plasmid_raise_quota(plasmid_store *store, uint64_t bytes);
+
 /* Grows the store towards `capacity` if nobody has chosen one, without choosing it. Errors: as plasmid_resize. */
 PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity);
 
@@ -379,6 +385,10 @@ typedef struct plasmid_copied_buffer {
  * object is LARGE if it contains refs, exceeds PLASMID_DATA_BYTES, or has buffers and a size of at least
  * PLASMID_BUFFER_BYTES. */
 PLASMID_API int32_t plasmid_peek(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
+
+/* Copies the in-band bytes of any object in memory, and returns their number. That does not count as a use for
+ * eviction. With a NULL `to`, it copies them to exchange.data if they fit. Errors: as plasmid_peek. */
+PLASMID_API int32_t plasmid_copy_inband(plasmid_store *store, const plasmid_ref *ref, uint8_t *to, uint32_t capacity);
 
 /* Like plasmid_peek, for the object bound to exchange.name. Sets exchange.ref. Additional error: NOT_FOUND. */
 PLASMID_API int32_t plasmid_peek_name(plasmid_store *store, uint32_t name_bytes);
@@ -956,6 +966,10 @@ typedef struct plasmid_stats {
 	uint32_t spill_folders; /* number of spill directories; 0 if the store does not spill */
 	uint32_t checksums;     /* 1 if in-memory payloads are checksummed: PLASMID_OPEN_CHECKSUM */
 } plasmid_stats;
+
+/* Returns the used share of the heap or of the object table, whichever is greater, in units of 2^-30. Sets
+ * exchange.buffers to the number of objects. Lock-free, so both are estimates. */
+PLASMID_API int32_t plasmid_fill(plasmid_store *store);
 
 /* Writes the store's statistics to `stats`. */
 PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats);

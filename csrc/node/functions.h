@@ -2,6 +2,8 @@
 // clang-format off
 #define PM_FUNCTIONS(ROW) \
 	ROW(plasmid_open, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(ptr, 2), ARGUMENT(ptr, 3))) \
+	ROW(plasmid_first_capacity, 1, i64, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_raise_quota, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1))) \
 	ROW(plasmid_grow_default, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1))) \
 	ROW(plasmid_resize, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1))) \
 	ROW(plasmid_lock_timeout, 1, i32, (ARGUMENT(ptr, 0))) \
@@ -31,6 +33,7 @@
 	ROW(plasmid_abort, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_peek, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
 	ROW(plasmid_peek_name, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
+	ROW(plasmid_copy_inband, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(ptr, 2), ARGUMENT(i32, 3))) \
 	ROW(plasmid_peek_many, 5, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(i32, 2), ARGUMENT(ptr, 3), ARGUMENT(ptr, 4))) \
 	ROW(plasmid_lease, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
 	ROW(plasmid_lease_nonblocking, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
@@ -119,6 +122,7 @@
 	ROW(plasmid_forced_collections, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(i32, 2))) \
 	ROW(plasmid_wait_space, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_watch_space, 1, i32, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_fill, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_stats_of, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
 	ROW(plasmid_scan_stamp, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_scan, 7, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(ptr, 2), ARGUMENT(i32, 3), ARGUMENT(ptr, 4), ARGUMENT(ptr, 5), ARGUMENT(i32, 6))) \

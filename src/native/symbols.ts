@@ -14,6 +14,8 @@ const id = ["i32", "i32", "i32", "i32", "i32"] as const;
 /** The FFI signatures of the core's functions. `spec/native/layout.spec.ts` checks them against plasmid.h. */
 export const SIGNATURES = {
   plasmid_open: { args: ["ptr", "ptr", "ptr", "ptr"], returns: "i32" },
+  plasmid_first_capacity: { args: ["ptr"], returns: "i64" },
+  plasmid_raise_quota: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_grow_default: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_resize: { args: ["ptr", "u64"], returns: "i32" },
   plasmid_lock_timeout: { args: ["ptr"], returns: "i32" },
@@ -43,6 +45,7 @@ export const SIGNATURES = {
   plasmid_abort: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_peek: { args: ["ptr", ...id], returns: "i32" },
   plasmid_peek_name: { args: ["ptr", "i32"], returns: "i32" },
+  plasmid_copy_inband: { args: ["ptr", "ptr", "ptr", "i32"], returns: "i32" },
   plasmid_peek_many: { args: ["ptr", "ptr", "i32", "ptr", "ptr"], returns: "i32" },
   plasmid_lease: { args: ["ptr", ...id], returns: "i32" },
   plasmid_lease_nonblocking: { args: ["ptr", ...id], returns: "i32" },
@@ -131,6 +134,7 @@ export const SIGNATURES = {
   plasmid_forced_collections: { args: ["ptr", "ptr", "i32"], returns: "i32" },
   plasmid_wait_space: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_watch_space: { args: ["ptr"], returns: "i32" },
+  plasmid_fill: { args: ["ptr"], returns: "i32" },
   plasmid_stats_of: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_scan_stamp: { args: ["ptr"], returns: "i32" },
   plasmid_scan: { args: ["ptr", "i32", "ptr", "i32", "ptr", "ptr", "i32"], returns: "i32" },

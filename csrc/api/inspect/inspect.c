@@ -111,6 +111,19 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	return 0;
 }
 
+PLASMID_API int32_t plasmid_fill(plasmid_store *store) {
+	const int32_t r = pm_usable(store);
+	if (r != 0)
+		return r;
+	const pm_client *client = store->client;
+	const uint32_t objects = pm_load_relaxed(&client->super->objects);
+	const double table = (double)objects / pm_max_objects(client);
+	const double heap = (double)pm_load_relaxed(&client->super->heap.used) / pm_heap_granules(client);
+	const double share = table > heap ? table : heap;
+	store->exchange->buffers = objects;
+	return (int32_t)((share < 1 ? share : 1) * (1 << 30));
+}
+
 void pm_describe(const pm_client *client, uint32_t slot, plasmid_object_row *row) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint32_t creator = pm_word_creator(pm_load(&entry->word));

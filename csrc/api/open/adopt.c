@@ -36,11 +36,13 @@ static bool spill_yields(const pm_client *client, const plasmid_options *options
 	return options->spill_count != 0 && client->settings.flags != 0 && client->spill == NULL;
 }
 
-static int32_t check_conflicts(const pm_client *client, const plasmid_options *options, uint64_t capacity) {
+static uint64_t first_capacity(const pm_client *client) {
 	const pm_settings *own = &client->settings;
-	const uint64_t first = own->capacity != 0 ? own->capacity
-	                       : own->flags != 0  ? own->first_capacity
-	                                          : client->plan.capacity;
+	return own->capacity != 0 ? own->capacity : own->flags != 0 ? own->first_capacity : client->plan.capacity;
+}
+
+static int32_t check_conflicts(const pm_client *client, const plasmid_options *options, uint64_t capacity) {
+	const uint64_t first = first_capacity(client);
 	/* The capacity may match either the current one or, if the store has grown, the one that it started with. */
 	if (capacity != 0 && capacity != pm_capacity(client) && capacity != first && !capacity_yields(client, capacity))
 		return pm_fail(PLASMID_E_CAPACITY, "the store has a capacity of %llu bytes, not %llu",
@@ -144,6 +146,29 @@ PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity
 	}
 	pm_exit_call(store);
 	return r;
+}
+
+PLASMID_API int64_t plasmid_first_capacity(plasmid_store *store) {
+	const int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	const uint64_t capacity = first_capacity(store->client);
+	pm_exit_call(store);
+	return (int64_t)capacity;
+}
+
+PLASMID_API int32_t plasmid_raise_quota(plasmid_store *store, uint64_t bytes) {
+	const int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	pm_client *client = store->client;
+	const uint64_t quota = client->quota + (bytes >> client->plan.granule_shift);
+	if (client->quota != 0) {
+		pm_store_relaxed(&client->quota, quota < UINT32_MAX ? (uint32_t)quota : UINT32_MAX);
+		client->records[client->slot].quota = client->quota;
+	}
+	pm_exit_call(store);
+	return 0;
 }
 
 /* ---- reporting -------------------------------------------------------------------------------------- */

@@ -51,6 +51,16 @@ static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, co
 	return r != 0 ? r : (int32_t)snapshot->bytes;
 }
 
+static inline __attribute__((always_inline)) int32_t copy_bytes(pm_client *client, const pm_snapshot *snapshot,
+                                                                uint8_t *to) {
+	pm_racy_copy(to, client->heap_peek + pm_to_bytes(client, snapshot->start), snapshot->bytes);
+	if (!pm_snapshot_valid(client, snapshot))
+		return CHANGED;
+	if (__builtin_expect(pm_load_relaxed(&client->truncation.hole_seen) != 0, 0))
+		return copy_locked(client, snapshot, to);
+	return (int32_t)snapshot->bytes;
+}
+
 /* Copies the object that `snapshot` describes to `to`. Returns its length, LARGE, CORRUPT or CHANGED. Always inlined,
  * because a function call would make reading a small object 10% slower. */
 static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client, const pm_snapshot *snapshot,
@@ -59,12 +69,7 @@ static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client,
 		return PLASMID_E_LARGE;
 	if (!inside(client, snapshot))
 		return outside(client, snapshot);
-	pm_racy_copy(to, client->heap_peek + pm_to_bytes(client, snapshot->start), snapshot->bytes);
-	if (!pm_snapshot_valid(client, snapshot))
-		return CHANGED;
-	if (__builtin_expect(pm_load_relaxed(&client->truncation.hole_seen) != 0, 0))
-		return copy_locked(client, snapshot, to);
-	return (int32_t)snapshot->bytes;
+	return copy_bytes(client, snapshot, to);
 }
 
 /* Returns the error for peeking at an object on disk: LARGE if it is too large for the heap, so that the caller leases
@@ -105,6 +110,32 @@ PLASMID_API int32_t plasmid_peek(plasmid_store *store, uint32_t slot, uint32_t a
 		store->exchange->buffers = snapshot.buffers;
 		store->exchange->ref = (plasmid_ref){.slot = snapshot.slot, .id = {a, b, c, d}};
 	}
+	return r;
+}
+
+PLASMID_API int32_t plasmid_copy_inband(plasmid_store *store, const plasmid_ref *ref, uint8_t *to, uint32_t capacity) {
+	pm_client *client = store->client;
+	pm_snapshot snapshot;
+	int32_t r = pm_usable(store);
+	if (r != 0)
+		return r;
+	if (to == NULL) {
+		to = store->exchange->data;
+		capacity = PLASMID_DATA_BYTES;
+	}
+	do {
+		r = pm_lookup_inline(client, ref->slot, ref->id, &snapshot);
+		if (r != 0)
+			return r;
+		if (!inside(client, &snapshot)) {
+			r = outside(client, &snapshot);
+			continue;
+		}
+		if (snapshot.inband > capacity || snapshot.inband >= NO_SPACE)
+			return snapshot.inband < NO_SPACE ? (int32_t)snapshot.inband : PLASMID_E_LARGE;
+		snapshot.bytes = snapshot.inband;
+		r = copy_bytes(client, &snapshot, to);
+	} while (r == CHANGED);
 	return r;
 }
 

@@ -37,6 +37,15 @@ export class Maintenance {
     return this.#segment.core.plasmid_grow_default(this.#segment.at, capacity) >= 0;
   }
 
+  /** The capacity before any resize. */
+  firstCapacity(): number {
+    return this.#segment.check(Number(this.#segment.core.plasmid_first_capacity(this.#segment.at)));
+  }
+
+  raiseQuota(bytes: number): void {
+    this.#segment.check(this.#segment.core.plasmid_raise_quota(this.#segment.at, bytes));
+  }
+
   /** Marks an object as recently used. Returns false if it is not in the store. */
   touch(ref: ObjectRef): boolean {
     return this.#segment.checkLock(this.#segment.byRef.touch(ref)) === 0;
