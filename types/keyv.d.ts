@@ -21,9 +21,10 @@ export declare class KeyvPlasmid {
     dialect: string;
     url: string;
   };
-  /** Set by Keyv. Each namespace has separate keys. */
-  namespace: string | undefined;
   constructor(options: KeyvPlasmidOptions);
+  /** Set by Keyv. Each namespace has separate keys, and needs an adapter of its own. */
+  get namespace(): string | undefined;
+  set namespace(namespace: string | undefined);
   /**
    * Returns the value of a key, or undefined.
    *

@@ -1,4 +1,4 @@
-import { afterAll, afterEach, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, describe, expect, spyOn, test } from "bun:test";
 import { rmSync } from "node:fs";
 import Keyv from "keyv";
 import Keyv5 from "keyv-5";
@@ -45,6 +45,19 @@ for (const [version, KeyvClass] of [
       await Bun.sleep(40);
       expect(await keyv.get(["short", "long", "missing"])).toEqual([undefined, 2, undefined]);
       expect([await keyv.has("short"), await keyv.has("long")]).toEqual([false, true]);
+    });
+
+    test.each([
+      [["a", "b"], 1],
+      [[undefined, "b"], 1],
+      [["a", "a"], 0],
+      [["a"], 0],
+    ])("one adapter with the namespaces %j causes %d warnings", (namespaces, count) => {
+      using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+      const store = adapter().on("error", () => {});
+      const instances = namespaces.map(namespace => new KeyvClass({ store, ...(namespace && { namespace }) }));
+      if (instances.length === 1) instances[0]!.namespace = "renamed";
+      expect(warn).toHaveBeenCalledTimes(count);
     });
 
     test("isolates the keys of different namespaces", async () => {

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { checkOptionsStrict } from "../base/arguments.ts";
+import { checkOptionsStrict, warnOnce } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 import { OPEN_OPTION_NAMES } from "../cache/options.ts";
 
@@ -33,8 +33,9 @@ type Listener = (...args: unknown[]) => void;
 export class KeyvPlasmid {
   /** The adapter's options, which Keyv reads. */
   readonly opts: KeyvPlasmidOptions & { dialect: string; url: string };
-  /** Set by Keyv. Each namespace has separate keys. */
-  namespace: string | undefined;
+  #namespace: string | undefined;
+  /** Each Keyv instance calls `on` once, before it sets its namespace. */
+  #instances = 0;
   readonly #cache: Cache;
   #isForKeyv6 = false;
 
@@ -52,8 +53,24 @@ export class KeyvPlasmid {
    * @internal
    */
   get capabilities(): undefined {
+    if (!this.#isForKeyv6 && this.#namespace === undefined) this.#instances = 0;
     this.#isForKeyv6 = true;
     return undefined;
+  }
+
+  /** Set by Keyv. Each namespace has separate keys, and needs an adapter of its own. */
+  get namespace(): string | undefined {
+    return this.#namespace;
+  }
+
+  set namespace(namespace: string | undefined) {
+    // Calls don't reveal which instance they come from, so the instances cannot be kept apart.
+    if (this.#instances > 1 && namespace !== this.#namespace)
+      warnOnce(
+        `Keyv instances with different namespaces share one adapter of the cache "${this.#cache.name}", so they can ` +
+          "read or clear each other's values. Create a KeyvPlasmid for each, with the same name if you like.",
+      );
+    this.#namespace = namespace;
   }
 
   get #space(): Cache {
@@ -182,6 +199,8 @@ export class KeyvPlasmid {
    * @example `adapter.on("error", console.error);`
    */
   on(_event: string, _listener: Listener): this {
+    // Listeners that the application adds before it creates a Keyv don't count.
+    this.#instances = this.#isForKeyv6 || this.#namespace !== undefined ? this.#instances + 1 : 1;
     return this;
   }
 }
