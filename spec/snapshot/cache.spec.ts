@@ -146,3 +146,33 @@ test("a load with `once` does not restore replaced values, even if the cache fil
   expect((await load(cache, path.file, { once: true })).objects).toBeGreaterThan(100);
   expect(newer.filter(key => !cache.get(key)?.startsWith("new"))).toEqual([]);
 });
+
+test.each(["16MiB", "2MiB"])("a clear affects only its own long keys, in each later cache of %s", async capacity => {
+  using path = snapshotPath();
+  const spacesOf = (cache: Cache) => [..."abcd"].map(name => cache.namespace(name).namespace("inner"));
+  let cache = freshCache();
+  for (const space of spacesOf(cache)) {
+    space.set(LONG_KEY, 1);
+    space.update(`${LONG_KEY}u`, () => 1);
+    await space.getOrSet("\ud800", () => 1);
+  }
+  for (const [cleared, name] of [..."abc"].entries()) {
+    cache.namespace(name).clear();
+    await save(cache, path.file);
+    cache = freshCache(0, capacity);
+    await load(cache, path.file, { once: true });
+    expect(spacesOf(cache).map(space => [...space.keys()].length)).toEqual(
+      [0, 1, 2, 3].map(i => (i > cleared ? 3 : 0)),
+    );
+  }
+});
+
+test("tagged entries survive a loader that opens the cache as a store of another capacity", async () => {
+  using path = snapshotPath();
+  const [from, name] = [freshCache(0, "2MiB"), freshName()];
+  from.set("key", 1, { tags: ["tag"] });
+  await save(from, path.file);
+  await load(freshStore({}, `cache/${name}`), path.file, { once: true });
+  using to = Cache.open(name, { directory });
+  expect([to.get("key"), to.deleteByTag("tag"), to.get("key")]).toEqual([1, undefined, undefined]);
+});

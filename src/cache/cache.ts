@@ -21,7 +21,7 @@ import { Entries, storeNameOf } from "./entries.ts";
 import { type Entry, NO_SLOTS } from "./entry.ts";
 import type { ComputeRequest, Outcome } from "./flights.ts";
 import { deepFreeze } from "./freeze.ts";
-import { EntryNames } from "./names.ts";
+import { EntryNames, isHashed } from "./names.ts";
 import {
   type CacheOptions,
   type ComputeContext,
@@ -198,7 +198,8 @@ export class Cache<T = unknown> implements Disposable {
    */
   set(key: string, value: T, options?: SetOptions<T>): boolean {
     const times = this.#timesOf(options, SET_OPTION_NAMES);
-    return this.#entries.write(this.#names.of(key), key, value, times, this.#slotsOf(options)) !== undefined;
+    const name = this.#names.of(key);
+    return this.#entries.write(name, key, value, times, this.#slotsOf(name, options)) !== undefined;
   }
 
   /**
@@ -213,7 +214,7 @@ export class Cache<T = unknown> implements Disposable {
     checkUpdate(change, options, this.#entries.store.name);
     const times = this.#timesOf(options, UPDATE_OPTION_NAMES);
     const name = this.#names.of(key);
-    const tagSlots = this.#slotsOf(options);
+    const tagSlots = this.#slotsOf(name, options);
     return updateEntry(this.#entries, { name, key, levels: this.#levels, change, options, times, tagSlots }) as T;
   }
 
@@ -275,6 +276,7 @@ export class Cache<T = unknown> implements Disposable {
    */
   deleteByTag(tag: string): void {
     this.#entries.invalidate(this.#slotOfTag(tag));
+    this.#entries.sweeper.request();
   }
 
   /**
@@ -286,6 +288,7 @@ export class Cache<T = unknown> implements Disposable {
    */
   expireByTag(tag: string): void {
     this.#entries.expireTag(this.#slotOfTag(tag));
+    this.#entries.sweeper.request();
   }
 
   /**
@@ -295,8 +298,9 @@ export class Cache<T = unknown> implements Disposable {
    */
   clear(): void {
     this.#entries.invalidate(this.#levels.at(-1)!);
+    this.#entries.sweeper.request(true);
     this.#decoded.clear(this.#names.prefix);
-    this.#entries.sweep(this.#names.prefix, this.#levels.at(-1)!);
+    this.#entries.sweep(this.#names.prefix);
   }
 
   /**
@@ -416,10 +420,15 @@ export class Cache<T = unknown> implements Disposable {
   }
 
   /** Returns the invalidation table's slots for an entry's tags: one per tag in this namespace and in each parent. */
-  #slotsOf(options: SetOptions<T> | undefined): readonly number[] {
+  #slotsOf(name: string, options: SetOptions<T> | undefined): readonly number[] {
     const { invalidations } = this.#entries;
-    if (options?.tags === undefined) return NO_SLOTS;
-    return tagsOf(options).flatMap(tag => this.#levels.map(level => invalidations.slotOfTag(level, tag)));
+    // A hashed name hides its namespaces from sweeps and loads, so the entry has to record them.
+    const hidden = this.#isNamespace && isHashed(name) ? this.#levels : NO_SLOTS;
+    if (options?.tags === undefined) return hidden;
+    const slots: number[] = [];
+    for (const tag of tagsOf(options))
+      for (const level of this.#levels) slots.push(invalidations.slotOfTag(level, tag));
+    return hidden === NO_SLOTS ? slots : [...slots, ...hidden];
   }
 
   async #compute(
@@ -430,9 +439,9 @@ export class Cache<T = unknown> implements Disposable {
   ): Promise<T> {
     const { counters, flights, store } = this.#entries;
     const times = this.#timesOf(options);
-    const slots = this.#slotsOf(options);
-    const signal = checkSignal(options, store.name);
     const name = this.#names.of(key);
+    const slots = this.#slotsOf(name, options);
+    const signal = checkSignal(options, store.name);
     let isFirst = false;
     const flight = flights.join(name, () => {
       isFirst = true;

@@ -25,28 +25,34 @@ export class EntryBytes {
   /** Copies a message and parses its entry, with null as the value. Returns undefined if it needs the full decoder. */
   read(bytes: Buffer, start: number, length: number): Entry | undefined {
     const data = this.#data;
-    this.#end = bytes.copy(data, 0, start, start + length);
-    this.#version = versionOffset(data, 0, length);
-    const format = formatOf(data, 0, length);
-    const root = this.#version < 0 ? 0 : this.#version + format;
+    const entry = this.parse(0, bytes.copy(data, 0, start, start + length));
     // The size must still fit in the header's field.
-    const limit = this.#version === 3 ? 2 ** 8 : data.length;
-    if (format > c.FORMAT_VERSION || length + MAX_GROWTH > limit) return undefined;
+    const fits = length + MAX_GROWTH <= (this.#version === 3 ? 2 ** 8 : data.length);
+    const hasKey = this.#p < length && (data[this.#p] !== c.FIXEXT1 || data[this.#p + 1] !== c.EXT_CONSTANT);
+    return fits && !hasKey ? entry : undefined;
+  }
+
+  /** Like `read`, for a message that is in `data` already. Omits the entry's key. */
+  parse(start: number, end: number): Entry | undefined {
+    const data = this.#data;
+    this.#end = end;
+    this.#version = versionOffset(data, start, end);
+    const format = formatOf(data, start, end);
+    const root = this.#version < 0 ? start : this.#version + format;
+    if (format > c.FORMAT_VERSION) return undefined;
     this.#p = this.#numbersAt = skipValue(data, root + 1, format);
-    if (this.#p >= length) return undefined;
+    if (this.#p >= end) return undefined;
     const packed: unknown[] = [null, this.#number(), this.#number(), this.#number(), this.#number()];
     this.#numbersEnd = this.#p;
-    if (this.#p < length) {
-      // This fast path handles only entries with at most 15 tags, and without a stored key.
+    if (this.#p < end) {
+      // This fast path handles only entries with at most 15 tags.
       const count = data[this.#p++]! - c.FIXARRAY;
       if (count < 0 || count > 15) return undefined;
       const slots: number[] = [];
       while (slots.length < count) slots.push(this.#number());
       packed.push(slots, undefined);
-      if (data[this.#p] !== c.FIXEXT1 || data[this.#p + 1] !== c.EXT_CONSTANT) return undefined;
-      this.#p += 3;
     }
-    return this.#p === length && data[root] === c.FIXARRAY + packed.length ? unpackEntry(packed) : undefined;
+    return this.#p <= end && data[root] === c.FIXARRAY + packed.length ? unpackEntry(packed) : undefined;
   }
 
   /** Writes a packed entry's times and sequence number into the last message read. Returns its new length. */
@@ -72,7 +78,7 @@ export class EntryBytes {
     const at = this.#p + 1;
     const lead = data[at - 1]!;
     const size = lead === c.FLOAT64 ? 8 : lead >= c.UINT8 && lead <= c.UINT64 ? 1 << (lead - c.UINT8) : 0;
-    this.#p = size > 0 || lead < c.FIXMAP || lead === 0xff ? at + size : data.length;
+    this.#p = size > 0 || lead < c.FIXMAP || lead === 0xff ? at + size : data.length + 1;
     if (size === 0 || this.#p > this.#end) return (lead << 24) >> 24;
     if (lead === c.FLOAT64) return data.readDoubleBE(at);
     return size === 8 ? Number(data.readBigUInt64BE(at)) : data.readUIntBE(at, size);

@@ -1,7 +1,8 @@
 import { arrayOver } from "../native/views.ts";
 import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { SharedStructure } from "../store/shared/structures.ts";
-import { namesAlong } from "./names.ts";
+import { namesAlong, parseEntryName } from "./names.ts";
 
 export const INVALIDATIONS_NAME = "ended";
 
@@ -23,6 +24,8 @@ const BYTES_PER_SLOT = 512;
 
 /** Maximum linear probes when looking up a namespace's slot. */
 const MAX_PROBES = 32;
+
+const MAX_CACHED_LEVELS = 1024;
 
 /** The size of the table in a cache of this capacity. */
 export function invalidationBytes(capacity: number): number {
@@ -55,6 +58,8 @@ export class Invalidations {
   readonly tagSlots: number;
   /** The same words as pairs of 32-bit halves. */
   #halves: Int32Array;
+  /** The results of `levelsOfName`, by the start of the name. */
+  readonly #levels = new Map<string, readonly number[]>();
 
   constructor({ buffer, token }: SharedStructure) {
     this.token = token;
@@ -118,6 +123,19 @@ export class Invalidations {
     return namesAlong(namespaces).map(({ prefix }) => this.slotOfNamespace(prefix));
   }
 
+  /** Like `levelsOf`, for an object's name. A hashed name hides all but the root. */
+  levelsOfName(name: string): readonly number[] {
+    const { key, namespaces = [] } = parseEntryName(name) ?? {};
+    if (this.#levels.size >= MAX_CACHED_LEVELS) this.#levels.clear();
+    const start = namespaces.length === 0 ? "" : name.slice(0, name.length - key!.length);
+    return getOrInsertComputed(this.#levels, start, () => this.levelsOf(namespaces));
+  }
+
+  /** Returns this table's position for the namespace that has `slot` in another table. */
+  levelFrom(other: Invalidations, slot: number): number {
+    return this.#slotOfHash(other.#words[slot - 1]!);
+  }
+
   /** Returns the table positions of all namespaces that have been used. */
   namespaceSlots(): number[] {
     const slots: number[] = [];
@@ -129,7 +147,7 @@ export class Invalidations {
   /** Allocates slots for the namespaces of `other`. Returns whether every tag now has the same slot in both tables. */
   adoptNamespaces(other: Invalidations): boolean {
     if (other.tagSlots !== this.tagSlots) return false;
-    return other.namespaceSlots().every(slot => this.#slotOfHash(other.#words[slot - 1]!) === slot);
+    return other.namespaceSlots().every(slot => this.levelFrom(other, slot) === slot);
   }
 
   #slotOfHash(hash: bigint): number {

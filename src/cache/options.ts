@@ -53,6 +53,8 @@ export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "sig
    * that of the existing cache, or as for a new store.
    */
   capacity?: Size;
+  /** The maximum number of entries, as for `Store.open`. Raise it for small values. Default: capacity / 256. */
+  maxObjects?: number;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
   /**
@@ -98,6 +100,7 @@ export const DESTROY_OPTION_NAMES = new OptionNames<{ directory?: string }>("Cac
 
 export const OPEN_OPTION_NAMES = GET_OR_SET_OPTION_NAMES.extend<CacheOptions & GetOrSetOptions>("Cache.open", {
   capacity: 1,
+  maxObjects: 1,
   directory: 1,
   lifetime: 1,
   gc: 1,

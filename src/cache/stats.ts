@@ -22,6 +22,9 @@ const OWNER = 0;
 /** In row 0, the last word holds how far the cache's clock is ahead of real time, in ms; see `SharedClock`. */
 const CLOCK_LEAD = WORDS - 1;
 
+/** The last words of the next rows hold the state of the `Sweeper`. */
+export const Sweep = { IS_REQUESTED: 15, CURSOR: 23, CREDIT: 31, FILL: 39, LAST_CLEAR: 47 } as const;
+
 /** The name under which the statistics table is kept in the store. */
 export const STATS_NAME = "figures";
 export const STATS_BYTES = ROWS * WORDS * 8;
@@ -64,7 +67,7 @@ export interface CacheStats {
 
 /** Reads the counters of all threads from the shared structure. */
 class StatsTable {
-  protected readonly words: Float64Array;
+  readonly words: Float64Array;
   protected readonly sums: BigInt64Array;
   protected readonly structures: SharedStructures;
 

@@ -26,6 +26,7 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
   const { store, invalidations } = entries;
   const { name, key, levels, change } = update;
   const isFresh = (entry: Entry) => entries.revalidate(entry, levels) && entries.isServable(entry) && entry.isFresh;
+  entries.sweeper.beforeWrite();
   using turn = valuesOf(store).updater.turnFor(name);
   for (; ; turn.lost(UPDATE_RETRY_MS)) {
     turn.wait();

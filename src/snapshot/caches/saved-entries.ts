@@ -4,18 +4,16 @@ import { type Entry, packEntry, unpackEntry } from "../../cache/entry.ts";
 import { EntryBytes } from "../../cache/entry-bytes.ts";
 import { Expirations } from "../../cache/expirations.ts";
 import { Invalidations } from "../../cache/invalidations.ts";
-import { EntryNames, isFailedName, parseEntryName } from "../../cache/names.ts";
+import { EntryNames, isFailedName, isHashed, parseEntryName } from "../../cache/names.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { isGone } from "../../native/failure.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { unixMs } from "../../runtime/process/process.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Converter } from "../objects/load-objects.ts";
-import { checkState } from "./saved-state.ts";
+import { checkState, createTableFor } from "./saved-state.ts";
 
-const MAX_CACHED_LEVELS = 1024;
 /** An upper bound on the bytes of an object's name and padding. */
 const OBJECT_OVERHEAD_BYTES = 1024;
 /** Other processes also use space, so the free space is measured again after this many bytes. */
@@ -28,8 +26,6 @@ const MAX_UNCHECKED_BYTES = 1 << 20;
 export class SavedEntries implements Converter, Disposable {
   readonly #entries: Entries;
   readonly #bytes: EntryBytes;
-  /** The saved slots of recent namespaces, by the start of their entries' names. */
-  readonly #levels = new Map<string, readonly number[]>();
   readonly #once: boolean;
   readonly #replace: boolean;
   /** Deletions after this sequence number affect the loaded entries. */
@@ -48,6 +44,7 @@ export class SavedEntries implements Converter, Disposable {
   constructor(store: Store, saved: unknown, { once, replace }: { once: boolean; replace: boolean }) {
     const state = saved === undefined ? undefined : checkState(saved);
     const { segment, gc } = attachmentOf(store);
+    if (state !== undefined) createTableFor(store, state);
     this.#entries = new Entries(cacheNameOf(store.name)!, { directory: segment.directory, gc: gc.mode });
     const { invalidations } = this.#entries;
     // Values of classes that this process does not know pass through unchanged.
@@ -118,25 +115,28 @@ export class SavedEntries implements Converter, Disposable {
   #wasDeleted(name: string, entry: Entry): boolean {
     const saved = this.#invalidations;
     if (saved === undefined || entry.since === saved.sequence) return false;
-    const key = parseEntryName(name)!.key;
-    // A hashed name hides its namespace, so any `clear` may have been meant for it.
-    const find = () => levelsOf(saved, name, entry) ?? this.#allLevels;
-    if (this.#levels.size >= MAX_CACHED_LEVELS) this.#levels.clear();
+    // Before 0.6, an entry with a hashed name did not record its namespaces, so any `clear` may have been meant for it.
+    const isHidden = isHashed(name) && entry.slots.every(slot => saved.tagIndexOf(slot) !== undefined);
     const levels =
-      key === null ? find() : getOrInsertComputed(this.#levels, name.slice(0, name.length - key.length), find);
+      isHidden && new EntryNames().of(entry.key ?? "") !== name ? this.#allLevels : saved.levelsOfName(name);
     return !saved.isAlive(entry.since, entry.slots) || !saved.isAlive(entry.since, levels);
   }
 
   /** Repacks an entry for this cache, and returns it with its remaining lifetime in ms, or undefined to skip it. */
   #renewed(name: string, entry: Entry): { packed: unknown[]; life: number } | undefined {
     if (isFailedName(name) || this.#wasDeleted(name, entry)) return undefined;
-    const { value, grace, slots, key } = entry;
-    if (slots.length > 0 && !this.#keepsTags) {
+    const { value, grace, key } = entry;
+    const [saved, own] = [this.#invalidations!, this.#entries.invalidations];
+    if (!this.#keepsTags && entry.slots.some(slot => saved.tagIndexOf(slot) !== undefined)) {
       warnOnce(
         "Entries with tags were left out, because the cache is laid out differently. Use the saved cache's capacity.",
       );
       return undefined;
     }
+    const slots = this.#keepsTags ? entry.slots : entry.slots.map(slot => own.levelFrom(saved, slot));
+    // An entry that this cache has invalidated would take the room of a valid one.
+    if (own.sequence !== this.#since && !own.isAlive(this.#since, [...slots, ...own.levelsOfName(name)]))
+      return undefined;
     const time = this.#entries.clock();
     const createdAt = Math.min(time, entry.createdAt + this.#shift);
     const freshUntil = Math.min(entry.freshUntil, this.#expirations?.expiredAt(entry) ?? Infinity) + this.#shift;
@@ -153,20 +153,11 @@ export class SavedEntries implements Converter, Disposable {
       return entries.store.lease(owner).useInternally(stored => {
         const entry = unpackEntry(stored);
         if (entry === undefined) return false;
-        return (
-          !entries.revalidate(entry, levelsOf(entries.invalidations, name, entry) ?? []) || !entries.isServable(entry)
-        );
+        return !entries.revalidate(entry, entries.invalidations.levelsOfName(name)) || !entries.isServable(entry);
       });
     } catch (error) {
       if (isGone(error)) return true;
       throw error;
     }
   }
-}
-
-/** Returns the slots of an entry's namespaces, or undefined if its name hides them. */
-function levelsOf(table: Invalidations, name: string, { key }: Entry): number[] | undefined {
-  const parsed = parseEntryName(name)!;
-  if (parsed.key === null && (key === undefined || new EntryNames().of(key) !== name)) return undefined;
-  return table.levelsOf(parsed.namespaces);
 }

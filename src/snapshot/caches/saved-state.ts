@@ -64,6 +64,11 @@ export function loadCacheState(store: Store, saved: unknown): string | undefined
   return obstacle;
 }
 
+/** Unless the cache exists, gives it a table of the saved size, in which tags keep their slots. */
+export function createTableFor(store: Store, { invalidations: { length } }: SavedState): void {
+  if (16 * length <= store.stats().capacity) structuresOf(store).close(openTable(store, INVALIDATIONS_NAME, length));
+}
+
 function obstacleTo({ invalidations, expirations }: SavedState, store: Store): string | undefined {
   // Its own entries depend on the tables that it has.
   if (openTable(store, INVALIDATIONS_NAME, 0) !== undefined) return "the cache already existed";

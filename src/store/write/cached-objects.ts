@@ -1,7 +1,7 @@
 import { Exchange } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { namePagesOf, objectNamesOf } from "../admin/object-names.ts";
+import { objectNamesOf } from "../admin/object-names.ts";
 import type { Refs } from "../refs.ts";
 import type { PutCondition } from "./put-condition.ts";
 import type { Writer } from "./writer.ts";
@@ -47,17 +47,6 @@ export class CachedObjects {
 
   names(patterns: readonly string[]): Generator<string, void> {
     return objectNamesOf(this.#segment, patterns);
-  }
-
-  /**
-   * Like `names`, but no step takes long: it yields undefined if it found nothing. May miss or repeat a name whose
-   * object is replaced.
-   */
-  *nameSteps(pattern: string): Generator<string | undefined, void> {
-    for (const page of namePagesOf(this.#segment, { patterns: [pattern] })) {
-      if (page.length === 0) yield undefined;
-      for (const { name } of page) yield name;
-    }
   }
 
   /** Encoded size of the most recently read value, excluding its large arrays. */
