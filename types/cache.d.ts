@@ -203,6 +203,8 @@ export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "sig
    * that of the existing cache, or as for a new store.
    */
   capacity?: Size;
+  /** The maximum number of entries, as for `Store.open`. Raise it for small values. Default: capacity / 256. */
+  maxObjects?: number;
   /** The directory of the store. Default: as for `Store.open`. */
   directory?: string;
   /**

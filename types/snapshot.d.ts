@@ -29,6 +29,11 @@ export interface LoadResult extends StructureCounts {
   objects: number;
   /** The number of records that it left out, such as objects whose name was taken, and expired cache entries. */
   skipped: number;
+  /**
+   * Up to 1,000 names of pinned objects that this call left out, because the store had another value. The next save
+   * keeps the file under another name. Absent if there are none.
+   */
+  conflicts?: string[];
 }
 
 /**
@@ -94,7 +99,8 @@ export interface StructureCounts {
 
 /**
  * Loads a file that `save` or `plasmid save` has written. The whole file is verified before anything is loaded. Objects
- * and keys that exist are kept. If the load fails later, what it has loaded stays in the store.
+ * and keys that exist are kept. If the load fails later, what it has loaded stays in the store. A store that is too small
+ * for its own snapshot grows, with a warning.
  *
  * @param target A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file is damaged or cannot be read; StoreFullError, TableFullError, AbortedError,

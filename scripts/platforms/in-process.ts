@@ -54,6 +54,8 @@ const FILES: ExceptedFiles = {
   "spec/channel/threads.spec.ts": OTHERS,
   "spec/snapshot/objects.spec.ts": "snapshot.spec.ts runs the same code through save and load",
   "spec/snapshot/processes.spec.ts": OTHERS,
+  "spec/snapshot/boots.spec.ts": OTHERS,
+  "spec/snapshot/growth.spec.ts": "an in-process store cannot be resized",
   "spec/unstorage/nitro.spec.ts": OTHERS,
 };
 

@@ -101,6 +101,11 @@ export class SnapshotFile implements Disposable {
   }
 }
 
+export function headerAt(path: string): StoreHeader | undefined {
+  using file = SnapshotFile.open(path);
+  return file?.header();
+}
+
 /** Turns a system error into a SaveFileError, and returns any other as it is. */
 export function withFile(error: unknown, path: string, action: "read" | "written"): unknown {
   const { code, syscall, message } = Object(error) as NodeJS.ErrnoException;

@@ -1,19 +1,23 @@
 import { showValue, warnOnce } from "../base/arguments.ts";
-import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
+import { attempt } from "../base/attempt.ts";
+import { InvalidArgumentError } from "../base/errors.ts";
 import type { Cache } from "../cache/cache.ts";
 import { cacheNameOf } from "../cache/entries.ts";
-import { attachmentOf, inspectorOf, maintenanceOf } from "../store/access.ts";
-import type { OpenOptions } from "../store/options.ts";
-import { openMessages, type Store } from "../store/store.ts";
+import { isFull } from "../native/failure.ts";
+import { inspectorOf } from "../store/access.ts";
+import type { Store } from "../store/store.ts";
 import { SavedEntries } from "./caches/saved-entries.ts";
-import { SnapshotFile, withFile } from "./file.ts";
+import { headerAt, SnapshotFile, withFile } from "./file.ts";
 import { canonicalPath } from "./format/replace-file.ts";
-import { SaveFileError, type StoreHeader, type StructureCounts } from "./format/save-format.ts";
-import { LoadState, Mark, SharedRefs, stateOf, takeTurn } from "./marks.ts";
+import { SaveFileError, type StructureCounts } from "./format/save-format.ts";
+import { LoadState, Mark, outcomeOf, SharedRefs, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
+import { Conflicts } from "./objects/conflicts.ts";
 import type { ObjectSettings } from "./objects/load-objects.ts";
 import type { LoadSettings as RecordSettings, SavedStore } from "./objects/saved-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
+import { Room } from "./room.ts";
+import { listed } from "./save.ts";
 import { StructureLoader } from "./structures.ts";
 
 /** The options of `load`. */
@@ -35,13 +39,19 @@ export interface LoadResult extends StructureCounts {
   objects: number;
   /** The number of records that it left out, such as objects whose name was taken, and expired cache entries. */
   skipped: number;
+  /**
+   * Up to 1,000 names of pinned objects that this call left out, because the store had another value. The next save
+   * keeps the file under another name. Absent if there are none.
+   */
+  conflicts?: string[];
 }
 
 const OPTION_NAMES = SAVE_OPTION_NAMES.extend<LoadOptions>("load", { once: 1, replace: 1 });
 
 /**
  * Loads a file that `save` or `plasmid save` has written. The whole file is verified before anything is loaded. Objects
- * and keys that exist are kept. If the load fails later, what it has loaded stays in the store.
+ * and keys that exist are kept. If the load fails later, what it has loaded stays in the store. A store that is too small
+ * for its own snapshot grows, with a warning.
  *
  * @param target A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file is damaged or cannot be read; StoreFullError, TableFullError, AbortedError,
@@ -72,6 +82,9 @@ export interface LoadSettings extends LoadOptions, Pick<ObjectSettings, "onObjec
   opened?: SnapshotFile | undefined;
 }
 
+/** The marks and locks that a load creates only if there is a file. */
+const LOAD_MARKS = 7;
+
 const NOTHING: LoadResult = { loaded: false, objects: 0, skipped: 0 };
 
 export async function loadFile(store: Store, name: string, settings: LoadSettings): Promise<LoadResult> {
@@ -91,6 +104,7 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
     mark?.noteLoaded(file);
     return result;
   } catch (error) {
+    if (isFull(error)) (error as Error).message += ` The snapshot ${name} was not loaded completely.`;
     throw withFile(error, name, "read");
   }
 }
@@ -112,8 +126,12 @@ function ignore(store: Store, path: string): LoadResult {
 
 /** Loads a file, unless `once` is set and it is loaded already. Records progress for a later loader and for `save`. */
 async function loadMarked(store: Store, path: string, settings: LoadSettings): Promise<LoadResult> {
-  using _ = await takeTurn(store, settings.signal);
-  using mark = Mark.ofPath(store, path);
+  const room = new Room(
+    store,
+    attempt(() => headerAt(path)),
+  );
+  using _ = await room.retry(() => takeTurn(store, settings.signal));
+  using mark = await room.retry(() => Mark.ofPath(store, path));
   if (mark.state === LoadState.DONE && settings.once) return { ...NOTHING };
   mark.state = LoadState.BEGUN;
   using own = settings.opened === undefined ? SnapshotFile.open(path) : undefined;
@@ -136,6 +154,9 @@ async function loadMarked(store: Store, path: string, settings: LoadSettings): P
       });
     // Omit `onObject`, so that the caller cannot remove objects that the mark counts as loaded.
     result = await loadVerified(store, file, { ...settings, onObject: undefined }, digest);
+  } else if (store.stats().maxObjects >= 32 * LOAD_MARKS) {
+    // The application must not take the slots that the next load needs, because the object table cannot always grow.
+    for (let i = 0; i < LOAD_MARKS; i++) attempt(() => Mark.ofContents(store, `spare ${i}`)[Symbol.dispose]());
   }
   mark.noteLoaded(file);
   mark.state = LoadState.DONE;
@@ -154,7 +175,7 @@ async function loadVerified(
   const isCache = cacheNameOf(owner.name) !== undefined;
   if (!isVerbatim && isCache !== (cacheNameOf(saved.header.store) !== undefined))
     throw new SaveFileError(`the file holds "${saved.header.store}", which is ${isCache ? "not " : ""}a cache`);
-  makeRoom(owner, saved.header, file.bytes, pinned.total);
+  new Room(owner, saved.header, file.bytes).prepare(pinned.total);
   using entries = isCache && !isVerbatim ? new SavedEntries(owner, cacheState, { once, replace }) : undefined;
   return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries, pinned }, digest);
 }
@@ -170,19 +191,28 @@ export async function loadRecords(
   const { once, replace = false, isVerbatim, signal, onProgress, onObject, converter, pinned } = settings;
   checkRunning(owner, settings);
   using store = messagesOf(owner);
-  using mark = digest === undefined ? undefined : Mark.ofContents(store, digest);
+  const { header } = saved;
+  const room = new Room(store, header, totalBytes);
+  using mark = digest === undefined ? undefined : await room.retry(() => Mark.ofContents(store, digest));
   const isRepeated = mark?.state === LoadState.DONE;
   if (isRepeated && once) return { ...NOTHING };
   const resumes = mark !== undefined && !isRepeated && !replace;
   using journal = resumes && pinned?.shared.size ? new SharedRefs(store, digest!, pinned.shared) : undefined;
   using restorer = new StructureLoader(store, saved.header, signal, replace);
+  const conflicts = new Conflicts(store, resumes ? mark.conflicts : undefined);
+  using _ = { [Symbol.dispose]: () => warnOfConflicts(conflicts) };
+  const outcome = outcomeOf(store, header);
+  // The store's values then derive from those in the file.
+  const hadAll = header.origin === inspectorOf(store).id || (outcome?.isSameFile && !outcome.loss);
   const report = (objects: number) => onProgress?.({ objects, bytes: saved.progress, totalBytes });
   const objects = await saved.load(store, replace, {
     keepsExisting: !replace && !isVerbatim,
     signal,
     onObject,
     converter,
-    restorer,
+    restorer: { restore: (record, number) => room.retry(() => restorer.restore(record, number)) },
+    conflicts: hadAll ? undefined : conflicts,
+    growFor: error => room.growFor(error),
     pinned,
     journal,
     completed: resumes ? mark.completed : 0,
@@ -197,40 +227,24 @@ export async function loadRecords(
     },
   });
   journal?.free();
+  const mayBeKept = header.store === store.name ? cacheNameOf(store.name) === undefined : conflicts.totals[0] !== 0;
+  // If there is no room for this mark, a save merely keeps the file.
+  if (!hadAll && mayBeKept) attempt(() => Mark.noteOutcome(store, header, conflicts.totals));
   if (mark !== undefined) mark.state = LoadState.DONE;
   report(objects);
-  return { loaded: true, objects, skipped: saved.skipped, ...restorer.counts };
+  const { names } = conflicts;
+  return {
+    loaded: true,
+    objects,
+    skipped: saved.skipped,
+    ...restorer.counts,
+    ...(names.length > 0 && { conflicts: names }),
+  };
 }
 
-/** Objects that a load needs for its own marks and locks. */
-const SPARE_OBJECTS = 16;
-
-/**
- * Raises a store's limits to those of the saved store, unless they were set explicitly: after a reboot, the loading
- * process may have opened it with defaults. Failures are ignored, because the file may be from another machine. If the
- * space is really needed, the load reports a full store.
- */
-function makeRoom(store: Store, header: StoreHeader, fileBytes: number, records: number): void {
-  const maintenance = maintenanceOf(store);
-  // Objects are padded in the store, but not in the file.
-  const neededBytes = 2 * fileBytes;
-  if (!maintenance.growDefault(header.capacity) && neededBytes < header.capacity) maintenance.growDefault(neededBytes);
-  // Once set, `spill` and `maxObjects` cannot be changed, so set them only if the file would not fit otherwise.
-  const { capacity, maxObjects, spillDirectories } = store.stats();
-  const { spill } = header;
-  if (spill && spillDirectories === 0 && Math.min(spill.bytes, neededBytes) > capacity) {
-    const { directories, limit, fileBytes } = spill;
-    choose(store, { spill: { directories, limit: limit || undefined, fileBytes } });
-  }
-  if (maxObjects < Math.min(header.maxObjects, records + SPARE_OBJECTS))
-    choose(store, { maxObjects: header.maxObjects });
-}
-
-function choose(store: Store, options: OpenOptions): void {
-  const { directory } = attachmentOf(store).segment;
-  try {
-    openMessages(store.name, { directory, mustExist: true, convert: false, ...options }).close();
-  } catch (error) {
-    if (!(error instanceof PlasmidError)) throw error;
-  }
+function warnOfConflicts({ store, names }: Conflicts): void {
+  const text =
+    `The saved ${listed(names)} of the store "${store.name}" was not loaded, because the name had been written first. ` +
+    "The next save keeps the file under another name. To restore the saved data, load it with the option replace.";
+  if (names.length > 0) process.emitWarning(text, "PlasmidWarning");
 }

@@ -4,12 +4,13 @@ import { basename } from "node:path";
 import { REF_WORDS, writeRef } from "../native/ref-id.ts";
 import { arrayOver, type LiveBytes } from "../native/views.ts";
 import { type ObjectRef, refAt } from "../object/ref.ts";
-import { xxHash64 } from "../runtime/values/hash.ts";
+import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
 import { inspectorOf, refsOf, structuresOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
 import { placeOf, SnapshotFile } from "./file.ts";
+import type { StoreHeader } from "./format/save-format.ts";
 import type { Journal } from "./objects/load-objects.ts";
 
 export const LoadState = {
@@ -33,6 +34,9 @@ const JOURNAL = 3;
 const GENERATION = 2;
 const FINGERPRINT = 2;
 const SAVED_AT = 6;
+const PARTIAL_FINGERPRINT = 4;
+/** The index of the 32-bit words with `Conflicts.totals`, in the marks of contents and of outcomes. */
+const CONFLICTS = 6;
 const BYTES = 40;
 
 const LOCK_NAME = "plasmid load";
@@ -64,6 +68,17 @@ export class Mark implements Disposable {
   /** The mark for the channels and counters of a saved store, which all of its files share. @throws StoreFullError */
   static ofOrigin(store: Store, origin: string): Mark {
     return new Mark(store, `origin ${xxHash64(origin).toString(16)}`);
+  }
+
+  /** Records that a load of a file is complete, apart from the conflicts in `totals`. @throws StoreFullError */
+  static noteOutcome(store: Store, header: StoreHeader, totals: Uint32Array): void {
+    using mark = new Mark(store, outcomeName(header));
+    mark.conflicts.set([mark.conflicts[0]! | totals[0]!, totals[1]! || mark.conflicts[1]!]);
+    mark.completed = idOf(header);
+  }
+
+  get conflicts(): Uint32Array {
+    return this.#words.subarray(CONFLICTS);
   }
 
   get state(): LoadState {
@@ -98,12 +113,17 @@ export class Mark implements Disposable {
 
   /** Records the fingerprint of the loaded file, or clears it if `file` is omitted. */
   noteLoaded(file?: SnapshotFile): void {
-    Atomics.store(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT, file?.fingerprint() ?? 1n);
+    const words = arrayOver(BigUint64Array, this.#structure.buffer);
+    // Release 0.5 knows no conflicts, but keeps a file whose fingerprint it does not find.
+    const isPartial = file !== undefined && Boolean(outcomeOf(this.#store, file.header()!)?.loss);
+    Atomics.store(words, PARTIAL_FINGERPRINT, file?.fingerprint() ?? 1n);
+    Atomics.store(words, FINGERPRINT, isPartial ? 0n : words[PARTIAL_FINGERPRINT]!);
   }
 
   /** The loaded file's fingerprint. It is 1 once cleared, as by a save, and 0 if never set, as with release 0.4. */
   get fingerprint(): bigint {
-    return Atomics.load(arrayOver(BigUint64Array, this.#structure.buffer), FINGERPRINT);
+    const words = arrayOver(BigUint64Array, this.#structure.buffer);
+    return Atomics.load(words, FINGERPRINT) || Atomics.load(words, PARTIAL_FINGERPRINT);
   }
 
   /** Returns the fingerprint of the file at `path`, or undefined if the store loaded it or it is its latest save. */
@@ -142,6 +162,22 @@ export function stateOf(store: Store, path: string): LoadState {
   const read = (buffer: LiveBytes) => Atomics.load(arrayOver(Uint32Array, buffer), STATE) as LoadState;
   return structuresOf(store).peek(StructureKind.snapshot, nameOf(path), read) ?? LoadState.NONE;
 }
+
+/** The `Conflicts.totals` of the complete loads from one saved store, and whether the last was of this very file. */
+type Outcome = { loss: number; names: number; isSameFile: boolean };
+
+export function outcomeOf(store: Store, header: StoreHeader): Outcome | undefined {
+  return structuresOf(store).peek(StructureKind.snapshot, outcomeName(header), buffer => {
+    const words = arrayOver(Uint32Array, buffer);
+    const id = Atomics.load(words, COMPLETED);
+    return id === 0
+      ? undefined
+      : { loss: words[CONFLICTS]!, names: words[CONFLICTS + 1]!, isSameFile: id === idOf(header) };
+  });
+}
+
+const outcomeName = ({ origin, store }: StoreHeader): string => `loaded ${xxHash64(origin ?? store).toString(16)}`;
+const idOf = ({ generation, place }: StoreHeader): number => xxHash32(`${generation} ${place}`) || 1;
 
 function nameOf(path: string): string {
   return `${basename(path).slice(0, SHOWN_CHARACTERS).toWellFormed()} ${xxHash64(path).toString(16)}`;

@@ -1,23 +1,29 @@
-import { copyFileSync, existsSync, linkSync, mkdirSync, statSync } from "node:fs";
+import { copyFileSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { warnOnce } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import type { Cache } from "../cache/cache.ts";
+import { cacheNameOf } from "../cache/entries.ts";
 import { unixMs } from "../runtime/process/process.ts";
 import { xxHash64 } from "../runtime/values/hash.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { saveCacheState } from "./caches/saved-state.ts";
-import { placeOf, SnapshotFile, withFile } from "./file.ts";
+import { headerAt, placeOf, SnapshotFile, withFile } from "./file.ts";
 import type { ByteWriter } from "./format/bytes.ts";
 import { canonicalPath, replaceFile } from "./format/replace-file.ts";
 import { SaveFileError, type StoreHeader } from "./format/save-format.ts";
-import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
+import { LoadState, Mark, outcomeOf, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
+import { Loss, lossOf } from "./objects/conflicts.ts";
 import { type SaveResult, saveStore } from "./objects/save-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { STRUCTURES } from "./structures.ts";
 
 const LISTED_NAMES = 10;
+
+/** The value of `StoreHeader.unloaded` if no load of the file has finished. */
+const EVERYTHING = 1;
 
 /**
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
@@ -71,25 +77,32 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
     let state: LoadState;
     let mark: Mark | undefined;
     let generation = 0;
+    let unloaded: number | undefined;
     const write = async (writer: ByteWriter) => {
       state = await awaitLoad(owner, path, signal);
       if (state !== LoadState.NONE) mark ??= marks.use(Mark.ofPath(owner, path));
       // Other processes may know the file by another path, which has its own mark.
       const previous = headerAt(path);
       generation = 1 + Math.max(mark?.generation ?? 0, previous?.origin === id ? (previous.generation ?? 0) : 0);
+      unloaded = unloadedOf(owner, previous);
       return await writeSnapshot(owner, writer, settings, {
         generation,
         place: placeOf(path),
+        ...(unloaded && { unloaded }),
         ...(mark && { once: true }),
       });
     };
-    const beforeRename = ({ missing }: SaveResult) => {
+    const beforeRename = (result: SaveResult, spare: string) => {
+      using previous = SnapshotFile.open(path);
       // A load that begins during the save adds objects that the save has missed.
-      if (stateOf(owner, path) !== state) return false;
+      if (stateOf(owner, path) !== state || unloadedOf(owner, previous?.header()) !== unloaded) return false;
+      if (previous === undefined) return true;
       const other = mark?.mismatchAt(path);
-      if (other !== undefined) keep(path, other, `the store "${owner.name}" has not loaded it`);
-      else keepIfBetter(owner, path, missing);
-      return true;
+      const reason: Reason | undefined =
+        other === undefined
+          ? (hasUnloaded(owner, previous, result.bytes) ?? isBetter(owner, previous, result.missing))
+          : { id: other, text: `the store "${owner.name}" has not loaded it` };
+      return reason === undefined || keep(path, previous, spare, reason);
     };
     const mode = isPrivate ? 0o600 : undefined;
     const saved = await replaceFile(path, write, { signal, beforeRename, isSynced: true, mode });
@@ -130,40 +143,66 @@ export function missingText({ name }: Store, missing: readonly string[]): string
   return `The snapshot of "${name}" lacks ${listed(missing)}, because data was freed or lost. Put it again, or free it.`;
 }
 
-function listed(names: readonly string[]): string {
+export function listed(names: readonly string[]): string {
   const shown = names.slice(0, LISTED_NAMES).map(name => JSON.stringify(name));
   return shown.join(", ") + (names.length > shown.length ? " and more" : "");
 }
 
-/** Preserves the previous file if the store has lost data, whether this save or an earlier read detected the loss. */
-function keepIfBetter(store: Store, path: string, missing: readonly string[] | undefined): void {
+/** Why a file is kept. There is one kept file for each `id`: the first, or with `replaces` the latest. */
+type Reason = { id: bigint; text: string; replaces?: boolean };
+
+/** Returns `StoreHeader.unloaded` for the file that replaces the one with this header. */
+function unloadedOf(store: Store, header: StoreHeader | undefined): number | undefined {
+  if (header === undefined || cacheNameOf(header.store) !== undefined) return undefined;
+  if (header.origin === inspectorOf(store).id) return header.unloaded;
+  const outcome = outcomeOf(store, header);
+  if (outcome === undefined) return header.store === store.name ? EVERYTHING : undefined;
+  return outcome.loss === Loss.NONE ? undefined : outcome.names || EVERYTHING;
+}
+
+/** A file from an earlier life is kept unless a mark proves that it was loaded, however a load may have ended. */
+function hasUnloaded(store: Store, file: SnapshotFile, newBytes: number): Reason | undefined {
+  const header = file.header();
+  const unloaded = unloadedOf(store, header);
+  if (header === undefined || unloaded === undefined || header.origin === inspectorOf(store).id) return undefined;
+  const loss = outcomeOf(store, header)?.loss ?? lossOf(file.bytes, newBytes);
+  // The previous start left out the same names, and kept the file before this one for good.
+  const isRepublished = loss === Loss.DIFFERENT && header.unloaded === unloaded;
+  const id = isRepublished ? BigInt(unloaded) : xxHash64(header.origin ?? `${file.fingerprint()}`);
+  return { id, text: `the store "${store.name}" has not loaded all of it`, replaces: true };
+}
+
+/** The previous file is better if the store has lost data, whether this save or an earlier read detected the loss. */
+function isBetter(store: Store, file: SnapshotFile, missing: readonly string[] | undefined): Reason | undefined {
   const { id } = inspectorOf(store);
   const { quarantinedTotal } = store.stats();
-  const previous = quarantinedTotal > 0 ? headerAt(path) : undefined;
+  const previous = file.header();
   const known = previous?.origin === id ? (previous.lost ?? 0) : 0;
-  const reason = missing ? `the new one lacks ${listed(missing)}` : "damaged objects have been lost since";
+  const text = missing ? `the new one lacks ${listed(missing)}` : "damaged objects have been lost since";
   if (previous?.store === store.name && quarantinedTotal > known)
-    keep(path, xxHash64(`${id} ${quarantinedTotal}`), reason);
-  else if (missing) keep(path, xxHash64(`${id} ${missing.toSorted()}`), reason);
+    return { id: xxHash64(`${id} ${quarantinedTotal}`), text };
+  return missing && { id: xxHash64(`${id} ${missing.toSorted()}`), text };
 }
 
-/** Preserves the file at `path` as a hard link or copy before it is replaced, at most once for each `id`. */
-function keep(path: string, id: bigint, reason: string): void {
+/** Preserves `file` as a hard link or copy, atomically. Returns false if another save has interfered. */
+function keep(path: string, file: SnapshotFile, spare: string, { id, text, replaces }: Reason): boolean {
   const kept = `${path}.${id.toString(16)}.kept`;
+  if (!replaces && existsSync(kept)) return true;
   try {
-    linkSync(path, kept);
-  } catch (error) {
-    if (["EEXIST", "ENOENT"].includes((error as NodeJS.ErrnoException).code!)) return;
     // Not all file systems have links, and Linux refuses one to another user's file.
-    if (existsSync(kept)) return;
-    copyFileSync(path, kept);
+    attempt(() => linkSync(path, spare));
+    if (!existsSync(spare)) copyFileSync(path, spare);
+    using copy = SnapshotFile.open(spare);
+    if (copy?.fingerprint() !== file.fingerprint()) return false;
+    renameSync(spare, kept);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
+    throw error;
+  } finally {
+    rmSync(spare, { force: true });
   }
-  process.emitWarning(`The previous ${path} was kept as ${kept}, because ${reason}.`, "PlasmidWarning");
-}
-
-function headerAt(path: string): StoreHeader | undefined {
-  using file = SnapshotFile.open(path);
-  return file?.header();
+  process.emitWarning(`The previous ${path} was kept as ${kept}, because ${text}.`, "PlasmidWarning");
+  return true;
 }
 
 /** Waits for a running load of the file. @throws SaveFileError if the store lacks what the file holds */

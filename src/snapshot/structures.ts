@@ -41,6 +41,7 @@ export class StructureLoader implements Restorer, Disposable {
   readonly #replace: boolean;
   readonly #signal: AbortSignal | undefined;
   readonly #held = new DisposableStack();
+  #turn: Disposable | undefined;
   #mark: Mark | undefined;
   #isFirstFile = false;
   #raisesCounters = false;
@@ -83,7 +84,8 @@ export class StructureLoader implements Restorer, Disposable {
   async #begin(save: number): Promise<Mark> {
     const store = this.#store;
     const { origin = "", store: name } = this.#header;
-    this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
+    // This is repeated if the store had no room for a mark.
+    this.#turn ??= this.#held.use(await takeTurn(store, this.#signal, LOCK_NAME));
     const mark = this.#held.use(Mark.ofOrigin(store, origin));
     const isOwn = origin === inspectorOf(store).id;
     // A backup from before the store was recreated has a different origin, but the store has already inherited its

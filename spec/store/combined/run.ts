@@ -11,12 +11,13 @@ import fc from "../../support/fast-check.ts";
 import { anyRoom, fill, objects, put } from "./objects.ts";
 import { orders } from "./orders.ts";
 import { reboot, saveAll, snapshots, start } from "./snapshots.ts";
+import { starts } from "./starts.ts";
 import { cache, channels, counters, limiters } from "./structures.ts";
 import { follow, MERGES, updateInTurn, updates } from "./updates.ts";
 import { type Generated, KIB, MIB, paddedShape, shapeWithCollections } from "./values.ts";
 import { type Action, type Feature, World } from "./world.ts";
 
-const FEATURES: readonly Feature[] = [objects, updates, channels, counters, limiters, cache, orders, snapshots];
+const FEATURES: readonly Feature[] = [objects, updates, channels, counters, limiters, cache, orders, snapshots, starts];
 const COMMANDS = FEATURES.flatMap(feature => Object.entries(feature.commands));
 
 /** Each attempt to shrink a failure is a whole run. */

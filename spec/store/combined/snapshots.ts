@@ -12,9 +12,9 @@ import { CHANNEL_BYTES } from "./structures.ts";
 import { MIB } from "./values.ts";
 import { command, type Feature, type Saved, SLACK, type World } from "./world.ts";
 
-const MAX_CAPACITY = (isSharedMemorySmall ? 16 : 64) * MIB;
+export const MAX_CAPACITY = (isSharedMemorySmall ? 16 : 64) * MIB;
 
-const fileOf = (world: World, name = "store.save"): string => join(world.snapshots, name);
+export const fileOf = (world: World, name = "store.save"): string => join(world.snapshots, name);
 const cacheFileOf = (world: World): string => fileOf(world, "cache.save");
 const backupOf = (world: World): string => fileOf(world, "backup");
 
@@ -70,24 +70,26 @@ function capacityFor(world: World, { model, structures }: Saved): number {
   return Math.ceil((objects + total(structures.values()).bytes + SLACK) / MIB) * MIB;
 }
 
-function resize(world: World, capacity: number): void {
+export function resize(world: World, capacity: number): void {
   world.store.resize(capacity);
   world.capacity = capacity;
 }
 
-/** Loads the store's file or the backup. */
-async function loadStore(world: World, file: string, options: LoadOptions): Promise<void> {
+/** Loads the store's file or the backup, after `first`. */
+async function loadStore(world: World, file: string, options: LoadOptions, first?: () => Promise<void>): Promise<void> {
   const refs = () =>
     new Set(world.store.objects().flatMap(({ ref, name, structure }) => (name || structure ? [] : [ref])));
   const before = refs();
+  await first?.();
   await load(world.store, file, options);
+  world.capacity = world.store.stats().capacity;
   for (const ref of refs().difference(before)) world.life.loadedRefs.add(ref);
 }
 
 /** What a service does when it starts. */
-export async function start(world: World): Promise<void> {
+export async function start(world: World, first?: () => Promise<void>): Promise<void> {
   world.open();
-  await loadStore(world, fileOf(world), { once: true });
+  await loadStore(world, fileOf(world), { once: true }, first);
   if (world.hasCache) await load(world.cache, cacheFileOf(world), { once: true });
 }
 
@@ -100,7 +102,7 @@ async function restart(world: World): Promise<void> {
   await start(world);
 }
 
-export async function reboot(world: World, shrinks: boolean): Promise<void> {
+export async function reboot(world: World, shrinks: boolean, first?: () => Promise<void>): Promise<void> {
   const { saved } = world;
   world.destroy();
   if (saved) {
@@ -112,7 +114,7 @@ export async function reboot(world: World, shrinks: boolean): Promise<void> {
     const cacheBytes = total(cache.values().map(({ truth }) => footprintOf(truth))).bytes;
     mayLack.cache ||= 2 * cacheBytes > world.config.cacheCapacity;
   }
-  await start(world);
+  await start(world, first);
   await world.checkAll();
 }
 

@@ -63,9 +63,11 @@ export const loadCommand = command("load", {
     if (options.once && isPipe) throw new UsageError("--once needs a regular file, which another loader can resume");
     if (!isPipe) limitMemory(file, options.maxExpansion).count(statSync(file, { throwIfNoEntry: false })?.size ?? 0);
     const load = options.once ? loadOnce : isPipe ? loadPipe : loadRegularFile;
-    const { store, loaded, objects, counters, messages } = await interruptible(signal => load(file, options, signal));
+    const result = await interruptible(signal => load(file, options, signal));
+    const { store, loaded, objects, counters, messages, conflicts } = result;
     const outcome = loaded ? `${contentsText({ objects, counters, messages })} loaded` : "nothing to load";
-    if (options.json) printJson({ name: store ?? null, objects, counters, messages, ...(options.once && { loaded }) });
+    if (options.json)
+      printJson({ name: store ?? null, objects, counters, messages, conflicts, ...(options.once && { loaded }) });
     else print(`${printable(store ?? file)}: ${outcome}`);
   });
 

@@ -37,8 +37,8 @@ export interface ReplaceSettings<T> {
   mode?: number | undefined;
   /** Whether to wait until the file is on the disk. */
   isSynced?: boolean;
-  /** Called right before the rename. If it returns false, the file is written again. */
-  beforeRename?: (result: T) => boolean;
+  /** Called right before the rename. If it returns false, the file is written again. `spare` is a temporary path. */
+  beforeRename?: (result: T, spare: string) => boolean;
 }
 
 /** Resolves symbolic links, also in a path that does not exist yet. */
@@ -96,7 +96,7 @@ async function tryReplace<T>(
     attempt(() => utimesSync(partial, startMs / 1000, startMs / 1000));
     if (isSynced && !syncsWrites) await promisify(fsync)(fd);
     signal?.throwIfAborted();
-    if (beforeRename?.(result) === false) return undefined;
+    if (beforeRename?.(result, `${partial}.partial`) === false) return undefined;
     for (const path of earlier) remove(path);
     try {
       renameSync(partial, target);

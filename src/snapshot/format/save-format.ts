@@ -19,6 +19,10 @@ export interface StoreHeader {
   store: string;
   capacity: number;
   maxObjects: number;
+  /** The capacity that the store was opened with, if it has grown since. */
+  resizedFrom?: number;
+  /** Identifies what the store did not load of the other store's file that it replaced. */
+  unloaded?: number;
   /** The random id of the saved store, which changes whenever the store is created again. */
   origin?: string;
   /** Set if the saved store loaded this path with `once`. A recreated store must also load it before saving to it. */

@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import { warnOnce } from "../../base/arguments.ts";
 import { NameTakenError } from "../../base/errors.ts";
 import { isPart } from "../../codec/wire/envelope.ts";
@@ -11,10 +12,12 @@ import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../../store/write/drafts.ts";
-import type { Pace } from "../format/pace.ts";
+import { type Pace, PIECE_BYTES } from "../format/pace.ts";
+import { isPinned } from "../format/pinned-records.ts";
 import type { RecordReader } from "../format/read-records.ts";
 import { deadRefIn, messageBytes, type ObjectHeader, type StructureHeader } from "../format/save-format.ts";
 import type { SmallRecord } from "../format/small-record.ts";
+import type { Conflicts } from "./conflicts.ts";
 
 export interface ObjectSettings {
   /** Leaves out an object whose name is taken, instead of throwing NameTakenError. */
@@ -25,6 +28,9 @@ export interface ObjectSettings {
   onObject?: ((ref: ObjectRef) => void) | undefined;
   converter?: Converter | undefined;
   journal?: Journal | undefined;
+  conflicts?: Conflicts | undefined;
+  /** Makes room after a put has failed. Returns whether to try again. */
+  growFor?: (error: unknown) => boolean;
 }
 
 /** Records the loaded objects that several records may contain, so that a resumed load need not store them again. */
@@ -92,7 +98,7 @@ export class ObjectLoader implements Disposable {
       isLoaded = copy !== null && converter.convert(name, copy);
       this.#keep(header, number, copy);
     } else if (name !== undefined && keepsExisting && refsOf(this.#store).lookUp(name) !== undefined) {
-      await this.recall(header, number);
+      await this.#skipTaken(header, number);
     } else {
       const ref = await this.#put(header, this.#optionsOf(header));
       isLoaded = ref?.slot === 0 ? undefined : ref !== null;
@@ -112,6 +118,7 @@ export class ObjectLoader implements Disposable {
     const ref = valuesOf(this.#store).writer.tryPutSmall(inband, name, flags);
     if (ref !== undefined) onObject?.(ref);
     if (ref !== undefined) return true;
+    if (pin !== 0 && this.#settings.conflicts !== undefined) return undefined;
     return keepsExisting && name !== undefined && refsOf(this.#store).lookUp(name) !== undefined ? false : undefined;
   }
 
@@ -145,6 +152,22 @@ export class ObjectLoader implements Disposable {
 
   [Symbol.dispose](): void {
     for (const refs of [this.#shared, this.#sole]) for (const ref of refs.values()) this.#release(ref);
+  }
+
+  async #skipTaken(header: ObjectHeader, number: number): Promise<void> {
+    const conflicts = isPinned(header) ? this.#settings.conflicts : undefined;
+    if (conflicts === undefined || header.isContained) {
+      await this.recall(header, number);
+      const copy = this.#shared.get(number);
+      return conflicts?.add(header.name!, copy ? [copy] : undefined);
+    }
+    const message = { bytes: messageBytes(header), sum: 0 };
+    for (let left = message.bytes; left > 0; left -= PIECE_BYTES) {
+      message.sum = crc32(await this.#records.readBytes(Math.min(left, PIECE_BYTES), this.#pace), message.sum);
+      if (this.#pace.isDue()) await this.#pace.pause();
+    }
+    await this.#records.end();
+    conflicts.add(header.name!, this.referencesOf(header), message);
   }
 
   async #findInJournal(header: ObjectHeader, number: number): Promise<boolean> {
@@ -202,9 +225,11 @@ export class ObjectLoader implements Disposable {
         for (let more = header.pinnedByName ? pins : pins - 1; more > 0; more--) this.#store.pin(ref);
         return ref;
       } catch (error) {
+        if (!this.isOptional && this.#settings.growFor?.(error)) continue;
         // Another process has taken the name just now, or is writing an object for it.
         const isTaken = error instanceof NameTakenError && this.#settings.keepsExisting === true;
         if (!isTaken && !(isFull(error) && this.isOptional)) throw error;
+        if (isTaken && !this.isOptional) this.#settings.conflicts?.add(header.name!);
         if (!isTaken && this.#settings.converter === undefined)
           warnOnce(`The store "${this.#store.name}" is full, so some saved objects that are not pinned were left out.`);
         if (isTaken && header.isContained && (!inPlace || records.position < end)) {

@@ -7,7 +7,7 @@ import { ItemFlag, Mine, ObjectState, ScanFlag } from "../../native/code.ts";
 import { DATA_BYTES, Exchange, ObjectRow } from "../../native/layout.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import { idText, type ObjectRef } from "../../object/ref.ts";
-import { inspectorOf, refsOf, structuresOf } from "../../store/access.ts";
+import { inspectorOf, maintenanceOf, refsOf, structuresOf } from "../../store/access.ts";
 import type { ObjectInfo, ObjectRows } from "../../store/admin/object-info.ts";
 import type { Store } from "../../store/store.ts";
 import { STRUCTURE_MARK } from "../../store/structure-name.ts";
@@ -30,7 +30,7 @@ import { writeSmallRecord } from "../format/small-record.ts";
 /** Named objects that don't fit a small record are saved in batches of this size, each sorted by slot. */
 const BATCH = 1024;
 
-const MAX_REPORTED_NAMES = 1000;
+export const MAX_REPORTED_NAMES = 1000;
 
 /** What `save` has written. */
 export interface SaveResult extends StructureCounts {
@@ -102,7 +102,15 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
 function headerOf(store: Store): StoreHeader {
   const inspector = inspectorOf(store);
   const { capacity, maxObjects, used, spilled, spilledBytes, quarantinedTotal: lost } = store.stats();
-  const header = { store: store.name, capacity, maxObjects, origin: inspector.id, ...(lost > 0 && { lost }) };
+  const header: StoreHeader = {
+    store: store.name,
+    capacity,
+    maxObjects,
+    origin: inspector.id,
+    ...(lost > 0 && { lost }),
+  };
+  const first = maintenanceOf(store).firstCapacity();
+  if (first < capacity) header.resizedFrom = first;
   return spilled === 0 ? header : { ...header, spill: { ...inspector.spillSettings(), bytes: used + spilledBytes } };
 }
 
