@@ -441,6 +441,12 @@ typedef struct plasmid_write_fault {
  * The core records a limited number of objects and only counts the rest. */
 PLASMID_API int32_t plasmid_next_write_fault(plasmid_store *store, plasmid_write_fault *row);
 
+/* Returns where to copy the sealed bytes from that a lease shows at `at`. The result is NULL if no copy is needed: they
+ * are intact, and could be recovered after a write. It is `at` itself if the process has them nowhere else. Lock-free,
+ * so another thread may move the object to private memory: after copying, check that the result is still the same.
+ * `context` is as for plasmid_share. */
+PLASMID_API const void *plasmid_sealed_bytes(double context, const void *at);
+
 /* Returns 0 if the object is sealed, in memory or on disk. Lock-free. Errors: NOT_SEALED, FREED, LOST. */
 PLASMID_API int32_t plasmid_state(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d);
 

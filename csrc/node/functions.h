@@ -50,6 +50,7 @@
 	ROW(plasmid_retain, 6, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1), ARGUMENT(i32, 2), ARGUMENT(i32, 3), ARGUMENT(i32, 4), ARGUMENT(i32, 5))) \
 	ROW(plasmid_release, 2, void, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
 	ROW(plasmid_share, 1, void, (ARGUMENT(f64, 0))) \
+	ROW(plasmid_sealed_bytes, 2, ptr, (ARGUMENT(f64, 0), ARGUMENT(ptr, 1))) \
 	ROW(plasmid_end_use, 1, void, (ARGUMENT(f64, 0))) \
 	ROW(plasmid_confirm_view, 1, void, (ARGUMENT(f64, 0))) \
 	ROW(plasmid_context, 2, ptr, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \

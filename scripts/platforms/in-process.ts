@@ -150,6 +150,11 @@ const TESTS: ExceptedTests = {
     [OTHERS, "the death of a worker", "a trace contains the latest task", "tasks that free space run first"],
   ],
   "spec/collections/space.spec.ts": [["an in-process store cannot grow", "is merged whole once there is room"]],
+  "spec/collections/values.spec.ts": [[COPIES, "are views of the collection"]],
+  "spec/collections/writes.spec.ts": [
+    [DISK, "read from disk"],
+    [MOVES, "moved to private memory"],
+  ],
   "spec/cache/cache.spec.ts": [[OTHERS, "of another process do not keep a full cache"]],
   "spec/cache/compute.spec.ts": [[OTHERS, "with other processes"]],
   "spec/cache/update.spec.ts": [[OTHERS, "with other processes"]],
@@ -180,7 +185,6 @@ const TESTS: ExceptedTests = {
 
 /** More tests that do not apply on Node.js, where views are copies. */
 const TESTS_ON_NODE: ExceptedTests = {
-  "spec/collections/values.spec.ts": [[COPIES, "are views of the collection"]],
   "spec/store/drafts.spec.ts": [
     [
       "the view is a copy, so an aborted draft's space is free at once",

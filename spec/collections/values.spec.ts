@@ -14,18 +14,19 @@ import {
 import { SharedList, SharedMap, SharedSet, type Step } from "../../src/collections/index.ts";
 import { NestedCache } from "../../src/collections/read/nested-cache.ts";
 import { DecodeError, EncodeError, InvalidArgumentError } from "../../src/index.ts";
-import { symbols } from "../../src/native/symbols.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { graph } from "../codec/arbitraries.ts";
 import { expectSame } from "../codec/same.ts";
 import { Money, Point } from "../codec/sample-classes.ts";
 import { samples } from "../codec/samples.ts";
 import { anything, plain } from "../codec/values.ts";
-import { ON_BUN } from "../store/fresh.ts";
+import { cleanUpAfterEach, freshStore, ON_BUN } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { runText, well } from "../support/program.ts";
 import { copyOf, inlineShapesOf, layoutOf, product, products } from "./support.ts";
+
+cleanUpAfterEach();
 
 const runs = { numRuns: scaled(100, 5000) };
 
@@ -314,11 +315,10 @@ describe("large buffers", () => {
   const large = (fill: number) => new Float64Array(5000).fill(fill);
 
   test("typed arrays and Tensors are views of the collection, and ArrayBuffers are copies", () => {
-    // Node.js needs the addon for that.
-    symbols();
+    const store = freshStore();
     const view = large(3);
-    const list = copyOf(
-      SharedList.from([{ a: large(1), b: new Tensor(large(2), [50, 100]), view, whole: large(4).buffer }]),
+    const list = store.getSync(
+      store.put(SharedList.from([{ a: large(1), b: new Tensor(large(2), [50, 100]), view, whole: large(4).buffer }])),
     );
     const [first, second] = [list.at(0)!, list.at(0)!];
     expect([first.a, first.b.get(1, 1), first.whole]).toEqual([large(1), 2, large(4).buffer]);

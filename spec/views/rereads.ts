@@ -1,4 +1,4 @@
-/** Transfers one caller's view, and prints as JSON what later callers read. */
+/** Transfers or overwrites one caller's view, and prints as JSON what later callers read. */
 import { writeSync } from "node:fs";
 import type { CurrentOptions } from "plasmid-store";
 import type { SharedMap } from "plasmid-store/collections";
@@ -80,14 +80,19 @@ function verdictOf(read: () => Bytes, expected: Bytes): string {
   }
 }
 
+const overwriteAll = (views: readonly Bytes[]) => views.map(view => view.fill(0));
+/** These give every caller the same array, as documented. */
+const isSameArray = (name: string) => /current|"shared"/.test(name) && !name.includes("SharedMap");
+
 const verdicts: Record<string, string> = {};
-for (const [how, transfer] of Object.entries(TRANSFERS)) {
-  const cells = Object.entries(READERS).map(([name, reader], i) => {
+for (const [how, spoil] of Object.entries({ ...TRANSFERS, "a write": overwriteAll })) {
+  const readers = Object.entries(READERS).filter(([name]) => how !== "a write" || !isSameArray(name));
+  const cells = readers.map(([name, reader], i) => {
     const bytes = patternOf(i, 64 * 1024);
     const [first, later = first] = reader(name, bytes);
     return { name, bytes, first, later };
   });
-  await transfer(cells.map(({ first }) => first()));
+  await spoil(cells.map(({ first }) => first()));
   for (const { name, bytes, later } of cells) verdicts[`${name} | ${how} | at once`] = verdictOf(later, bytes);
   // The later reads need the objects, so they are pinned, and the cache is left alone.
   for (const { name } of cells) if (store.contains(name)) store.pin(name);

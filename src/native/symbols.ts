@@ -62,6 +62,7 @@ export const SIGNATURES = {
   plasmid_retain: { args: ["ptr", ...id], returns: "i32" },
   plasmid_release: { args: ["ptr", "ptr"], returns: "void" },
   plasmid_share: { args: ["f64"], returns: "void" },
+  plasmid_sealed_bytes: { args: ["f64", "ptr"], returns: "ptr" },
   plasmid_end_use: { args: ["f64"], returns: "void" },
   plasmid_confirm_view: { args: ["f64"], returns: "void" },
   plasmid_context: { args: ["ptr", "i32"], returns: "ptr" },

@@ -120,17 +120,36 @@ export function aliasOf(
   return alias && adopt(alias, links?.core, (links?.at ?? 0) + offset, links?.context);
 }
 
-/**
- * Returns a view's bytes in a separate ArrayBuffer, which the application may transfer or keep without affecting the
- * original. On Bun, the bytes are copied unless they are leased.
- */
-export function handOut({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array<ArrayBuffer> {
+/** See `plasmid_sealed_bytes`. Returns "itself" if a write to the view would destroy the only copy of its bytes. */
+function sealedAddressOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Pointer | "itself" | "intact" {
   const links = Linked.of(buffer);
-  if (!GUARDS_IO || links?.core === undefined || byteLength === 0) {
-    // Each caller gets its own alias, because a short-lived buffer is freed by a young-generation collection.
-    const alias = aliasOf(buffer, byteOffset, byteLength);
-    return alias === undefined ? new Uint8Array(buffer, byteOffset, byteLength).slice() : new Uint8Array(alias);
+  if (links?.core === undefined || links.core.host !== undefined || byteLength === 0) return "itself";
+  const at = (links.at + byteOffset) as Pointer;
+  const sealed = links.core.plasmid_sealed_bytes(links.context, at) as Pointer | null;
+  return sealed === at ? "itself" : (sealed ?? "intact");
+}
+
+/** Returns the view, or a copy of the bytes as they were sealed if this process has written to its object. */
+export function sealedBytes(view: Uint8Array): Uint8Array {
+  const at = sealedAddressOf(view);
+  if (typeof at === "string") return view;
+  const copy = new Uint8Array(toArrayBuffer(at, 0, view.length)).slice();
+  return sealedAddressOf(view) === at ? copy : view;
+}
+
+/**
+ * Returns a view's sealed bytes in a separate ArrayBuffer, which the application may transfer, keep or write to. They
+ * are copied, unless `sealedBytes` could recover them after a write.
+ */
+export function handOut(view: ArrayBufferView): Uint8Array {
+  const { buffer, byteOffset, byteLength } = view;
+  if (sealedAddressOf(view) !== "intact") {
+    const bytes = sealedBytes(new Uint8Array(buffer, byteOffset, byteLength));
+    return bytes.buffer === buffer ? bytes.slice() : bytes;
   }
+  // Each caller gets its own alias, because a short-lived buffer is freed by a young-generation collection.
+  if (!GUARDS_IO) return new Uint8Array(aliasOf(buffer, byteOffset, byteLength)!);
+  const links = Linked.of(buffer)!;
   // Bun would count the size of each alias as new garbage, so callers share one until it is transferred.
   if (links.alias === undefined || links.alias.detached) {
     links.alias = aliasOf(buffer)!;

@@ -15,6 +15,7 @@
 #include "segment/client/registry.h"
 #include "api/store.h"
 #include "object/holders/token.h"
+#include "segment/views/view_mapping.h"
 #include "segment/wait/waiters.h"
 
 #define CHILDREN_PER_SECTION 1024
@@ -177,6 +178,13 @@ PLASMID_API void plasmid_end_use(double context) {
 		return;
 	pm_store_relaxed(&at->ended_use, 1);
 	pm_store_relaxed(&client_of((uint64_t)context)->has_unused, true);
+}
+
+PLASMID_API const void *plasmid_sealed_bytes(double context, const void *at) {
+	const pm_token *token = token_of(context);
+	if (token == NULL || token->kind != PM_TOKEN_LEASE)
+		return at;
+	return pm_mapping_sealed_bytes(client_of((uint64_t)context), token->slot, token->count, at);
 }
 
 static void release(uint64_t number) {

@@ -124,6 +124,18 @@ uint8_t *pm_mapping_payload(const pm_client *client, uint32_t slot, uint32_t map
 	return mapping == 0 ? (uint8_t *)(uintptr_t)client->heap + offset : (uint8_t *)pm_mapping_table[mapping].address;
 }
 
+const uint8_t *pm_mapping_sealed_bytes(const pm_client *client, uint32_t slot, uint32_t mapping, const uint8_t *at) {
+	if (mapping == 0) {
+		if ((pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED)
+			return NULL;
+		return pm_cover_of(client, slot) != 0 ? at : client->heap_writable + (at - client->heap);
+	}
+	if (mapping == PM_MAPPING_FIXED || pm_load(&pm_mapping_table[mapping].kind) != PM_MAPPING_OBJECT)
+		return at;
+	const pm_mapping_row *row = &pm_mapping_table[mapping];
+	return pm_load(&row->cow_state) == PM_COW_SHARED ? NULL : client->base + row->at + ((uintptr_t)at - row->address);
+}
+
 static int protect(const pm_client *client, uint32_t slot, uint32_t mapping, enum pm_access access) {
 	uint64_t bytes = pm_heap_range_of(client, slot).bytes;
 	return pm_memory_protect(pm_mapping_payload(client, slot, mapping), bytes, access) == 0 ? 0 : errno;

@@ -81,6 +81,9 @@ bool pm_mapping_acquire_draft(pm_client *client, uint32_t slot, uint32_t *mappin
  * the core's own mapping. */
 uint8_t *pm_mapping_payload(const pm_client *client, uint32_t slot, uint32_t mapping);
 
+/* Implements plasmid_sealed_bytes for an address in the mapping of one of the object's leases. */
+const uint8_t *pm_mapping_sealed_bytes(const pm_client *client, uint32_t slot, uint32_t mapping, const uint8_t *at);
+
 /* Makes the draft's pages in this mapping read-only. Returns 0 or an errno. */
 int pm_mapping_protect(const pm_client *client, uint32_t slot, uint32_t mapping);
 

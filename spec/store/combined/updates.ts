@@ -16,6 +16,7 @@ import {
   collectionShape,
   KIB,
   measure,
+  overwriteRows,
   paddedShape,
   pick,
   type RefOf,
@@ -41,6 +42,8 @@ interface Plan {
   readonly count: number;
   readonly size: number;
   readonly seed: number;
+  /** Whether each update first writes to the arrays that it reads. */
+  readonly writes?: boolean;
 }
 
 function plan(count: fc.Arbitrary<number>, size: fc.Arbitrary<number>): fc.Arbitrary<Plan & { target: number }> {
@@ -193,7 +196,10 @@ export async function updateInTurn(world: World, given: Plan, isAsync: boolean):
   if (!updates) return;
   const { store } = world;
   for (const changes of updates.steps) {
-    const change = (old: Value | undefined) => updates.apply(old, changes);
+    const change = (old: Value | undefined) => {
+      if (given.writes) overwriteRows(old!, world.model.names.get(updates.name)!);
+      return updates.apply(old, changes);
+    };
     const mustFit = updates.mustFit(changes);
     const isStored = isAsync
       ? await world.attemptAsync(mustFit, async wait =>
@@ -298,6 +304,18 @@ export const updates: Feature = {
       const collections = [{ ...kind, isMap: true, isSkewed: true, size: [400, 90] } as const];
       await put(world, { ...paddedShape(0), seed, collections, isBare: true }, { name: "b", pin: true });
       await updateInTurn(world, { target: "b", seed, shape: "delete large", count: 3, size: 1 }, isAsync);
+    }),
+
+    "write to what was read": command(fc.tuple(collectionShape, seeds), async (world, [kind, { isAsync, seed }]) => {
+      // The base is a copied part, or a leased one.
+      const collections = [{ ...kind, isMap: true, isSkewed: true, size: [seed % 2 ? 150 : 700, 90] } as const];
+      if (!(await put(world, { ...paddedShape(0), seed, collections, isBare: true }, { name: "written", pin: true })))
+        return;
+      await updateInTurn(
+        world,
+        { target: "written", seed, shape: "overwrite", count: 4, size: 0.1, writes: true },
+        isAsync,
+      );
     }),
 
     "derive from a held version": command(

@@ -97,7 +97,9 @@ export type Generated<A> = A extends fc.Arbitrary<infer T> ? T : never;
 export type Shape = Pick<Generated<typeof shapeWithCollections>, "seed" | "isBare"> & {
   readonly padding: number;
   readonly children: number;
-  readonly collections: readonly Generated<typeof collectionShape>[];
+  readonly collections: readonly (Omit<Generated<typeof collectionShape>, "size"> & {
+    readonly size: readonly [number, number];
+  })[];
 };
 
 export function paddedShape(padding: number): Shape {
@@ -241,6 +243,14 @@ export function applyToValue(old: Value, next: Truth, changes: readonly Change[]
     else collections[at] = real.with(keys.map((key, i) => [key, rowOf(entries[i]!, refOf)]));
   }
   return next.isBare ? collections[0]! : { ...(old as Wrapper), id: next.id, collections };
+}
+
+/** Overwrites the arrays that a value's maps return, which must not change the maps. */
+export function overwriteRows(value: Value, truth: Truth): void {
+  for (const real of collectionsOf(value, truth)) {
+    if (real instanceof SharedSet) continue;
+    for (const { n, padding } of real.values()) if (typeof padding !== "string") padding.fill(n + 1);
+  }
 }
 
 // Comparing

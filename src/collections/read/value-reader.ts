@@ -3,12 +3,12 @@ import { EngineDate } from "../../codec/types/date.ts";
 import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/types/property.ts";
 import { latin1Slice } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../gc/thread.ts";
+import { handOut, sealedBytes } from "../../native/views.ts";
 import * as f from "../format.ts";
 import { arrayIndexOf, follow, GET_IN, type Step } from "../path.ts";
 import { borrow } from "../refs.ts";
 import { AsciiWindow } from "./ascii-window.ts";
 import { Cursor, checkNotReleased, Items } from "./cursor.ts";
-import { handOutFrom } from "./handed-out.ts";
 import { sizeOf } from "./layout.ts";
 import { isCollection, NestedCache } from "./nested-cache.ts";
 import { Shape } from "./shape.ts";
@@ -342,10 +342,9 @@ export class ValueReader extends Cursor implements Classes {
   decode({ bytes, buffers, hasWholeBuffers }: Message): unknown {
     let usable = buffers;
     // An ArrayBuffer can't be decoded from a slice of a chunk, so such a message gets copies.
-    if (hasWholeBuffers) usable = buffers.map(buffer => new Uint8Array(buffer));
-    // A transfer must not detach the chunk. A nested collection keeps its buffers to itself.
-    else if (buffers.length > 0 && !isCollection(bytes))
-      usable = buffers.map(view => handOutFrom(this.#bufferItems.chunks, view));
+    if (hasWholeBuffers) usable = buffers.map(buffer => new Uint8Array(sealedBytes(buffer)));
+    // A transfer or a write must not affect the chunk. A nested collection keeps its buffers to itself.
+    else if (buffers.length > 0 && !isCollection(bytes)) usable = buffers.map(handOut);
     this.#borrowedRefs ??= this.#refs.map(borrow);
     return this.withDecoder(decoder => decoder.decode(bytes, usable, this.#borrowedRefs));
   }

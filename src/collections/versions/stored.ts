@@ -20,7 +20,7 @@ const flattened = new WeakMap<Stack, WeakRef<Layout>>();
 /** Returns the collection as one table. */
 export function plainLayout({ stack }: Entries): Layout {
   stack.checkMemory();
-  if (stack.tables.length === 1) return stack.base.layout;
+  if (stack.tables.length === 1) return stack.base.sealedLayout();
   const layout = flattened.get(stack)?.deref() ?? runSteps(merge(stack, 0)).base.layout;
   flattened.set(stack, new WeakRef(layout));
   return layout;

@@ -69,7 +69,7 @@ class TablePart extends Part {
 
   // biome-ignore lint/correctness/useYield: the table is complete
   *build(): Generator<void, Layout> {
-    return this.#table.layout;
+    return this.#table.sealedLayout();
   }
 
   override get stored(): Layout {
@@ -149,7 +149,7 @@ function storedValueOf(tables: readonly Table[], properties?: Partial<Layered>):
 function* storeRequired(target: PartTarget, table: Table): Steps<Table[]> {
   const stored = isSliceable(table) ? yield* storeIfFits(target, table, "brief") : undefined;
   if (stored !== undefined) return stored;
-  yield* target.put(table.layout, "full");
+  yield* target.put(table.sealedLayout(), "full");
   table.isPart = true;
   return [table];
 }
@@ -158,7 +158,7 @@ function* storeIfFits(target: PartTarget, table: Table, wait: Wait): Steps<Table
   const known = slicesOf.get(table);
   if (known?.every(({ layout }) => target.hold(layout))) return known;
   if (!target.hold(table.layout) && table.byteLength >= LONG_WORK_BYTES) yield;
-  const isWhole = yield* target.put(table.layout, wait);
+  const isWhole = yield* target.put(table.sealedLayout(), wait);
   const stored = isWhole ? [table] : isSliceable(table) ? yield* storeSlices(target, table) : undefined;
   if (stored === undefined) return undefined;
   for (const each of [table, ...stored]) each.isPart = true;
