@@ -71,6 +71,24 @@ async function longestTurns(): Promise<void> {
 }
 
 async function retiredVersions(): Promise<void> {
+  const what = 'versions in memory: 25 MiB six times a second, retireAfter "250ms"';
+  const reusing = await followLarge("reusing");
+  const peaks = sampleOf(reusing.map(({ peak }) => peak));
+  report({ what: `${what}, unsafeReuse`, unit: "versions", better: "less", ...withinBudget(5, peaks) });
+  reportForced(reusing);
+  // These have no budget, because they depend on when the engine promotes a view.
+  const rounds = await followLarge("retiring");
+  const forced = exactly(rounds.reduce((sum, round) => sum + round.forced, 0));
+  report({
+    what: "the same without unsafeReuse",
+    unit: "versions",
+    better: "less",
+    measured: sampleOf(rounds.map(({ peak }) => peak)),
+  });
+  report({ what: "  its forced full collections", unit: "in all rounds", better: "less", measured: forced });
+}
+
+async function followLarge(name: ReaderName): Promise<(Turns & { peak: number })[]> {
   const store = newStore({ capacity: "1GiB" });
   const rows = new Float64Array(LARGE_BYTES / 8).fill(1);
   let peak = 0;
@@ -81,7 +99,7 @@ async function retiredVersions(): Promise<void> {
   step();
   const rounds: (Turns & { peak: number })[] = [];
   {
-    await using reader = await startReader(store, "retiring");
+    await using reader = await startReader(store, name);
     for (let round = -1; round < ROUNDS; round++) {
       peak = 0;
       await repeat(step, 1000 / 6, ROUND_MS);
@@ -90,13 +108,7 @@ async function retiredVersions(): Promise<void> {
     }
   }
   destroyStore(store);
-  report({
-    what: 'versions in memory: 25 MiB six times a second, retireAfter "250ms"',
-    unit: "versions",
-    better: "less",
-    ...withinBudget(5, sampleOf(rounds.map(({ peak }) => peak))),
-  });
-  reportForced(rounds);
+  return rounds;
 }
 
 async function idleFollowers(): Promise<void> {

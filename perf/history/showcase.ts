@@ -84,7 +84,11 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       what: "longest turn while following 100 of",
       peer: "a reader",
     },
-    { label: "Memory with `retireAfter`, for 25 MiB six times a second", bench: "pauses", what: "versions in memory" },
+    {
+      label: "Memory with `retireAfter` and `unsafeReuse`, for 25 MiB six times a second",
+      bench: "pauses",
+      what: "versions in memory",
+    },
     { label: "CPU per process of 128 idle followers", bench: "pauses", what: "CPU per process", peer: "8 followers" },
   ],
   "Caches, channels and locks": [

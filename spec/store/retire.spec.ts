@@ -8,7 +8,7 @@ import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { isSharedMemorySmall } from "../support/shared-memory.ts";
 import { until } from "../support/until.ts";
-import { cleanUpAfterEach, collected, directory, freshStore, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, collected, directory, freshStore, lengthAfterEnd, sameStore } from "./fresh.ts";
 import { startProcess } from "./process.ts";
 import { removeFoldersAfterEach, spillFolder } from "./spill-folder.ts";
 
@@ -31,7 +31,7 @@ test("a version is detached and freed retireAfter after its replacement, and the
   using timers = FAKE_TIMERS["replaced globals"]!();
   const store = freshStore();
   publish(store, 1);
-  const current = await store.current<Float64Array>("n", { retireAfter: "50m" }).ready;
+  const current = await store.current<Float64Array>("n", { retireAfter: "50m", unsafeReuse: true }).ready;
   const seen = [current.value];
   timers.advance(100 * MINUTE);
   for (const version of [2, 3]) {
@@ -51,6 +51,29 @@ test("a version is detached and freed retireAfter after its replacement, and the
   // A collection could not release that one either.
   expect(store.internals.segment.retiringBytes).toBe(8 * LENGTH);
   store.check();
+});
+
+test("a retired array keeps its memory until it is collected", async () => {
+  const store = freshStore();
+  const current = store.current<Float64Array>("n", { retireAfter: 0 });
+  const seen = Array.from({ length: 20 }, (_, version) => {
+    publish(store, version);
+    return current.value!;
+  });
+  await collected(() => false, 3);
+  expect([seen[5]!.length, versionsIn(store)]).toEqual([lengthAfterEnd(LENGTH), 20]);
+  seen.length = 0;
+  // The stack is scanned conservatively, so a few may survive.
+  expect(await collected(() => versionsIn(store) < 10)).toBe(true);
+});
+
+test.each(["auto", "never"] as const)("with gc: %s, retired arrays that were dropped don't fill the store", gc => {
+  const store = freshStore({ capacity: "1MiB", privateViews: 0, gc });
+  const current = store.current<Float64Array>("n", { retireAfter: 0 });
+  for (let version = 0; version < 60; version++) {
+    publish(store, version);
+    expect(current.value![0]).toBe(version);
+  }
 });
 
 test("other reads of the same object keep their views, whether they come before or after", async () => {
@@ -73,12 +96,13 @@ test("the option is checked, and equal durations share a Current", () => {
     expect(() => store.follow("n", { retireAfter })).toThrow(/^retireAfter is /);
   }
   expect(store.current("n", { retireAfter: "5s" })).toBe(store.current("n", { retireAfter: 5000 }));
+  expect(store.current("n", { retireAfter: 1, unsafeReuse: true })).not.toBe(store.current("n", { retireAfter: 1 }));
   expect(store.current("n", { retireAfter: Infinity })).toBe(store.current("n"));
 });
 
 test("versions are freed although nobody reads the Current, or the event loop never gets a turn", async () => {
   const store = freshStore();
-  const current = store.current<Float64Array>("n", { retireAfter: 0 });
+  const current = store.current<Float64Array>("n", { retireAfter: 0, unsafeReuse: true });
   const seen: Float64Array[] = [];
   for (let version = 1; version <= 20; version++) {
     publish(store, version);
@@ -95,7 +119,7 @@ test("a follower retires a version while the loop is busy, and holds none that i
   publish(store, 1);
   const seen: number[] = [];
   let last!: Float64Array;
-  for await (last of store.follow<Float64Array>("n", { retireAfter: 1 })) {
+  for await (last of store.follow<Float64Array>("n", { retireAfter: 1, unsafeReuse: true })) {
     seen.push(last[0]!);
     if (seen.length === 3) break;
     for (const step of [1, 2]) {
@@ -111,7 +135,11 @@ test.each(["return", "abort", "close"])("after %s, only the versions that were r
   const writer = freshStore();
   const store = sameStore(writer);
   const controller = new AbortController();
-  const follower = store.follow<Float64Array>("n", { retireAfter: "100m", signal: controller.signal });
+  const follower = store.follow<Float64Array>("n", {
+    retireAfter: "100m",
+    unsafeReuse: true,
+    signal: controller.signal,
+  });
   const seen: Float64Array[] = [];
   for (const version of [1, 2]) {
     publish(writer, version);

@@ -27,6 +27,7 @@ int napi_create_async_work(napi_env, napi_value, napi_value, void (*)(napi_env, 
 int napi_queue_async_work(napi_env, napi_async_work);
 int napi_delete_async_work(napi_env, napi_async_work);
 int napi_create_function(napi_env, const char *, size_t, napi_callback, void *, napi_value *);
+int napi_create_buffer_copy(napi_env, size_t, const void *, void **, napi_value *);
 int napi_set_named_property(napi_env, napi_value, const char *, napi_value);
 
 typedef struct job {
@@ -87,11 +88,36 @@ static napi_value write_later(napi_env env, napi_callback_info info) {
 	return start(env, info, 1);
 }
 
+static napi_value finish_holding(napi_env env, napi_callback_info info) {
+	void *data;
+	napi_value copy;
+	napi_get_cb_info(env, info, NULL, NULL, NULL, &data);
+	job *it = data;
+	napi_create_buffer_copy(env, it->length, it->bytes, NULL, &copy);
+	napi_delete_reference(env, it->array);
+	free(it);
+	return copy;
+}
+
+/* (array): a job in a backlog. Returns a function to call once, which returns the bytes at the array's address. */
+static napi_value hold(napi_env env, napi_callback_info info) {
+	napi_value array, finish;
+	size_t count = 1;
+	job *it = calloc(1, sizeof *it);
+	napi_get_cb_info(env, info, &count, &array, NULL, NULL);
+	napi_get_typedarray_info(env, array, NULL, &it->length, (void **)&it->bytes, NULL, NULL);
+	napi_create_reference(env, array, 1, &it->array);
+	napi_create_function(env, "finish", 6, finish_holding, it, &finish);
+	return finish;
+}
+
 __attribute__((visibility("default"))) napi_value napi_register_module_v1(napi_env env, napi_value exports) {
-	napi_value read, write;
+	napi_value read, write, holder;
 	napi_create_function(env, "read", 4, read_later, NULL, &read);
 	napi_create_function(env, "write", 5, write_later, NULL, &write);
 	napi_set_named_property(env, exports, "read", read);
 	napi_set_named_property(env, exports, "write", write);
+	napi_create_function(env, "hold", 4, hold, NULL, &holder);
+	napi_set_named_property(env, exports, "hold", holder);
 	return exports;
 }

@@ -8,18 +8,25 @@ export interface SlowAddon {
   read(array: Uint8Array, value: number, delayMs: number): Promise<number>;
   /** Writes them, then as `read`. */
   write(array: Uint8Array, value: number, delayMs: number): Promise<number>;
+  /** Takes their address. The result, which must be called once, copies what is there by then. */
+  hold(array: Uint8Array): () => Uint8Array;
+}
+
+/** Writes slow.node into a directory, and returns its path. */
+export function compileSlowAddon(folder: string): string {
+  const library = join(folder, "slow.node");
+  const source = join(import.meta.dir, "slow-addon.c");
+  const compiler = process.env.CC ?? "cc";
+  const { exitCode, stderr } = Bun.spawnSync([compiler, "-shared", "-fPIC", "-O2", "-o", library, source]);
+  if (exitCode !== 0) throw new Error(`${compiler} failed: ${stderr}`);
+  return library;
 }
 
 /** Compiles and loads the addon. */
 export function slowAddon(): SlowAddon {
   const folder = mkdtempSync(join(tmpdir(), "plasmid-addon-"));
   try {
-    const library = join(folder, "slow.node");
-    const source = join(import.meta.dir, "slow-addon.c");
-    const compiler = process.env.CC ?? "cc";
-    const { exitCode, stderr } = Bun.spawnSync([compiler, "-shared", "-fPIC", "-O2", "-o", library, source]);
-    if (exitCode !== 0) throw new Error(`${compiler} failed: ${stderr}`);
-    return require(library) as SlowAddon;
+    return require(compileSlowAddon(folder)) as SlowAddon;
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -5,6 +5,7 @@ import * as fs from "node:fs";
 import * as http from "node:http";
 import * as http2 from "node:http2";
 import * as https from "node:https";
+import { createRequire } from "node:module";
 import * as net from "node:net";
 import type { Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -12,6 +13,7 @@ import { setImmediate, setTimeout } from "node:timers/promises";
 import * as tls from "node:tls";
 import { Worker } from "node:worker_threads";
 import { createGzip, gunzipSync } from "node:zlib";
+import type { SlowAddon } from "../support/slow-addon.ts";
 import { type Bytes, compare, KiB, until, VIEW_BYTES } from "./scene.ts";
 
 /** One transmission, whose receiver does not read before `receive`. */
@@ -235,6 +237,21 @@ function worker(transfers: boolean): Consumer {
   };
 }
 
+const addon = lazy<SlowAddon>(() => createRequire(`${process.cwd()}/`)("./slow.node"));
+
+/** Like sharp, it keeps the array's address and a reference to it. The runtime knows of no I/O. */
+const native: Consumer = async () => {
+  let finish: () => Uint8Array;
+  return {
+    send(view) {
+      finish = addon().hold(view);
+    },
+    stalled: () => setImmediate(),
+    isSent: () => false,
+    receive: async () => finish(),
+  };
+};
+
 export const CONSUMERS: Record<string, Consumer> = {
   "HTTP/1": http1(false),
   HTTPS: http1(true),
@@ -258,6 +275,7 @@ export const CONSUMERS: Record<string, Consumer> = {
   }),
   "a Worker with the view": worker(true),
   "a Worker with a clone": worker(false),
+  "native code": native,
 };
 
 export type Verdict = ReturnType<typeof compare> | "error" | "never finishes";

@@ -10,6 +10,7 @@ import { selfSigned, withoutOpenssl } from "../support/certificate.ts";
 import { LONG_HANG_MS, waitForChild } from "../support/child-output.ts";
 import { isLong } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
+import { compileSlowAddon } from "../support/slow-addon.ts";
 import { CONSUMERS } from "./consumers.ts";
 import type { Batch } from "./program.ts";
 import { RELEASES } from "./releases.ts";
@@ -40,6 +41,12 @@ function detachesOwnView(release: string, source: string, isBun: boolean): boole
   return transfers !== undefined && (isBun || SOURCES[source]!.isShared === true);
 }
 
+/** The exceptions that SECURITY.md lists for native code on Bun. These cells could read unmapped memory. */
+function breaksRulesOnBun(consumer: string, release: string, source: string): boolean {
+  if (consumer !== "native code") return false;
+  return /lease\.use|leased SharedMap|unsafeReuse/.test(source) || RELEASES[release]!.transfers === "the same view";
+}
+
 /** `link` lets the programs in a directory import the package. */
 export function testViews(runtime: string, link: (directory: string) => unknown): void {
   const isOwnDetach = (release: string, source: string) =>
@@ -54,6 +61,7 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
     const naming = { entry: "[name].mjs", chunk: "[hash].mjs" };
     const external = ["plasmid-store"];
     await Bun.build({ entrypoints, naming, external, splitting: true, target: "node", outdir: project.path });
+    compileSlowAddon(project.path);
     if (!withoutOpenssl) selfSigned(project.path);
   }, 60_000);
   afterAll(() => {
@@ -89,7 +97,9 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
       releases
         .map(release => ({ release, sources: Object.keys(SOURCES).filter(source => isRun(release, source)) }))
         .filter(({ sources }) => sources.length > 0);
-    const isSelected = (release: string, source: string) => SELECTED.test(`${consumer} | ${release} | ${source}`);
+    const isSelected = (release: string, source: string) =>
+      SELECTED.test(`${consumer} | ${release} | ${source}`) &&
+      !(runtime === process.execPath && breaksRulesOnBun(consumer, release, source));
     let pending = batchesOf(isSelected);
     if (pending.length > 0) pending.unshift(ORDINARY);
     const failures: string[] = [];
@@ -130,7 +140,8 @@ export function testViews(runtime: string, link: (directory: string) => unknown)
     test("the arguments of tasks and actors", () => expectWhole("arguments.mjs"));
   });
 
-  test("reads are intact after another caller has transferred its view", () => expectWhole("rereads.mjs"));
+  test("reads are intact after another caller has transferred or overwritten its view", () =>
+    expectWhole("rereads.mjs"));
 }
 
 function expectNone(failures: string[]): void {

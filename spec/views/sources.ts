@@ -195,6 +195,16 @@ export const SOURCES: Record<string, Source> = {
   }),
   current: current(ARRAY),
   "current with retireAfter": current(ARRAY, RETIRING),
+  "retireAfter with unsafeReuse": current(ARRAY, { ...RETIRING, unsafeReuse: true }),
+  "a later version with retireAfter": {
+    isShared: true,
+    async open(cell) {
+      // A version that soon follows another has short-lived views.
+      publish(cell, "first");
+      const latest = await cell.scene.store.current(cell.name, RETIRING).ready;
+      return { ...(await current(ARRAY, RETIRING).open(cell)), again: () => latest.value as Bytes };
+    },
+  },
   "a Tensor with retireAfter": current(TENSOR, RETIRING),
   "an Arrow column with retireAfter": current(TABLE, RETIRING),
   "follow with retireAfter": stored(async (cell, store) => {

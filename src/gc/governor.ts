@@ -1,6 +1,7 @@
 import { HeldBy } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
 import { IS_DELAYED_BY_VIEWS, type Weak, weakRef } from "../runtime/collector/collector.ts";
+import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { NewViews } from "./new-views.ts";
 import { type Cause, decide, type GcMode, type Generation, MIN_LARGE_BYTES, type Situation } from "./policy.ts";
@@ -153,7 +154,9 @@ export class Governor {
     // Measuring the heap also pauses the thread. Skip it below `MIN_LARGE_BYTES`, where the result doesn't matter.
     const isSmall = (facts.held?.bytes ?? Infinity) >= MIN_LARGE_BYTES && isHeapSmall();
     const own = { last: this.#last, isHeapSmall: isSmall, hasEndedViews: this.#segment.hasEndedViews };
-    return decide(generation, { mode: this.mode, cause, now: time, ...own, ...facts });
+    // Retired arrays must not make any process's put fail, and on Bun, often only a full collection releases them.
+    const mode = this.mode === "never" && GUARDS_IO && own.hasEndedViews ? "on-pressure" : this.mode;
+    return decide(generation, { mode, cause, now: time, ...own, ...facts });
   }
 
   #collectIfDue(generation: Generation, cause: Cause, facts: Partial<Situation>): boolean {

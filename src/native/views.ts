@@ -154,6 +154,7 @@ export function handOut(view: ArrayBufferView): Uint8Array {
   if (links.alias === undefined || links.alias.detached) {
     links.alias = aliasOf(buffer)!;
     retainWith(links.alias, buffer);
+    retainBytes(links.alias);
   }
   return new Uint8Array(links.alias, byteOffset, byteLength);
 }
@@ -196,9 +197,9 @@ export function revoke(buffer: ArrayBuffer): boolean {
  * @returns false if Bun has I/O in flight on it
  */
 export function release(core: Symbols, buffer: ArrayBuffer): boolean {
-  const owner = GUARDS_IO ? undefined : Linked.of(buffer)?.owner;
-  if (owner !== undefined) detach(core, owner);
-  return detach(core, buffer);
+  if (!detach(core, buffer)) return false;
+  const owner = Linked.of(buffer)?.owner;
+  return owner === undefined || detach(core, owner);
 }
 
 function detach(core: Symbols, buffer: ArrayBuffer): boolean {

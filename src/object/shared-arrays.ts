@@ -3,9 +3,12 @@ import { bufferOf, type DecodedViews } from "../codec/tables/decoded-views.ts";
 import { retainBytes } from "../native/views.ts";
 import { GUARDS_IO } from "../runtime/core/ffi.ts";
 import { now } from "../runtime/time/clock.ts";
+import { BUFFER_THRESHOLD } from "./object-codec.ts";
 
 /** V8 keeps arrays up to this size in its heap, and a buffer for each would multiply their memory. */
 const MAX_IN_HEAP_BYTES = 64;
+/** Bun can retain only leased bytes. */
+const MIN_RETAINED_BYTES = GUARDS_IO ? BUFFER_THRESHOLD : MAX_IN_HEAP_BYTES + 1;
 /** Checking this many arrays costs about as much as reading the clock. */
 const ALWAYS_CHECKED = 16;
 /** Ten times the cost of checking one array, which limits the checks to a tenth of the thread's time. */
@@ -36,8 +39,8 @@ export class SharedArrays {
     for (const array of decoded.visible()) {
       // A deserializer may have transferred it already, and `byteLength` of such a DataView throws.
       if ((isTypedArray(array) ? array : bufferOf(array)).byteLength === 0) continue;
-      // One caller's transfer must not free the bytes that another's I/O is using.
-      if (!GUARDS_IO && array.byteLength > MAX_IN_HEAP_BYTES) retainBytes(bufferOf(array) as ArrayBuffer);
+      // One caller's transfer must not free the bytes that another's I/O or native code is using.
+      if (array.byteLength >= MIN_RETAINED_BYTES) retainBytes(bufferOf(array) as ArrayBuffer);
       views.push(isTypedArray(array) ? (array as Uint8Array) : new Uint8Array(bufferOf(array)));
     }
     return views.length === 0 ? undefined : new SharedArrays(views);

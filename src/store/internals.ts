@@ -15,7 +15,7 @@ import type { ClusterNames } from "./cluster-client/cluster-names.ts";
 import type { NodeAccess } from "./cluster-node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
 import { Resolver } from "./read/resolver.ts";
-import type { RetiringReader } from "./read/retiring-reader.ts";
+import type { Retirement, RetiringReader } from "./read/retiring-reader.ts";
 import { SpilledObjects } from "./read/spilled-objects.ts";
 import { Refs } from "./refs.ts";
 import { SharedStructures } from "./shared/structures.ts";
@@ -149,7 +149,7 @@ export class StoreInternals implements RefHome {
   }
 
   /** Creates the reader for one `current` or `follow` with the option `retireAfter`. */
-  retiringReader(name: string, retireAfterMs: number): RetiringReader {
+  retiringReader(name: string, retirement: Retirement): RetiringReader {
     const { RetiringReader } = require("./read/retiring-reader.ts") as typeof import("./read/retiring-reader.ts");
     const resolver = new Resolver(
       this.segment,
@@ -161,7 +161,7 @@ export class StoreInternals implements RefHome {
       this.gc,
       true,
     );
-    return new RetiringReader(this, resolver, name, retireAfterMs);
+    return new RetiringReader(this, resolver, name, retirement);
   }
 
   pin(target: Target): void {

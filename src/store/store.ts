@@ -65,7 +65,11 @@ const PUT_OPTIONS = '{ name: "rows" }';
 const DIRECTORY_OPTIONS = '{ directory: "/run/team" }';
 const GET_OPTION_NAMES = new OptionNames<GetOptions>("get", { timeout: "or Ms", signal: 1, anywhere: 1 });
 const GET_SYNC_OPTION_NAMES = new OptionNames<GetSyncOptions>("getSync", { timeout: "or Ms" });
-const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", { anywhere: 1, retireAfter: 1 });
+const CURRENT_OPTION_NAMES = new OptionNames<CurrentOptions>("current", {
+  anywhere: 1,
+  retireAfter: 1,
+  unsafeReuse: 1,
+});
 const WAIT_OPTION_NAMES = GET_SYNC_OPTION_NAMES.extend<WaitOptions & { count?: number }>("wait", {
   signal: 1,
   count: 1,
@@ -511,7 +515,7 @@ export class Store implements Disposable {
   get #following(): Following {
     return getOrInsertComputed(followed, this, () => {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
-      return new Following(this.#internals, this, (name, ms) => this.#internals.retiringReader(name, ms));
+      return new Following(this.#internals, this, (name, how) => this.#internals.retiringReader(name, how));
     });
   }
 

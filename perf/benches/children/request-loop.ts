@@ -4,7 +4,7 @@
  */
 import { do_not_optimize } from "mitata";
 import type { SharedMap } from "../../../src/collections/index.ts";
-import type { Store } from "../../../src/index.ts";
+import type { CurrentOptions, Store } from "../../../src/index.ts";
 import { PRODUCTS, skuOf } from "../../collections/data.ts";
 import { requests, respond } from "../../run/child.ts";
 
@@ -22,15 +22,16 @@ const HEAP_OBJECTS = 3_000_000;
 const READERS = {
   plain: async () => (request: number) => ({ ...heap[request % HEAP_OBJECTS] }),
   array: () => arrayReader("array"),
-  retiring: () => arrayReader("large", "250ms"),
+  retiring: () => arrayReader("large", { retireAfter: "250ms" }),
+  reusing: () => arrayReader("large", { retireAfter: "250ms", unsafeReuse: true }),
   async records() {
     const records = await store!.current<SharedMap>("records").ready;
     return (request: number) => records.value.get(skuOf(request % PRODUCTS));
   },
 };
 
-async function arrayReader(name: string, retireAfter?: string) {
-  const rows = await store!.current<Float64Array>(name, { retireAfter }).ready;
+async function arrayReader(name: string, options?: CurrentOptions) {
+  const rows = await store!.current<Float64Array>(name, options).ready;
   return (request: number) => rows.value[request % rows.value.length];
 }
 

@@ -19,13 +19,18 @@ export interface CurrentOptions {
   /** Tracks the name that any node of the cluster has published, instead of the local one. Default: false. */
   anywhere?: boolean;
   /**
-   * Releases each version this long after it was replaced, without a garbage collection. Its large arrays are then
-   * detached, and its collections throw a RetiredError. All work on it, including that of native code, must be finished
-   * by then. On Node.js, large arrays stay valid until they are garbage collected, and a version may be decoded
-   * more than once: compare `ref` to notice a new one. In milliseconds, or a string like `"1m"`.
+   * Retires each version this long after it was replaced. Its collections then release their memory, and throw a
+   * RetiredError. Its large arrays are detached on Bun, but keep their memory until they are garbage collected, because
+   * native code may still read it. A version may be decoded more than once: compare `ref` to notice a new one. In
+   * milliseconds, or a string like `"1m"`.
    * Default: a version lasts until it is garbage collected.
    */
   retireAfter?: Duration;
+  /**
+   * On Bun, reuses the memory of arrays as soon as `retireAfter` detaches them, which avoids garbage collections. Native
+   * code that still uses one, such as a queued sharp job, then reads the bytes of other objects. Default: false.
+   */
+  unsafeReuse?: boolean;
 }
 
 export interface VersionReader {

@@ -34,6 +34,7 @@ interface FollowedStore {
 const OPTION_NAMES = new OptionNames<FollowOptions>("follow", {
   anywhere: 1,
   retireAfter: 1,
+  unsafeReuse: 1,
   signal: 1,
   whenUnbound: 1,
 });

@@ -8,6 +8,7 @@ import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
+import type { Retirement } from "../read/retiring-reader.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type Components, Current, type CurrentOptions, type VersionReader } from "./current.ts";
@@ -16,9 +17,9 @@ import { NameVersions, type Versions } from "./name-versions.ts";
 import { PublishedVersions, type VersionFetcher } from "./published-versions.ts";
 
 type FollowedStore = VersionFetcher & Pick<VersionReader, "get"> & { peek(ref: ObjectRef): unknown };
-type NewRetiringReader = (name: string, retireAfterMs: number) => VersionReader;
-/** By `retireAfter` in milliseconds, and then by name. */
-type Currents = Map<number, Map<string, Weak<Current>>>;
+type NewRetiringReader = (name: string, retirement: Retirement) => VersionReader;
+/** By their `Retirement`, and then by name. */
+type Currents = Map<number | string, Map<string, Weak<Current>>>;
 
 const newMap = () => new Map<string, Weak<Current>>();
 
@@ -56,22 +57,22 @@ export class Following {
   follow(name: string, options: FollowOptions | undefined, names: ClusterNames | undefined): Follower {
     this.#check();
     const versions = this.#versionsOf(name, names, false);
-    return new Follower(this.#store, versions, this.#waits, this.#readerOf(name, retireAfterOf(options)), options);
+    return new Follower(this.#store, versions, this.#waits, this.#readerOf(name, retirementOf(options)), options);
   }
 
   /** With `names`, tracks the published name. */
   current(name: string, options: CurrentOptions | undefined, names: ClusterNames | undefined): Current {
     this.#check();
-    const retireAfterMs = retireAfterOf(options);
+    const retirement = retirementOf(options);
     const currents = getOrInsertComputed(
       this.#currents[names === undefined ? "local" : "published"],
-      retireAfterMs,
+      retirement.unsafeReuse ? `unsafe ${retirement.retireAfterMs}` : retirement.retireAfterMs,
       newMap,
     );
     const known = currents.get(name)?.deref();
     if (known !== undefined) return known;
     const versions = this.#versionsOf(name, names, true);
-    const reader = this.#readerOf(name, retireAfterMs);
+    const reader = this.#readerOf(name, retirement);
     const current = new Current(this.#components, versions, reader, () => {
       if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
@@ -79,8 +80,8 @@ export class Following {
     return current;
   }
 
-  #readerOf(name: string, retireAfterMs: number): VersionReader {
-    return retireAfterMs === Infinity ? this.#reader : this.#retiringReader(name, retireAfterMs);
+  #readerOf(name: string, retirement: Retirement): VersionReader {
+    return retirement.retireAfterMs === Infinity ? this.#reader : this.#retiringReader(name, retirement);
   }
 
   /** @throws StoreClosedError, StoreDestroyedError. */
@@ -98,8 +99,8 @@ export class Following {
   }
 }
 
-/** Returns Infinity if versions are never retired. @throws InvalidArgumentError */
-function retireAfterOf(options: CurrentOptions | undefined): number {
+/** @throws InvalidArgumentError */
+function retirementOf(options: CurrentOptions | undefined): Retirement {
   const ms = parseDuration(options?.retireAfter ?? Infinity, "retireAfter");
-  return ms > MAX_TIMER_MS ? Infinity : ms;
+  return { retireAfterMs: ms > MAX_TIMER_MS ? Infinity : ms, unsafeReuse: options?.unsafeReuse === true };
 }

@@ -9,7 +9,7 @@ import { now } from "../../runtime/time/clock.ts";
 export const BRIEF_MS = 5000;
 
 /**
- * On Node.js, the shared value of a name that changes often. Views held for a version's whole life would be promoted to
+ * The shared value of a name that changes often. Views held for a version's whole life would be promoted to
  * the old generation, which only a full collection frees. So the value is held weakly, and decoded again if it was
  * collected after callers dropped all of its arrays.
  */
