@@ -195,3 +195,33 @@ test.each(["update", "updateAsync"] as const)(
     expect([map.size, map.get(1)!.trim(), map.get(111)!.trim(), tableCount(map) > 1]).toEqual([300, "1", "100", true]);
   },
 );
+
+test.each(["update", "updateAsync"] as const)(
+  "%s warns before a map fills its store, and advises a capacity that works",
+  async method => {
+    using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+    const store = freshStore({ capacity: "2MiB", fullTimeout: 0 });
+    type Texts = SharedMap<number, string>;
+    const options = method === "update" ? {} : { timeout: 50 };
+    const keys = (from: number, length: number) => Array.from({ length }, (_, i) => from + i);
+    const grow = (old?: Texts) => old!.with(keys(old!.size, 100).map(key => [key, `${key}`.padEnd(1000)]));
+    store.put(SharedMap.from([]), NAMED)[Symbol.dispose]();
+    let error: unknown;
+    try {
+      for (let i = 0; i < 30; i++) await store[method]("catalog", grow, options);
+    } catch (thrown) {
+      error = thrown;
+    }
+    expect(error).toBeInstanceOf(StoreFullError);
+    expect(warn.mock.calls as unknown[]).toEqual([
+      [expect.stringMatching(/merge the changes to "catalog".*"\d+MiB"/), "PlasmidWarning", "PLASMID_MERGE_POSTPONED"],
+    ]);
+    const { message, stack } = error as Error;
+    expect(`${message}${stack}`).not.toContain("Drop refs");
+    const [, capacity] = /deleting entries needs room.*"(\d+MiB)"/.exec(message)!;
+    if (!store.shared) return;
+    store.resize(capacity!);
+    const rest = store.update<Texts>("catalog", old => old!.without(keys(0, old!.size >> 1)));
+    expect([tableCount(rest), warn.mock.calls.length]).toEqual([1, 1]);
+  },
+);

@@ -5,6 +5,9 @@ import { REFERENCE_MARK } from "./constants.ts";
  * writes it as a reference, and readers get the result of `build` in its place.
  */
 export abstract class Part {
+  /** The approximate size of its value. */
+  abstract readonly byteLength: number;
+
   get [REFERENCE_MARK](): boolean {
     return true;
   }
@@ -45,6 +48,8 @@ export interface PartTarget {
    * the rest of the value, the put is retried, and this method returns false during the retry.
    */
   allowsOptional(): boolean;
+  /** Reports that optional data was skipped for lack of room. */
+  onPostponed(): void;
   /** Returns the total free or evictable bytes, which need not be contiguous. */
   room(): number;
 }

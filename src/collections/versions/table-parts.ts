@@ -60,11 +60,13 @@ function partOf(table: Table, store: string): Part {
 }
 
 class TablePart extends Part {
+  readonly byteLength: number;
   readonly #table: Table;
 
   constructor(table: Table) {
     super();
     this.#table = table;
+    this.byteLength = table.byteLength;
   }
 
   // biome-ignore lint/correctness/useYield: the table is complete
@@ -82,6 +84,7 @@ class TablePart extends Part {
 }
 
 class MergedPart extends Part {
+  readonly byteLength: number;
   readonly #entries: Entries;
   readonly #stack: Stack;
   readonly #start: number;
@@ -93,6 +96,7 @@ class MergedPart extends Part {
     this.#stack = entries.stack;
     this.#start = start;
     this.#store = store;
+    this.byteLength = entries.stack.tables.slice(start).reduce((sum, table) => sum + table.byteLength, 0);
   }
 
   *build(): Generator<void, Layout> {
@@ -112,6 +116,7 @@ class MergedPart extends Part {
       this.#entries.stack = this.#stack;
     }
     if (merged !== undefined && start === this.#start) return this.#finish(merged, false);
+    target.onPostponed();
     const kept: Table[] = [];
     for (const table of tables.slice(this.#start, merged === undefined ? undefined : start))
       kept.push(...(yield* storeRequired(target, table)));

@@ -14,6 +14,7 @@ import { holderRows } from "../admin/holders.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
+import { warnPostponed } from "./merge-advice.ts";
 
 const HOME = new Uint32Array(Home.size / 4);
 
@@ -87,7 +88,7 @@ export class PartWriter {
     const parts = [...object.parts!];
     object.parts = parts;
     const refs = new Map<object, ObjectRef>();
-    const target = this.#targetFor(refs, parts, () => {
+    const target = this.#targetFor(original, refs, parts, () => {
       if (object.fallback !== null) object.fallback = original;
       return object.fallback !== null;
     });
@@ -108,7 +109,12 @@ export class PartWriter {
     else object.references = table as ObjectRef[];
   }
 
-  #targetFor(refs: Map<object, ObjectRef>, parts: ObjectRef[], allowsOptional: () => boolean): PartTarget {
+  #targetFor(
+    object: EncodedObject,
+    refs: Map<object, ObjectRef>,
+    parts: ObjectRef[],
+    allowsOptional: () => boolean,
+  ): PartTarget {
     const keep = (value: object, ref: ObjectRef | undefined) => {
       if (ref !== undefined) refs.set(value, ref);
       if (ref !== undefined) parts.push(ref);
@@ -119,6 +125,7 @@ export class PartWriter {
     return {
       hold,
       allowsOptional,
+      onPostponed: () => warnPostponed(this.#segment, object),
       room: () => roomIn(this.#segment),
       *put(value, wait) {
         if (hold(value)) return true;

@@ -22,6 +22,7 @@ import { FULL_TIMEOUT_MS } from "../timeouts.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
+import { versionBytes, withMergeAdvice } from "./merge-advice.ts";
 import type { PartWriter } from "./part-writer.ts";
 import { CONDITION, type ConditionalPutOptions, type PutCondition, setCondition } from "./put-condition.ts";
 import { flagsOf, nameOf } from "./put-options.ts";
@@ -204,6 +205,7 @@ export class Writer {
     checkSignal(options, this.#segment.name);
     const put = async (object: EncodedObject): Promise<MeasuredObject> => {
       object.flags |= flags;
+      const bytes = versionBytes(object);
       try {
         const updated =
           object.parts && this.#lock.briefly(() => this.#tryUpdate(object, options.name!, options[CONDITION]?.()));
@@ -212,7 +214,7 @@ export class Writer {
         const limit = object.fallback ? Math.min(deadline, now() + FULL_TIMEOUT_MS.usual) : deadline;
         return { ref: await this.#putAwaited(object, options, limit, keepsBuffers), bytes: payloadBytes(object) };
       } catch (error) {
-        if (!lacksRoom(error) || !object.fallback) throw error;
+        if (!lacksRoom(error) || !object.fallback) throw withMergeAdvice(error, this.#segment, bytes);
       } finally {
         releaseParts(object);
       }
@@ -440,6 +442,7 @@ export class Writer {
 
   #createObjects(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
     this.#gc.serveRequest();
+    const bytes = objects.reduce((sum, object) => sum + versionBytes(object), 0);
     try {
       for (const object of objects) {
         this.writeParts(object, condition);
@@ -455,7 +458,8 @@ export class Writer {
       if (code < 0) throw this.#failed(code, name ?? failedName(objects, items));
       return items;
     } catch (error) {
-      if (!lacksRoom(error) || !objects.some(({ fallback }) => fallback)) throw error;
+      if (!lacksRoom(error) || !objects.some(({ fallback }) => fallback))
+        throw withMergeAdvice(error, this.#segment, bytes);
     } finally {
       for (const object of objects) releaseParts(object);
     }
