@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import math
 import time
+import warnings
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
@@ -48,8 +49,16 @@ class Update:
                 pool.run(self._wait, 0 if wasted >= _WASTED_S else _PATIENCE_S)
                 begin = time.monotonic()
                 contents, owner = pool.run(self._read)
-                value = _checked(change(default if contents is None else self._decode(contents)))
-                del contents  # its arrays would keep the old version from being spilled
+                old = default if contents is None else self._decode(contents)
+                value = _checked(change(old))
+                if value is None and old is not None:
+                    warnings.warn(
+                        f"the function that updates {self._name!r} in the store {pool.name!r} "
+                        "returned None, which replaces the value: is a `return` missing?",
+                        RuntimeWarning,
+                        stacklevel=3,
+                    )
+                del contents, old  # their arrays would keep the old version from being spilled
                 encoder = self._new_encoder()
                 stored = pool.run(self._put, encoder, encoder.encode(value), owner)
                 if stored is not None:

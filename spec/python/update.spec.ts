@@ -34,6 +34,11 @@ for target, change, kind in [
         raise AssertionError(kind)
     except kind:
         pass
+import warnings
+with warnings.catch_warnings(record=True) as caught:
+    warnings.simplefilter("always")
+    assert [store.update("other", lambda old: None) for _ in range(2)] == [None, None]
+assert ["returned None" in str(each.message) for each in caught] == [True]
 store.free("other")
 
 for _ in range(30):

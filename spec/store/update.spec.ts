@@ -1,4 +1,5 @@
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
+import { Cache } from "../../src/cache/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import {
   AbortedError,
@@ -15,7 +16,7 @@ import {
 } from "../../src/index.ts";
 import { now, useClock } from "../../src/runtime/time/clock.ts";
 import { realClock } from "../../src/runtime/time/real-clock.ts";
-import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
+import { cleanUpAfterEach, directory, freshName, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
 
@@ -343,3 +344,23 @@ describe("updateAsync", () => {
     await expect(store.updateAsync("n", async () => store.close())).rejects.toThrow(StoreClosedError);
   });
 });
+
+test.each(["update", "updateAsync", "cache.update"] as const)(
+  "%s warns once if a forgotten return loses a value",
+  async method => {
+    const store = freshStore();
+    using cache = Cache.open(freshName(), { directory, capacity: "2MiB", lifetime: "last-close" });
+    using warn = spyOn(process, "emitWarning").mockImplementation(() => {});
+    const update = (name: string, change: () => unknown) =>
+      method === "cache.update" ? cache.update(name, change) : store[method](name, change);
+    const forgetful = method === "updateAsync" ? async () => {} : () => {};
+    await update("unbound", forgetful);
+    for (const name of ["a", "b"]) {
+      for (const value of [1, null, SharedMap.from([[1, 2]])]) await update(name, () => value);
+      expect(await update(name, forgetful)).toBeUndefined();
+    }
+    expect(warn.mock.calls as unknown[]).toEqual([
+      [expect.stringMatching(/updates "a".*`return` missing/), "PlasmidWarning", "PLASMID_UPDATE_UNDEFINED"],
+    ]);
+  },
+);

@@ -4,7 +4,7 @@ import type { Version } from "../store/read/resolver.ts";
 import type { Store } from "../store/store.ts";
 import { UPDATE_RETRY_MS } from "../store/timeouts.ts";
 import type { Turn } from "../store/update/turn.ts";
-import { checkResult } from "../store/update/update-options.ts";
+import { checkResult, warnNoResult } from "../store/update/update-options.ts";
 import type { Updated } from "../store/update/updater.ts";
 import { type Entries, withValuePath } from "./entries.ts";
 import { type Entry, packEntry } from "./entry.ts";
@@ -36,6 +36,7 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
     const found = entries.validEntry(version.value, name, key, levels);
     const old = found?.isFresh ? found : undefined;
     const value = checkResult(change(old?.value as never), store.name, "await what it needs before the update");
+    if (value === undefined && old?.value !== undefined) warnNoResult(change, key, store.name);
     if ((old !== undefined && !isFresh(old)) || !turn.mayPut()) continue;
     const { packed, lifeMs } = successorOf(entries, update, old, value, sequence);
     let stored = lifeMs > 0 ? put(store, name, packed, version, turn) : "not stored";

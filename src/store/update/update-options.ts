@@ -1,4 +1,4 @@
-import { showValue } from "../../base/arguments.ts";
+import { showValue, warnOnce } from "../../base/arguments.ts";
 import { isThenable } from "../../base/async/race.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
@@ -51,4 +51,12 @@ export function checkResult<T>(result: T, store: string, advice: string): T {
   // Nobody will await it, and its rejection would end the process.
   if (result instanceof Promise) result.catch(() => {});
   throw new InvalidArgumentError("the function of a synchronous update returned a promise", { store }, advice);
+}
+
+/** Warns that `change` has turned a value into undefined. Once per function, because one may update many names. */
+export function warnNoResult(change: (old: never) => unknown, name: string, store: string): void {
+  const text = () =>
+    `The function that updates ${JSON.stringify(name)} in the store ${JSON.stringify(store)} returned undefined, which ` +
+    "replaces the value. Is a `return` missing? Return the old value to keep it. To remove it, use store.free() or cache.delete().";
+  warnOnce(`update ${store} ${change}`, text, "PLASMID_UPDATE_UNDEFINED");
 }

@@ -25,6 +25,7 @@ import {
   UPDATE_ASYNC_OPTION_NAMES,
   UPDATE_OPTION_NAMES,
   type UpdateOptions,
+  warnNoResult,
 } from "./update-options.ts";
 
 const OPTIONS = '{ pin: "name" }';
@@ -85,6 +86,7 @@ export class Updater {
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
     const old = this.#lastVersion(options.name) ?? this.#deps.resolver.resolveVersion(options.name, ReadMode.BLOCKING);
     const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
+    if (value === undefined && old.value !== undefined) warnNoResult(change, options.name, this.#store);
     return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
   }
 
@@ -116,6 +118,7 @@ export class Updater {
       if (current === undefined) return undefined;
       let value = change(current.value as never);
       if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+      if (value === undefined && current.value !== undefined) warnNoResult(change, name, this.#store);
       if (!turn.mayPut(true)) return undefined;
       const ref = await this.#putAsync(value, this.#conditionOf(old, turn, true), {
         ...options,
