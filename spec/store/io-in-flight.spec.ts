@@ -130,7 +130,7 @@ test("a version that is retired during unrelated I/O is detached and freed once 
   const publish = () =>
     store.put(new Uint8Array(1_000_000), { name: "v", replace: true, pin: "name" })[Symbol.dispose]();
   publish();
-  const current = store.current<Uint8Array>("v", { retireAfter: 1 });
+  const current = store.current<Uint8Array>("v", { retireAfter: 1, unsafeReuse: true });
   const old = current.value!;
   publish();
   await until(() => current.value !== old);

@@ -1,4 +1,5 @@
 import { warnOnce } from "../base/arguments.ts";
+import type { Retirement } from "../base/arrays/retired.ts";
 import { StoreClosedError, StoreDestroyedError } from "../base/errors.ts";
 import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
@@ -15,7 +16,7 @@ import type { ClusterNames } from "./cluster-client/cluster-names.ts";
 import type { NodeAccess } from "./cluster-node/node-access.ts";
 import { PendingReads } from "./read/pending-reads.ts";
 import { Resolver } from "./read/resolver.ts";
-import type { Retirement, RetiringReader } from "./read/retiring-reader.ts";
+import type { RetiringReader } from "./read/retiring-reader.ts";
 import { SpilledObjects } from "./read/spilled-objects.ts";
 import { Refs } from "./refs.ts";
 import { SharedStructures } from "./shared/structures.ts";

@@ -1,3 +1,10 @@
+/** The checked options of `current` or `follow` that say how versions retire. */
+export interface Retirement {
+  /** Infinity if versions are never retired. */
+  readonly retireAfterMs: number;
+  readonly unsafeReuse: boolean;
+}
+
 /** Throws a `RetiredError` that reports the name whose version was retired. */
 export type FailRetired = () => never;
 

@@ -1,3 +1,4 @@
+import type { Retirement } from "../../base/arrays/retired.ts";
 import { parseDuration } from "../../base/units/duration.ts";
 import { DecodedViews } from "../../codec/tables/decoded-views.ts";
 import type { Segment } from "../../native/segment.ts";
@@ -8,7 +9,6 @@ import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
-import type { Retirement } from "../read/retiring-reader.ts";
 import type { Refs } from "../refs.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type Components, Current, type CurrentOptions, type VersionReader } from "./current.ts";
