@@ -145,7 +145,10 @@ export function handOut(view: ArrayBufferView): Uint8Array {
   const { buffer, byteOffset, byteLength } = view;
   if (sealedAddressOf(view) !== "intact") {
     const bytes = sealedBytes(new Uint8Array(buffer, byteOffset, byteLength));
-    return bytes.buffer === buffer ? bytes.slice() : bytes;
+    const copy = bytes.buffer === buffer ? bytes.slice() : bytes;
+    // Callers can't tell it from a view, so it must survive a transfer during I/O too.
+    if (!GUARDS_IO) retainBytes(copy.buffer as ArrayBuffer);
+    return copy;
   }
   // Each caller gets its own alias, because a short-lived buffer is freed by a young-generation collection.
   if (!GUARDS_IO) return new Uint8Array(aliasOf(buffer, byteOffset, byteLength)!);
