@@ -148,8 +148,9 @@ test("a collection is released with its lease, apart from the arrays that Node.j
   expect(leasedCount(store)).toBe(0);
   const kept = new Set([store.lease(ref).use(map => map.get("rows") as Uint8Array)]);
   expect([Array.from(kept, rows => rows.length), leasedCount(store)]).toEqual([
-    [lengthAfterEnd(LARGE)],
-    ON_BUN ? 0 : 1,
+    // The collections of an in-process store return copies.
+    [store.shared ? lengthAfterEnd(LARGE) : LARGE],
+    ON_BUN || !store.shared ? 0 : 1,
   ]);
   kept.clear();
   expect(await collected(() => leasedCount(store) === 0)).toBe(true);
@@ -172,7 +173,7 @@ test("a collection retires at once, apart from the arrays that Node.js has read 
   const rows = current.value!.get("rows")!;
   await retired();
   for (let i = 0; i < 10; i++) store.put(filled(9), { pin: true });
-  expect([rows.length, rows[LARGE - 1]]).toEqual(ON_BUN ? [0, undefined] : [LARGE, 2]);
+  expect([rows.length, rows[LARGE - 1]]).toEqual(ON_BUN && store.shared ? [0, undefined] : [LARGE, 2]);
 });
 
 class Kept {
