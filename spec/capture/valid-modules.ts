@@ -3,6 +3,9 @@ export const MODULES: Record<string, string> = {
   "asserted.ts": `const k = 1;
     export const f = <any>(() => k), g = <() => number>( /* ( */ async () => k), h = <T,>(x: T) => [x, k], i = <any>(x => [x, k]), j = <any>((((a, b) => a + b + k)));
     console.log(f(), f.name, await g(), h(2), i(3), j(1, 2), (<any>function () { return k })());`,
+  // tsx emits code like this.
+  "without-spaces.js":
+    "function f(n){return()=>n}function o(n){return{m(){return n}}}function*g(n){yield()=>n;for(const k in{m(){return n}})yield k}let c=0;export default()=>c++;console.log(f(1)(),o(2).m(),[...g(3)].length,{m(){return c}}instanceof Object,typeof{m(){return c}})",
   "export-equals.ts": `const k = 5;
     export = { k, f: () => k };`,
   "export-equals-name.ts": `import fs = require("node:fs"); import { Stats } from "node:fs"; const k = 5; const f = (of?: Stats) => k;

@@ -190,7 +190,9 @@ class Rewriter {
   }
 
   private wrap(node: Node, before: string, after: string): void {
-    this.found.push({ start: node.start, end: node.start, text: before });
+    // In `return()=>n`, the call must not join the keyword.
+    const gap = /\w/.test(this.module.text[node.start - 1] ?? "") ? " " : "";
+    this.found.push(insert(node.start, gap + before));
     // If two functions end at the same offset, the inner one is closed first.
     this.found.unshift({ start: node.end, end: node.end, text: after });
   }
