@@ -105,3 +105,23 @@ test("a class whose data is primitive and unchanged returns to its sender as its
   expect(Copy).not.toBe(Point);
   expect(message(Copy)()).toBe(Point);
 });
+
+test("instances from several messages can read each other's private fields while their class's data is unchanged", () => {
+  class Money {
+    static rates = { list: [1], byName: new Map([["EUR", 1]]) };
+    #cents = 1;
+    plus(other: Money) {
+      return (this.#cents + other.#cents) * Money.rates.byName.get("EUR")!;
+    }
+    [Symbol.for("plasmid.reduce")]() {
+      return [Money, []];
+    }
+  }
+  const read = (bytes: Uint8Array) => decode(bytes, { code: true }) as Money;
+  const first = encode(new Money(), { code: true });
+  expect(new Money().plus(read(first))).toBe(2);
+  Money.rates.byName.set("EUR", 2);
+  const second = encode(new Money(), { code: true });
+  forgetClasses();
+  expect([first, second, first].map(bytes => read(bytes).plus(read(bytes)))).toEqual([2, 4, 2]);
+});
