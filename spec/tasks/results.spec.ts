@@ -208,9 +208,10 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("keeps a captured ref alive for its calls, retries and chunks", async () => {
-    const read = async (ref: ObjectRef<number>): Promise<number> => (await import(entry)).Pool.current.get(ref);
-    const entry = join(import.meta.dir, "../../src/tasks/index.ts");
-    capture(read, () => ({ entry }));
+    const read = capture(
+      (ref: ObjectRef<number>) => Pool.current.get(ref),
+      () => ({ Pool }),
+    );
     let ref: ObjectRef<number>;
     let runs = 0;
     const add = async (x: number) => {

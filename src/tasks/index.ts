@@ -1,6 +1,8 @@
 /** Functions that run in other processes, on the objects of a store. */
 import "./client/names.ts";
 import "./worker/bundled-main.ts";
+import { capturableExports } from "../codec/classes/module-name.ts";
+import { Pool } from "./pool.ts";
 
 export { inspectSerializability } from "../codec/index.ts";
 export { Actor, type ActorOptions, type ActorPoolOptions, type ActorType, actor, sentActor } from "./client/actor.ts";
@@ -43,3 +45,5 @@ export {
 export { failedTask } from "./protocol/failure.ts";
 export type { ActorInfo } from "./protocol/messages.ts";
 export type { TraceEvent } from "./protocol/trace.ts";
+
+capturableExports.set(Pool, { module: "plasmid-store/tasks", name: "Pool" });

@@ -11,6 +11,9 @@ const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
   ["plasmid-store/tensor", ["Tensor"]],
 ]);
 
+/** Exports of this package that a sent function may capture. Like built-ins, they travel by name, and only as code. */
+export const capturableExports: Map<unknown, { readonly module: string; readonly name: string }> = new Map();
+
 const loaders = new Map<string, () => unknown>();
 
 /** Sets how one of this package's modules is loaded on first use. Bundlers include a module that `load` requires. */

@@ -2,7 +2,7 @@ import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
-import { requireModule } from "../classes/module-name.ts";
+import { capturableExports, requireModule } from "../classes/module-name.ts";
 
 /** Identifies a value that every process has: a global, or an export of a built-in module. */
 export interface BuiltinName {
@@ -37,7 +37,7 @@ let names: Names | null = null;
 /** Returns the name of a built-in function or namespace, or null for other values. */
 export function builtinName(value: unknown): BuiltinName | null {
   names ??= listGlobals();
-  const known = names.get(value);
+  const known = names.get(value) ?? capturableExports.get(value);
   if (known !== undefined) return known;
   if (!mayBeModule(value)) return null;
   listModules(names);
