@@ -72,6 +72,15 @@ test("an object without methods keeps its accessors, and a reader without `code`
   expect(Object.getOwnPropertyDescriptors(data)).toEqual(Object.getOwnPropertyDescriptors({ kelvin: 273, celsius: 0 }));
 });
 
+test("an array keeps its own getter", () => {
+  const get = function (this: number[]) {
+    return this.at(-1);
+  };
+  const back = send(Object.defineProperty([1], "last", { get }));
+  back.push(2);
+  expect(Reflect.get(back, "last")).toBe(2);
+});
+
 test("a getter shares captured variables with the methods", () => {
   let n = 0;
   const variables = () => ({ n });
@@ -86,9 +95,10 @@ test("a getter that can't be sent is stored as its value, with a warning", () =>
   const getters = {
     uncaptured: () => socket.port,
     unencodable: capture(
-      () => socket.port,
+      () => +socket.port,
       () => ({ socket }),
     ),
+    tested: new Function("socket", "return () => typeof socket === 'object' && 80")(socket),
     shadowing: new Function("performance", "return () => performance.port")(socket),
   };
   for (const [key, get] of Object.entries(getters)) {

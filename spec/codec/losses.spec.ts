@@ -38,6 +38,7 @@ describe("a class whose copies may not work", () => {
     "class C { constructor() { s.add(this) } m() { f(this, s, 'm') } }",
     "class C{constructor(){f(this,w,1)}m(){f(this,w)}}",
     "function C() { f(this, w) } C.prototype.m = function () { f(this, w) }",
+    "class C { get year() { return f(this).year } }",
     "class C { data = { tags: new Proxy([], {}) } }",
   ])("is not advised to register, and warns once if it is sent: %s", source => {
     const type = define(source);
@@ -53,7 +54,8 @@ describe("a class whose copies may not work", () => {
     "class C { constructor(w) { f(this, w) } m(w) { f(this, w) } }",
     "class C { constructor() { Object.assign(this, w) } reset() { Object.assign(this, w) } }",
     "class C { constructor() { s.add(this) } close() { s.delete(this) } }",
-    "class C { get memo() { w.set(this, 1) } }",
+    "class C { constructor() { Reflect.set(this, 'a', 1) } }",
+    "class C { n = 1; get memo() { w.set(this, 1) } }",
     "class C { constructor() { Object.defineProperty(this, 'm', { value: this.m.bind(this) }) } m() {} }",
     "class C { #m() {} [Symbol.for('plasmid.reduce')]() { return [C, []] } }",
   ])("is not confused with: %s", source => {
@@ -107,12 +109,14 @@ test("a subclass that would become its base class warns, and its own serializer 
 test("a subclass warns if its inherited reducer builds the base class", () => {
   for (const [build, count] of [
     ["C", 1],
+    ["C.of", 1],
     ["this.constructor", 0],
   ] as const) {
     const base = registeredInstance(
-      `class C { [Symbol.for('plasmid.reduce')]() { return [${build}, []] } }`,
+      `class C { static of() {} [Symbol.for('plasmid.reduce')]() { return [${build}, []] } }`,
     ).constructor;
-    const derived = register(`Derived${count}`, class extends base {});
+    register(`of ${build}`, base.of);
+    const derived = register(`Derived ${build}`, class extends base {});
     expect(warningsOf(() => encode(new derived()))).toHaveLength(count);
   }
 });
@@ -124,6 +128,7 @@ test("a non-enumerable method that is left out warns, but hidden bookkeeping doe
   expect(warningsOf(() => encode(hiding("toJSON", () => ({}))))).toEqual([
     expect.stringMatching(/^\$\.user: .*toJSON is left out; store the result of its toJSON\(\)/),
   ]);
+  expect(warningsOf(() => encode(hiding("toJSON", () => "another")))).toHaveLength(1);
   expect(warningsOf(() => encode(hiding(Symbol.iterator, () => {})))).toHaveLength(1);
   expect(warningsOf(() => encode([hiding("__ob__", new WeakMap()), hiding(Symbol(), 1)]))).toEqual([]);
 });

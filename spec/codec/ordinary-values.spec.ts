@@ -88,6 +88,16 @@ for (const [way, send] of Object.entries(WAYS)) {
   });
 }
 
+test("an unregistered id in an error of an unknown class becomes its string", () => {
+  const id = new (class {
+    toJSON() {
+      return "65e0";
+    }
+  })();
+  const back = decode(encode(Object.assign(new HttpError(), { id, at: new Date(0) })));
+  expect({ ...(back as object) }).toEqual({ code: "E_HTTP", id: "65e0", at: new Date(0) });
+});
+
 test("an unencodable value is still refused outside the error that also holds it", () => {
   const lock = new WeakMap();
   expect(encodeError({ error: Object.assign(new HttpError(), { lock }), lock }).path).toBe("$.lock");

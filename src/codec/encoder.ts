@@ -259,7 +259,7 @@ export class Encoder extends ValueWriter {
     let trial: Encoder | undefined;
     return findRepairs(this, value, error => {
       trial ??= new Encoder({ acceptReferences: this.acceptReferences, plainErrors: false });
-      return new ErrorCopier(trial).run(error) as object;
+      return new ErrorCopier(trial, true).run(error) as object;
     });
   }
 

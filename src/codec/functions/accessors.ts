@@ -1,4 +1,5 @@
 import { isNative } from "../../runtime/values/is-native.ts";
+import { getOrInsert, getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
 import { constructorOf } from "../classes/unsupported-reasons.ts";
@@ -6,7 +7,7 @@ import type { DecodeContext } from "../context.ts";
 import { captured } from "./environment.ts";
 import { functionType, traitsOf } from "./function-type.ts";
 import { restoredSource } from "./restore-names.ts";
-import { preparedText } from "./source.ts";
+import { preparedText, type Source } from "./source.ts";
 import { unsupportedCode } from "./unsupported-code.ts";
 
 /** A getter or setter in a message: a function, its source text and traits, or null if the property lacks it. */
@@ -33,16 +34,24 @@ export function accessorsOf(object: object): { sent: Accessor[]; lost: (string |
   return { sent, lost };
 }
 
+/** Records share their accessors' text, so that a message has it once, and a decoder evaluates it once. */
+const textParts = new WeakMap<Source, Part>();
+const builtParts = new WeakMap<object, object>();
+
 function partOf(fn: Function, hasCode: boolean): Part | undefined {
-  if (isNative(fn) || unsupportedCode(fn) !== null) return undefined;
   const source = restoredSource(fn);
+  if (captured(fn) === null && textParts.has(source)) return textParts.get(source);
+  // The operand of `typeof` does not count as a free variable, but may be one.
+  if (isNative(fn) || (fn.length === 0 && !captured(fn) && /\btypeof (?!this\b)/.test(source.text))) return undefined;
   const environment = captured(fn);
   const globals = source.free.filter(name => environment?.find(name) == null);
+  const captures = globals.length < source.free.length || source.usesThis || source.text.includes("typeof");
   // A name such as `self` or `performance` may be a variable that hides the global, and then only the value is right.
   if (!globals.every(name => /^(?:[A-Z]|(?:undefined|console|parseInt|parseFloat|isNaN)$)/.test(name)))
     return undefined;
-  if (globals.length === source.free.length && !source.usesThis) return [preparedText(source, String), traitsOf(fn)];
-  return hasCode ? fn : undefined;
+  if (unsupportedCode(fn) !== null) return undefined;
+  if (environment !== null && captures) return hasCode ? fn : undefined;
+  return getOrInsert(textParts, source, [preparedText(source, String), traitsOf(fn)]);
 }
 
 /** Replaces a decoded object's properties with accessors, and returns their keys. Throws if the list is malformed. */
@@ -51,7 +60,9 @@ export function defineAccessors(object: object, accessors: readonly Accessor[], 
   for (const [key, ...parts] of accessors) {
     const [get, set] = parts.map(part =>
       Array.isArray(part)
-        ? decoder.create(functionType, [part[0], part[1], null, null], -1, decoder.p)
+        ? getOrInsertComputed(builtParts, part, () =>
+            decoder.create(functionType, [part[0], part[1], null, null], -1, decoder.p),
+          )
         : (part ?? undefined),
     );
     // A decoder that only converts messages returns placeholders.

@@ -3,7 +3,7 @@ import { attempt } from "../../base/attempt.ts";
 import { onlyExpression, parse } from "./parser.ts";
 
 /** Text before an argument that follows `this`. Compilers for ES5 call it `_this` in a derived class. */
-const AFTER_THIS = String.raw`(?<!\.(?:assign|apply|bind|call|definePropert\w+))\(_?this\d*,\s*`;
+const AFTER_THIS = String.raw`(?<!\.(?:assign|apply|bind|call|set|definePropert\w+))\(_?this\d*,\s*`;
 
 /**
  * Whether a class's instances work only if its constructor has run: it has #private methods or accessors, or it keys a
@@ -27,7 +27,8 @@ export function declaresPrivateMembers(type: Function): boolean {
     const { start, end } = identifier as unknown as Node;
     if (start < ctor.start || end > ctor.end) return false;
     const method = /^\.(set|add)\(_?this\d*[,)]/.exec(text.slice(end))?.[1];
-    if (method === "set") return true;
+    // `Reflect.set(this, key, value)` and the like have a third argument.
+    if (method === "set") return !/^\.set\(\w+,[^,()[{]+,/.test(text.slice(end));
     if (method === undefined && !new RegExp(`${AFTER_THIS}$`).test(text.slice(ctor.start, start))) return false;
     if (hasSlotGetter) return true;
     const name = identifier.name.replaceAll("$", "\\$");

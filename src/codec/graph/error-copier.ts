@@ -23,11 +23,14 @@ interface TrialEncoder {
 /** Copies one thrown value without the parts that an encoder rejects; see `encodableError`. */
 export class ErrorCopier {
   readonly #encoder: TrialEncoder;
+  readonly #usesJson: boolean;
   /** Maps originals to copies. Copies start empty and are filled later, so that cycles need no recursion. */
   readonly #copies = new Map<object, object>();
   readonly #encodablePrototypes = new Map<object, boolean>();
 
-  constructor(encoder: TrialEncoder) {
+  /** With `usesJson`, an unregistered id, date or decimal becomes the string of its `toJSON`, instead of its fields. */
+  constructor(encoder: TrialEncoder, usesJson = false) {
+    this.#usesJson = usesJson;
     this.#encoder = encoder;
     encoder.warns = false;
   }
@@ -48,6 +51,8 @@ export class ErrorCopier {
   #copy(value: unknown): unknown {
     if (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol") return value;
     if (typeof value === "object" && value !== null) {
+      const text = this.#usesJson && !ArrayBuffer.isView(value) ? attempt(() => (value as Date).toJSON()) : undefined;
+      if (typeof text === "string" && !(value instanceof Error) && !this.#isEncodable(value)) return text;
       const copy = this.#copies.get(value) ?? attempt(() => this.#createEmpty(value));
       if (copy !== undefined) {
         this.#copies.set(value, copy);

@@ -30,7 +30,7 @@ export function warnOfLosses(encoder: EncodeContext, root: unknown, rootPath: st
     // A getter or serializer may return a new object each time.
     const isAlike = (other: object) => Object.getPrototypeOf(other) === prototype && lossOf(other, encoder) === reason;
     warnOnce(
-      `${numberOfClass(suspect)} ${text}`,
+      `${numberOfClass(suspect)} ${attempt(() => hiddenCodeOf(suspect)) || text}`,
       () => `${rootPath}${pathOfFirst(encoder, root, isAlike).slice(1)}: ${text}`,
       "PLASMID_LOSSY_VALUE",
     );
@@ -49,6 +49,16 @@ function numberOfClass(value: object): number {
     : getOrInsertComputed(classNumbers, type, () => ++classCount);
 }
 
+/** Identifies a kind of object without a class by the source of its getters and non-enumerable methods. */
+function hiddenCodeOf(value: object): string {
+  if (Array.isArray(value) || ArrayBuffer.isView(value)) return "";
+  const members = Object.values(Object.getOwnPropertyDescriptors(value));
+  const code = members.map(
+    ({ get, value, enumerable }) => get ?? (!enumerable && typeof value === "function" ? value : ""),
+  );
+  return [...new Set(code.map(String))].join("");
+}
+
 /** Explains what an encodable object loses, and how to avoid that. Returns null if it is preserved. */
 export function lossOf(value: object, encoder: EncodeContext): string | null {
   return attempt(() => (customOf(value) === null ? lostMembers(value, encoder) : lostSubclass(value))) ?? null;
@@ -61,9 +71,10 @@ function lostSubclass(value: object): string | null {
   if (own === undefined || VIEW_FIELDS in value) return null;
   if (custom === REDUCE) {
     if (Object.hasOwn(prototype, REDUCE)) return null;
-    const [build] = (value as Record<typeof REDUCE, () => [Callable]>)[REDUCE]();
-    if (build === own || !(value instanceof build)) return null;
-    return `its inherited reducer rebuilds it as a ${build.name}; register() its class, and give that its own reducer`;
+    const [build, args] = (value as Record<typeof REDUCE, () => [Callable, unknown[]]>)[REDUCE]();
+    if (Object.hasOwn(value, REDUCE) || [build, ...args].includes(own)) return null;
+    if (nameOf(build)?.module?.startsWith("plasmid-store")) return null;
+    return "the reducer of its base class rebuilds it without knowing its class; register() its class, and give that its own reducer";
   }
   const receivesClass = nameOf(own) !== undefined && custom.serializer.deserialize.length > 1;
   if (prototype === custom.type.prototype || receivesClass) return null;

@@ -112,7 +112,7 @@ export function accessorSupport(): typeof import("../functions/accessors.ts") {
 }
 
 export function accessorsOf(value: object, base: Leaf | Composite | null, allowed: TypeOptions): Accessors {
-  if (!allowed.code || Array.isArray(value) || base?.prototypes.length || !hasAccessors(value)) return NO_ACCESSORS;
+  if (!allowed.code || base?.prototypes.length || !hasAccessors(value)) return NO_ACCESSORS;
   const { sent, lost } = accessorSupport().accessorsOf(value);
   // An accessor may need a property that is omitted, or capture a value that can't be encoded.
   if (allowed.repairs?.omitted.has(value) || omittedKeys(value, allowed).length > 0)

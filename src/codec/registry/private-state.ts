@@ -5,7 +5,8 @@ import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import { customOf } from "../classes/serializers.ts";
-import { conversionAdvice, rebuildAdvice } from "../classes/unsupported-reasons.ts";
+import { conversionAdvice, nativeAncestor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
+import { symbolReason } from "../types/scalars.ts";
 import { REFERENCE_MARK } from "../wire/constants.ts";
 
 /** Objects of an instance that `holds` searches. */
@@ -43,20 +44,30 @@ const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
 
 /** Explains why an instance may not work if it is restored from its properties; null if no reason is known. */
 export function uncopiedStateReason(value: object, type: Callable): string | null {
-  if (hasPrivateMembers(type))
+  if (hasPrivateMembers(type) || isHandle(value))
     return `its class has #private members or keeps state in a WeakMap, so the methods of a copy may throw; ${rebuildAdvice(value)}`;
   // A Mongoose document has one for each array. If the instance is itself a Proxy, its class does not rely on them.
   if (types.isProxy(value) || !holds(value, types.isProxy)) return null;
   return `it holds a Proxy, which no longer tracks changes in a copy; ${rebuildAdvice(value)}`;
 }
 
+/** Whether an instance has no properties, and getters that look its state up elsewhere, as in polyfills of Temporal. */
+function isHandle(value: object): boolean {
+  const members = Object.values(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(value)));
+  const looksUp = members.some(({ get }) => /\(this[,)]/.test(String(get)));
+  return looksUp && nativeAncestor(value) === null && Object.keys(value).length === 0;
+}
+
 /** Explains why registering an instance's class would not be enough; null if no reason is known. */
 export function unregistrableReason(value: object, type: Callable): string | null {
   const isFunction = (part: object) =>
     typeof part === "function" && part !== type && nameOf(part as Callable) === undefined;
+  const hasUniqueKey = Object.getOwnPropertySymbols(value).some(
+    key => symbolReason(key) !== null && Object.getOwnPropertyDescriptor(value, key)!.enumerable,
+  );
   const reason = uncopiedStateReason(value, type);
-  if (reason !== null || value instanceof Error || !holds(value, isFunction)) return reason;
-  return `its class is not registered, and it holds functions; ${conversionAdvice(value)}copy the data that you need to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides`;
+  if (reason !== null || value instanceof Error || !(hasUniqueKey || holds(value, isFunction))) return reason;
+  return `its class is not registered, and it holds functions or unique symbols; ${conversionAdvice(value)}copy the data that you need to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides`;
 }
 
 /** Whether one of the objects or functions nearest to `root` passes `test`. Calls no getters. */
