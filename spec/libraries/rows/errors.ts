@@ -8,7 +8,13 @@ import { load, type Row, type Rows, type Untyped } from "../row.ts";
 function describe(error: Untyped): unknown {
   if (!(error instanceof Error)) return error;
   // On Bun, some errors have no stack.
-  const { name, message, code, stack = Error.prototype.toString.call(error), cause } = error as Error & { code?: unknown };
+  const {
+    name,
+    message,
+    code,
+    stack = Error.prototype.toString.call(error),
+    cause,
+  } = error as Error & { code?: unknown };
   return { isError: true, name, message, code, cause: describe(cause), stack };
 }
 
