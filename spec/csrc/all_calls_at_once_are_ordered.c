@@ -82,6 +82,14 @@ static void *look_around(void *argument) {
 				check_words((const uint32_t *)(exchange->data + at), shapes[2 * i]);
 			at = (at + (uint64_t)lengths[i] + 7) & ~7ull;
 		}
+		for (int32_t i = 0; i < done; i++) {
+			if (lengths[i] <= 0 || shapes[2 * i + 1] != 0)
+				continue;
+			const int32_t bytes = plasmid_copy_inband(store, &refs[i], NULL, 0);
+			if (bytes > 0)
+				check_words((const uint32_t *)exchange->data, (uint32_t)bytes);
+		}
+		WELL(plasmid_fill(store));
 		ALLOWED(plasmid_states(store, refs, SHARED, lengths));
 		exchange->name[0] = 'n';
 		exchange->name[1] = '/';

@@ -8,6 +8,7 @@
 #include "base/failpoint.h"
 #include "recovery/truncation.h"
 #include "base/error.h"
+#include "base/racy.h"
 #include "api/inspect/inspect.h"
 #include "object/holders/holder_bits.h"
 #include "object/table/name_index.h"
@@ -111,14 +112,15 @@ PLASMID_API int32_t plasmid_stats_of(plasmid_store *store, plasmid_stats *stats)
 	return 0;
 }
 
-PLASMID_API int32_t plasmid_fill(plasmid_store *store) {
+/* The lock's holder may be changing the counters, which only makes the estimate stale. */
+PM_RACY PLASMID_API int32_t plasmid_fill(plasmid_store *store) {
 	const int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
 	const pm_client *client = store->client;
-	const uint32_t objects = pm_load_relaxed(&client->super->objects);
+	const uint32_t objects = client->super->objects;
 	const double table = (double)objects / pm_max_objects(client);
-	const double heap = (double)pm_load_relaxed(&client->super->heap.used) / pm_heap_granules(client);
+	const double heap = (double)client->super->heap.used / pm_heap_granules(client);
 	const double share = table > heap ? table : heap;
 	store->exchange->buffers = objects;
 	return (int32_t)((share < 1 ? share : 1) * (1 << 30));
