@@ -1,6 +1,7 @@
 import { Decoder, type DecoderOptions } from "../../codec/decoder.ts";
 import { EngineDate } from "../../codec/types/date.ts";
 import { allowSlots, detectFrozenPrototype, setProperty } from "../../codec/types/property.ts";
+import { EXT_VIEW, EXT8 } from "../../codec/wire/constants.ts";
 import { latin1Slice } from "../../codec/wire/text.ts";
 import { noteGarbage } from "../../gc/thread.ts";
 import { handOut, sealedBytes } from "../../native/views.ts";
@@ -117,7 +118,7 @@ export class ValueReader extends Cursor implements Classes {
         if (kind !== null && this.#needsInstance(kind, name, isOwn)) return this.#followAt(start, path, i);
         if (!isOwn) return undefined;
       } else if (tag === f.MESSAGE) {
-        return follow(this.#readToFollow(), path, i);
+        return follow(step === "buffer" || step === "parent" ? this.read(0) : this.#readToFollow(), path, i);
       } else if (tag === f.SHARED) {
         this.#moveToShared(this.#readSharedNumber());
         i--;
@@ -172,7 +173,13 @@ export class ValueReader extends Cursor implements Classes {
     const { bytes, p } = this;
     const known = this.#nested?.get(bytes, p);
     if (known !== undefined) return known;
-    const value = this.read(0);
+    this.enter();
+    const message = this.readMessage();
+    // Apart from its buffer, a lone typed array has only primitive properties, so it needs no protective copy.
+    const isView = message.bytes[0] === EXT8 && message.bytes[2] === EXT_VIEW && !message.hasWholeBuffers;
+    const value = isView
+      ? this.withDecoder(decoder => decoder.decode(message.bytes, message.buffers.map(sealedBytes)))
+      : this.decode(message);
     if (typeof value === "object" && value !== null && GET_IN in value) {
       this.#nested ??= new NestedCache();
       this.#nested.add(bytes, p, this.p - p, value);
