@@ -85,3 +85,30 @@ test("changes after a complete load are no conflicts when it is repeated", async
   }
   expect([keptIn(path.folder).length, warned.length]).toEqual([0, 0]);
 });
+
+test.each([0, 1])("a backup beside the loaded file is kept only if it has more data (%d)", async more => {
+  using path = snapshotPath();
+  using _ = warnings();
+  let store = fill(freshStore(), 2);
+  await save(store, path.file);
+  if (more) publish(store, "later".repeat(10_000));
+  await save(store, `${path.file}.backup`);
+  store = rebooted(store);
+  await load(store, path.file, { once: true });
+  await save(store, `${path.file}.backup`);
+  expect(keptIn(path.folder).length).toBe(more);
+});
+
+test("a status that is reset before each load does not pile up files", async () => {
+  using path = snapshotPath();
+  using _ = warnings();
+  let store = freshStore();
+  for (let boot = 0; boot < 6; boot++) {
+    store = rebooted(store);
+    publish(store, { state: "starting" });
+    await load(store, path.file, { once: true });
+    publish(store, { state: "ready", since: new Date(), pid: boot });
+    await save(store, path.file);
+  }
+  expect(keptIn(path.folder).length).toBe(2);
+});

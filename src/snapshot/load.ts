@@ -12,7 +12,7 @@ import { canonicalPath } from "./format/replace-file.ts";
 import { SaveFileError, type StructureCounts } from "./format/save-format.ts";
 import { LoadState, Mark, outcomeOf, SharedRefs, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
-import { Conflicts } from "./objects/conflicts.ts";
+import { Conflicts, Loss } from "./objects/conflicts.ts";
 import type { ObjectSettings } from "./objects/load-objects.ts";
 import type { LoadSettings as RecordSettings, SavedStore } from "./objects/saved-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
@@ -242,9 +242,12 @@ export async function loadRecords(
   };
 }
 
-function warnOfConflicts({ store, names }: Conflicts): void {
+function warnOfConflicts({ store, names, totals }: Conflicts): void {
+  if (totals[0] === Loss.NONE) return;
+  const what = names.length > 0 ? listed(names) : "names that an interrupted load had reached";
   const text =
-    `The saved ${listed(names)} of the store "${store.name}" was not loaded, because the name had been written first. ` +
-    "The next save keeps the file under another name. To restore the saved data, load it with the option replace.";
-  if (names.length > 0) process.emitWarning(text, "PlasmidWarning");
+    `The store "${store.name}" already had other values for ${what}, so the saved ones were not loaded. ` +
+    "The next save keeps the file under another name. To get them back, load it into another store, " +
+    "or with the option replace, which resets all of the file's names.";
+  process.emitWarning(text, "PlasmidWarning", "PLASMID_SNAPSHOT_CONFLICT");
 }

@@ -36,7 +36,8 @@ export class Room {
     const lacksSlots = () => store.stats().maxObjects < Math.min(header.maxObjects, records + SPARE_OBJECTS);
     // Evictable objects never report a full store, so repeat a resize in advance, unless the code has changed since.
     const wasResized = header.store === store.name && header.resizedFrom === maintenance.firstCapacity();
-    if (wasResized && (neededBytes > store.stats().largest || lacksSlots())) this.#resize(header.capacity);
+    // Collections need room for merged copies too.
+    if (wasResized && (2 * neededBytes > store.stats().largest || lacksSlots())) this.#resize(header.capacity);
     // Once set, `spill` and `maxObjects` cannot be changed, so set them only if the file would not fit otherwise.
     const { capacity, spillDirectories } = store.stats();
     const { spill } = header;

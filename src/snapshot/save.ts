@@ -164,12 +164,16 @@ function unloadedOf(store: Store, header: StoreHeader | undefined): number | und
 function hasUnloaded(store: Store, file: SnapshotFile, newBytes: number): Reason | undefined {
   const header = file.header();
   const unloaded = unloadedOf(store, header);
-  if (header === undefined || unloaded === undefined || header.origin === inspectorOf(store).id) return undefined;
-  const loss = outcomeOf(store, header)?.loss ?? lossOf(file.bytes, newBytes);
+  if (header === undefined || header.origin === inspectorOf(store).id) return undefined;
+  const outcome = outcomeOf(store, header);
+  const loss = outcome?.loss || lossOf(file.bytes, newBytes);
+  // The store loaded another file of that life. This one is a backup of the same data, unless it has much more.
+  if (unloaded === undefined && (outcome?.isSameFile !== false || loss !== Loss.LARGER)) return undefined;
   // The previous start left out the same names, and kept the file before this one for good.
   const isRepublished = loss === Loss.DIFFERENT && header.unloaded === unloaded;
-  const id = isRepublished ? BigInt(unloaded) : xxHash64(header.origin ?? `${file.fingerprint()}`);
-  return { id, text: `the store "${store.name}" has not loaded all of it`, replaces: true };
+  const id = isRepublished ? BigInt(unloaded!) : xxHash64(header.origin ?? `${file.fingerprint()}`);
+  const repeat = isRepublished ? ", nor at the one before. If that happens again, the copy is replaced" : "";
+  return { id, text: `the store "${store.name}" did not load all of it at its start${repeat}`, replaces: true };
 }
 
 /** The previous file is better if the store has lost data, whether this save or an earlier read detected the loss. */
@@ -201,7 +205,11 @@ function keep(path: string, file: SnapshotFile, spare: string, { id, text, repla
   } finally {
     rmSync(spare, { force: true });
   }
-  process.emitWarning(`The previous ${path} was kept as ${kept}, because ${text}.`, "PlasmidWarning");
+  process.emitWarning(
+    `The previous ${path} was kept as ${kept}, because ${text}.`,
+    "PlasmidWarning",
+    "PLASMID_SNAPSHOT_KEPT",
+  );
   return true;
 }
 

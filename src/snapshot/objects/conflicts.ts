@@ -18,7 +18,7 @@ export interface Digest {
 
 /** A value that is published anew has about the same size. One that is much smaller has lost what was accumulated. */
 export function lossOf(savedBytes: number, bytes: number): number {
-  return savedBytes > 1.125 * bytes + 8 ? Loss.LARGER : Loss.DIFFERENT;
+  return savedBytes > 1.125 * bytes + 64 ? Loss.LARGER : Loss.DIFFERENT;
 }
 
 /** The pinned objects that a load leaves out because their names are taken. */
