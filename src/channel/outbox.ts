@@ -3,7 +3,7 @@ import { TimedOutError } from "../base/errors.ts";
 import { withPath } from "../codec/wire/errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import { NO_PIN } from "../native/ref-id.ts";
-import type { EncodedValue } from "../object/item.ts";
+import { type EncodedValue, payloadBytes } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { Encoded } from "../object/snapshot.ts";
 import { valuesOf } from "../store/access.ts";
@@ -97,16 +97,16 @@ class SendBatch implements Pending {
 
   /**
    * Encodes consecutive small values into the exchange area, or stores one large value as an object. Returns a promise
-   * if the large value has to wait for space.
+   * if the large value has to wait for space. With `isEarly`, other sends are ahead, so it is stored only in ample space.
    */
-  encode(): Promise<void> | undefined {
+  encode(isEarly = false): Promise<void> | undefined {
     const { data, dataWords } = this.#outbox.segment;
     let at = 0;
     while (this.#next < this.#values.length) {
       const encoded = this.#encodeNext();
       if (encoded === undefined) return undefined;
       if (typeof encoded !== "number") {
-        if (this.#count > 0) return undefined;
+        if (this.#count > 0 || (isEarly && !this.#outbox.hasAmpleSpace(encoded))) return undefined;
         const putting = this.#putObject(encoded);
         this.#next++;
         return putting;
@@ -271,7 +271,7 @@ export class Outbox {
     const batch = new SendBatch(this, values, delayMs);
     if (this.#waiting.length > 0) {
       // Store a large message now rather than copying it for later, unless an earlier send is still waiting for space.
-      if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode());
+      if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode(true));
     } else {
       const code = batch.send(0);
       if (code === 1) return this.#sent(values.length);
@@ -323,6 +323,12 @@ export class Outbox {
     if (code === NO_RECEIVERS) this.freeObject(ref);
     if (code === 1) this.segment.detachAndRelease(ref.handle!);
     return code === NO_RECEIVERS ? 1 : code;
+  }
+
+  /** Messages beyond the channel's capacity must leave space for what their receivers write. */
+  hasAmpleSpace(encoded: EncodedValue): boolean {
+    const { used, capacity } = this.#store.stats();
+    return used + payloadBytes(encoded) <= capacity / 4;
   }
 
   putObject(encoded: EncodedValue, options: WaitOptions): ObjectRef | Promise<ObjectRef> {
