@@ -52,7 +52,13 @@ import { PUT_ASYNC_TIMEOUT_MS } from "./timeouts.ts";
 import type { UpdateOptions } from "./update/update-options.ts";
 import { SUBSCRIBE_OPTION_NAMES, type SubscribeOptions, Subscription } from "./wait/subscription.ts";
 import type { GetOptions } from "./wait/wait-options.ts";
-import { checkSignal, checkTimeout, checkWaitOptions, timeoutOf, type WaitOptions } from "./wait/wait-options.ts";
+import {
+  checkSignal,
+  checkTimeout,
+  checkWaitOptions,
+  type WaitOptions,
+  withSpaceTimeout,
+} from "./wait/wait-options.ts";
 import type { Draft, View, ViewConstructor } from "./write/draft.ts";
 import type { DraftLayout, ViewsOf } from "./write/draft-layout.ts";
 import { parseDraftRequest } from "./write/draft-request.ts";
@@ -279,10 +285,10 @@ export class Store implements Disposable {
   putAsync<T>(value: T, options?: PutOptions & WaitOptions): Promise<ObjectRef<T>> {
     try {
       checkOptions(options, PUT_OPTIONS, PUT_ASYNC_OPTION_NAMES);
-      const timeoutMs = timeoutOf(options, PUT_ASYNC_TIMEOUT_MS);
+      const own = withSpaceTimeout(options, PUT_ASYNC_TIMEOUT_MS);
       const site = this.#callSites && callerOf(this.putAsync);
       const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
-      const put = this.#writer.putAsync(value, { ...options, timeoutMs }) as Promise<ObjectRef<T>>;
+      const put = this.#writer.putAsync(value, own) as Promise<ObjectRef<T>>;
       const putting = publish === undefined ? put : put.then(ref => publish.now(ref));
       return site === undefined ? putting : putting.then(ref => this.#recordSite(ref, site));
     } catch (error) {
@@ -378,7 +384,7 @@ export class Store implements Disposable {
   ): Promise<Draft<never>> {
     const site = this.#callSites && callerOf(this.allocateAsync);
     const request = parseDraftRequest(this.#internals, type, length, options, ALLOCATE_ASYNC_OPTION_NAMES);
-    const own = { ...request.options, timeoutMs: timeoutOf(request.options, PUT_ASYNC_TIMEOUT_MS) };
+    const own = withSpaceTimeout(request.options, PUT_ASYNC_TIMEOUT_MS);
     checkSignal(own, this.name);
     const draft = await this.#internals.drafts.allocateWhenFits(request.type, request.length, true, own, () => own);
     if (site !== undefined) this.#callSites?.record(draft.text, site);

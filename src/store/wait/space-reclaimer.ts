@@ -10,7 +10,7 @@ import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
-import type { WaitOptions } from "./wait-options.ts";
+import { RENEWS, type WaitOptions } from "./wait-options.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
 /** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
@@ -54,6 +54,8 @@ export class SpaceReclaimer {
   // For error messages: the limit that stopped views from being moved to private memory, or "" if none did.
   #privateLimit = "";
   readonly #queue: SpaceQueue;
+  /** How many asynchronous waiters got their space at the head of the queue. */
+  #servedCount = 0;
   // Result of the last spill pass, and its error if it failed.
   #spillCode = 0;
   #spillFailure: StoreError | undefined;
@@ -168,13 +170,21 @@ export class SpaceReclaimer {
       this.#schedulePoll();
       return false;
     };
+    let isRenewed = false;
+    let served = this.#servedCount;
     const onTimeout = () => {
+      isRenewed = RENEWS in options && options[RENEWS] === true && served < this.#servedCount;
+      if (isRenewed) return undefined;
       core.plasmid_reap(at);
       code = this.#steps(queuedAttempt, queuedAttempt(), needed, { collects: "waiter", since, endsWeakPins: true });
       return SpaceReclaimer.isOutOfSpace(code) ? this.#full(code, bytes) : undefined;
     };
     try {
-      await this.#waits.until(poll, options, onTimeout);
+      do {
+        [isRenewed, served] = [false, this.#servedCount];
+        await this.#waits.until(poll, options, onTimeout);
+      } while (isRenewed);
+      if (this.#queue.isFirst(ticket)) this.#servedCount++;
       return code;
     } finally {
       if (this.#queue.leave(ticket)) this.#pollSoon();
@@ -194,7 +204,10 @@ export class SpaceReclaimer {
     if (options.timeoutMs <= OVERFLOW_DELAY_MS || statsOf(this.#segment).spillDirectories === 0)
       return await wait(options.timeoutMs);
     try {
-      return await wait(OVERFLOW_DELAY_MS);
+      return await this.reclaimAsync(() => attempt(false), bytes, {
+        signal: options.signal,
+        timeoutMs: OVERFLOW_DELAY_MS,
+      });
     } catch (error) {
       if (!(isFull(error) || error instanceof SpillError || error instanceof LockTimeoutError)) throw error;
     }

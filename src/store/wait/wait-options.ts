@@ -34,6 +34,18 @@ export function timeoutOf(options: WaitOptions | undefined, fallback = Infinity)
   return parseDuration(options?.timeoutMs ?? options?.timeout ?? fallback, timeoutNameOf(options));
 }
 
+/** The key of an internal option: a wait for space does not time out while this thread's earlier waits succeed. */
+export const RENEWS = Symbol("renews");
+
+/** Applies a default timeout for space. It renews, so that a burst of writes succeeds if each would on its own. */
+export function withSpaceTimeout<T extends WaitOptions>(
+  options: T | undefined,
+  fallback: number,
+): Partial<T> & { timeoutMs: number } {
+  const isDefault = (options?.timeoutMs ?? options?.timeout) === undefined;
+  return { ...options!, timeoutMs: timeoutOf(options, fallback), [RENEWS]: isDefault };
+}
+
 /** Warns about an invalid `timeoutMs` up front; otherwise it would only surface when the call has to wait. */
 export function checkTimeout(options: WaitOptions | null): void {
   const timeout = options?.timeoutMs ?? options?.timeout ?? 0;
