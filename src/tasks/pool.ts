@@ -14,7 +14,7 @@ import { directoryOf } from "../store/admin/directory.ts";
 import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { ActorPool, FoundActor, NewActor } from "./client/actor.ts";
-import { putArguments } from "./client/actor-sender.ts";
+import { putArguments } from "./client/call-sender.ts";
 import { PoolClient } from "./client/client.ts";
 import { currentContext } from "./client/context.ts";
 import { currentPool, enterPool } from "./client/current.ts";
@@ -260,7 +260,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    */
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
-    if (this.#isClosed || this.actorCalls.cancel(result)) return;
+    if (this.#isClosed || this.sender.cancel(result)) return;
     this.#host.cancel(this.store, result);
   }
 
@@ -273,7 +273,13 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * ```
    */
   progress(): Progress {
-    return this.#host.progress;
+    const { progress } = this.#host;
+    return { ...progress, waiting: progress.waiting + this.sender.heldTaskCount };
+  }
+
+  /** @internal */
+  protected runningCount(): number {
+    return this.progress().running;
   }
 
   /**
@@ -343,7 +349,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    this.actorCalls.release();
+    this.sender.release();
     this.#isClosed = true;
     this.queueLimit = Infinity;
     this.#leave();

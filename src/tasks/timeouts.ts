@@ -156,8 +156,11 @@ export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 /** How often a busy actor checks for messages between calls, because a message may cancel the next call. */
 export const ACTOR_MESSAGE_POLL_MS = 2;
 
-/** How often a client that holds actor calls back checks whether other callers have left it more room. */
+/** How often a client that holds calls back checks whether other callers have left it more room. */
 export const HELD_CALL_POLL_MS = 100;
+
+/** After this long without a finished call, `ByteWindow.widen` has reached half of its maximum. */
+export const WIDEN_MS = { started: 2000, queued: 20_000 } as const;
 
 /** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */
 export const ACTOR_WINDOW_MS = 50;

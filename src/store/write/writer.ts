@@ -13,7 +13,7 @@ import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { privateCopy } from "../../object/snapshot.ts";
+import { privateCopy, Snapshot } from "../../object/snapshot.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
@@ -38,9 +38,14 @@ export interface MeasuredObject {
   readonly bytes: number;
 }
 
+/** A value on its way into the store: a private snapshot, then a promise while it waits for space, and finally its ref. */
+export type DeferredPut = Snapshot | Promise<ObjectRef> | ObjectRef;
+
 export interface PutWhenFitsOptions extends WaitOptions {
   /** Allows a `BareRef` to be returned for a small object, as in `put`. */
   readonly isBare?: boolean;
+  /** Whether to block and throw like `put` if the store is full. */
+  readonly blocks?: boolean | undefined;
 }
 
 /**
@@ -311,17 +316,22 @@ export class Writer {
 
   /**
    * Like `put`, but returns a promise and waits for space if the store is full. The caller may modify the value as soon
-   * as the call returns.
+   * as the call returns. If `admits` refuses the encoded size, returns a snapshot instead of storing the value.
    */
-  putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef> {
+  putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef>;
+  putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut;
+  putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut {
     const codec = this.#codec;
-    if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options));
+    if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options, admits));
     const encoded = codec.encodeSmall(value);
+    if (admits?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) === false)
+      return new Snapshot(this.objectOf(encoded, 0));
     if (typeof encoded === "number") {
       const token = this.#core.plasmid_put_small(this.#at, encoded);
       if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);
     }
     const object = this.objectOf(encoded, 0);
+    if (options.blocks) return this.#putLarge(object);
     const put = () =>
       this.#putIfFits(object) ?? this.#putByDeadline(object, options, now() + timeoutOf(options), false);
     return this.afterParts(object, options, put);

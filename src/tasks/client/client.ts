@@ -8,12 +8,11 @@ import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts
 import type { Store } from "../../store/store.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
-import { discard, type ListSource } from "../protocol/arguments.ts";
+import { discard, isPending, type ListSource } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
-import { ARGUMENT_SPACE_TIMEOUT_MS } from "../timeouts.ts";
-import { ActorSender } from "./actor-sender.ts";
+import { CallSender, type TaskRequest } from "./call-sender.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
@@ -52,8 +51,8 @@ interface Submission {
   /** With the `code` option, its first element is the function. */
   readonly list: ListSource;
   readonly options: SubmitOptions;
-  /** Runs the task once per argument and returns one array of results. Used by `map`. */
-  readonly each: boolean;
+  /** With "map", runs the task once per argument and returns one array of results. */
+  readonly kind: TaskRequest<RefsOfCall>["kind"];
   /** Set if something other than `options.signal` may stop the call by force. */
   readonly hasSignal?: true;
   /** If set, the results are `BareRef`s, and are added to this list for the caller to release. */
@@ -89,10 +88,15 @@ export abstract class PoolClient implements TaskPool {
 
   readonly #functions = new SentFunctions();
   /** @internal */
-  protected readonly actorCalls = new ActorSender({
+  protected readonly sender = new CallSender({
     store: () => this.store,
     limit: () => this.queueLimit,
     send: (actor, call) => this.sendCall(actor, call),
+    add: call => this.add(call),
+    isHost: () => this.isHost,
+    isIdle: () => this.isHost && this.unfinishedCount === 0,
+    runningCount: () => this.runningCount(),
+    onUnheld: () => this.#isQueueFull || this.wake(1),
     track: work => this.shutdown.track(work),
   });
   readonly #signals = new Signals(this);
@@ -115,8 +119,11 @@ export abstract class PoolClient implements TaskPool {
   /** @internal The number of calls that count toward `queueLimit`. */
   protected abstract readonly unfinishedCount: number;
 
+  /** @internal The number of tasks that are on a worker. */
+  protected abstract runningCount(): number | Promise<number>;
+
   get #isQueueFull(): boolean {
-    return this.unfinishedCount >= this.queueLimit + this.#allowance;
+    return this.unfinishedCount + this.sender.heldTaskCount >= this.queueLimit + this.#allowance;
   }
 
   #checkSpace(): void {
@@ -128,21 +135,19 @@ export abstract class PoolClient implements TaskPool {
   submit(task: Task, args: readonly unknown[], options: SubmitOptions = {}): RefsOfCall {
     this.shutdown.checkAccepts(this);
     this.#checkSpace();
-    const list = this.#listOf(task)(args);
-    const send = this.#prepare({ task, args, list, options, each: false });
-    return send(this.isHost ? valuesOf(this.store).writer.put(list, undefined, true) : this.store.put(list));
+    return this.#send({ task, args, list: this.#listOf(task)(args), options, kind: "submit" }) as RefsOfCall;
   }
 
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
     this.shutdown.checkAccepts(this);
     if (!this.#isQueueFull) this.#checkSpace();
-    return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, each: false });
+    return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, kind: "submitAsync" });
   }
 
   // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space.
   #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
-    const { codec, writer } = valuesOf(this.store);
+    const { codec } = valuesOf(this.store);
     const { list } = call;
     call.stopped?.throwIfAborted();
     if (this.#isQueueFull) {
@@ -155,20 +160,24 @@ export abstract class PoolClient implements TaskPool {
       return this.shutdown.track(this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted)));
     }
     this.#checkSpace();
-    const send = this.#prepare(call);
-    if (isRef(list)) return send(list);
-    // If the store is full, wait: space becomes free as other tasks finish.
-    const wait = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal: call.stopped, isBare: this.isHost };
-    const storedArgs = writer.putWhenFits(list, wait);
-    if (!(storedArgs instanceof Promise)) return send(storedArgs);
-    const sent = storedArgs.then(stored =>
-      this.#whenQueueHasSpace(() => {
-        this.#checkSpace();
-        return send(stored);
-      }),
-    );
-    return this.shutdown.track(sent);
+    return this.#send(call);
   }
+
+  #send(call: Submission): RefsOfCall | Promise<RefsOfCall> {
+    const { task, args, list, options, kind, hasSignal, stopped: signal = options.signal } = call;
+    const rules = jobOptionsOf(task.options, options, hasSignal);
+    // Tasks that the scheduler may start ahead of others must not be held behind them.
+    const { priority, resources, cpus } = rules;
+    let key = priority || resources || cpus === 0 ? JSON.stringify([priority, resources, cpus]) : "";
+    if (args.some(this.#isPendingResult)) key += "dependent";
+    const start: TaskRequest<RefsOfCall>["start"] = (stored, add) => this.#start(call, rules, stored!, add);
+    return this.sender.submit({ name: task.name, list, key, signal, kind, start }, this.workers + this.otherWorkers);
+  }
+
+  readonly #isPendingResult = (argument: unknown): boolean => {
+    const first = Array.isArray(argument) ? argument[0] : argument;
+    return isRef(first) && isPending(this.store, first);
+  };
 
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
     try {
@@ -206,16 +215,17 @@ export abstract class PoolClient implements TaskPool {
   // Whether the host must wait for a call's arguments before it assigns a worker. Waiting in the worker is faster, but
   // would hold resources or a process of its own, and would escape the byte budget.
   #listsNeeds({ resources, timeoutMs, hasSignal, priority }: JobOptions): boolean {
-    if (this.isNode || this.workers === 0) return true;
+    if (this.isNode || this.workers === 0 || this.sender.heldTaskCount > 0) return true;
     if ((resources ?? timeoutMs ?? hasSignal ?? priority) !== undefined) return true;
     return attachmentOf(this.store).segment.spills;
   }
 
-  // Creates refs for the future results. Returns a function that submits the call once its arguments are stored.
-  #prepare({ task, args, options, each, hasSignal, held, onEnd }: Submission): (storedArgs: ObjectRef) => RefsOfCall {
+  // See `TaskRequest.start`.
+  #start(call: Submission, rules: JobOptions, storedArgs: ObjectRef, add: (call: TaskCall) => void): RefsOfCall {
+    const { task, args, options, kind, held, onEnd } = call;
+    const each = kind === "map";
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
-    const rules = jobOptionsOf(task.options, options, hasSignal);
     const count = returns ?? (isStream ? 2 : 1);
     const pending = pendingOf(this.store);
     const results: ObjectRef[] = held ?? [];
@@ -227,46 +237,44 @@ export abstract class PoolClient implements TaskPool {
       consumes && (task.options.code || args.some(mayContainRefs)) ? args.filter(isRef).length : undefined;
     const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : undefined;
     const { near, signal } = options;
-    return storedArgs => {
-      // Unused fields are undefined, so that all calls have one shape and messages omit them.
-      this.add({
-        module,
-        task: name,
-        code: task.options.code || undefined,
-        each: each || undefined,
-        stream: isStream || undefined,
-        consumes: consumes || undefined,
-        directRefs,
-        args: storedArgs,
-        results: isStream ? withoutValues(this.store, results) : results,
-        options: rules,
-        needs: needs?.map(ref => refsOf(this.store).borrow(ref)),
-        near,
-        onEnd,
-      });
-      const [first, second] = results as [ObjectRef, ObjectRef];
-      if (held === undefined && !each) this.shutdown.unread.watch(first, results);
-      if (signal !== undefined) this.#signals.watch(signal, first);
-      if (returns !== undefined) return results;
-      if (!isStream) return first;
-      const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
-      cancelWhenDropped(stream, this, weakCopyOf(first));
-      return stream;
-    };
+    // Unused fields are undefined, so that all calls have one shape and messages omit them.
+    add({
+      module,
+      task: name,
+      code: task.options.code || undefined,
+      each: each || undefined,
+      stream: isStream || undefined,
+      consumes: consumes || undefined,
+      directRefs,
+      args: storedArgs,
+      results: isStream ? withoutValues(this.store, results) : results,
+      options: rules,
+      needs: needs?.map(ref => refsOf(this.store).borrow(ref)),
+      near,
+      onEnd,
+    });
+    const [first, second] = results as [ObjectRef, ObjectRef];
+    if (held === undefined && !each) this.shutdown.unread.watch(first, results);
+    if (signal !== undefined) this.#signals.watch(signal, first);
+    if (returns !== undefined) return results;
+    if (!isStream) return first;
+    const stream = new RefStream(first as ObjectRef<number>, second as ObjectRef<StreamCell | null>);
+    cancelWhenDropped(stream, this, weakCopyOf(first));
+    return stream;
   }
 
-  /** @internal See `ActorSender.call`. */
+  /** @internal See `CallSender.call`. */
   callActor(actor: ActorId, method: string, args: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     this.shutdown.checkAccepts(this);
     this.checkOpen();
-    const result = this.actorCalls.call(actor, method, args, needsRef);
+    const result = this.sender.call(actor, method, args, needsRef);
     if (needsRef) this.shutdown.unread.watch(result as ObjectRef);
     return result;
   }
 
   /** @internal Stops an actor. The calls that are held here get the same grace period as the others. */
   async disposeActor(actor: ActorAddress): Promise<void> {
-    this.actorCalls.hurry(actor);
+    this.sender.hurry(actor);
     await this.endActor(actor);
   }
 
@@ -324,7 +332,7 @@ export abstract class PoolClient implements TaskPool {
     const list = this.#listOf(called)(args);
     const held: BareRef[] = [];
     try {
-      const call = { task: called, args, list, options, each: false, held, onEnd: ended?.resolve };
+      const call = { task: called, args, list, options, kind: "run" as const, held, onEnd: ended?.resolve };
       const submitted = this.#submitWhenFits(call);
       const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
       const { store } = this;
@@ -392,7 +400,7 @@ export abstract class PoolClient implements TaskPool {
       workers: () => this.workers + this.otherWorkers,
       listOf: this.#listOf(called, holds),
       submit: (args, list, stopped) =>
-        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, each: true, stopped, ...abortable }) as
+        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, kind: "map", stopped, ...abortable }) as
           | ObjectRef
           | Promise<ObjectRef>,
       flush: () => this.flush(),

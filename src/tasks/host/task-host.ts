@@ -410,6 +410,10 @@ export class TaskHost {
     trace: ({ answer }, store) => this.#answer(store, answer, () => this.scheduler.history.trace),
     findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
     listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
+    countRunning: ({ countRunning, answer }, store) => {
+      const isCounted = ({ parent = 0, state }: Job) => parent === countRunning && isOnWorker(state);
+      this.#answer(store, answer, () => [...this.scheduler.jobs.values()].filter(isCounted).length);
+    },
     hasTasks: ({ answer }, store, { owner }) =>
       this.#answer(store, answer, () =>
         this.scheduler.jobs.values().some(job => job.owner === owner && job.call.actor === undefined),

@@ -146,7 +146,13 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    */
   progress(): Progress {
     const running = Math.min(this.#runningCount, this.unfinishedCount);
-    return { waiting: this.unfinishedCount - running, running, done: this.#doneCount, failed: this.#failedCount };
+    const waiting = this.unfinishedCount - running + this.sender.heldTaskCount;
+    return { waiting, running, done: this.#doneCount, failed: this.#failedCount };
+  }
+
+  /** @internal */
+  protected override runningCount(): number {
+    return this.progress().running;
   }
 
   /**
@@ -189,7 +195,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   close(options?: CloseOptions): Promise<void> {
     const isIdle = (signal: AbortSignal) => this.#isIdle(signal);
     const stop = (hasDrained: boolean) => {
-      if (!this.actorCalls.release() || !this.isConnected) return this.#stop(hasDrained);
+      if (!this.sender.release() || !this.isConnected) return this.#stop(hasDrained);
       // An actor may outlive this client. A dummy lookup's reply confirms that the server has accepted all prior calls.
       const taken = race(this.findActor("").catch(ignore), { timeoutMs: SERVER_CONNECT_TIMEOUT_MS });
       return taken.then(() => this.#stop(hasDrained));
@@ -243,6 +249,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   /** @internal */
   protected override add(call: TaskCall): void {
+    this.checkOpen();
     this.unfinishedCount++;
     super.add(call);
   }
@@ -370,6 +377,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     } else {
       // The old store is not closed, because the application may still be reading from it.
       this.setHost(link.store, link.welcome);
+      this.sender.onNewStore();
       this.#flushBeforeBlocking();
       const text = `The server has recreated the store "${link.store.name}". pool.store is now the new store, and refs to objects of the old one are invalid in it.`;
       process.emitWarning(text, "PlasmidWarning");
@@ -382,6 +390,10 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     const ms = this.#settings.reconnectTimeoutMs;
     const why = this.#connectError?.message ?? "Check that it restarts.";
     this.#fail(request, "node", what => `the pool's server has stopped, and ${what} waited ${ms} ms for it. ${why}`);
+    // Otherwise they would be sent a few at a time, and each would wait as long again.
+    this.sender.failTasks(
+      () => new NodeUnavailableError("the pool's server has stopped", { store: this.store.name }, why),
+    );
   }
 
   // Fails a request that no server has.

@@ -3,7 +3,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { ActorPool, FoundActor, NewActor } from "../client/actor.ts";
-import { putArguments } from "../client/actor-sender.ts";
+import { putArguments } from "../client/call-sender.ts";
 import { PoolClient } from "../client/client.ts";
 import { currentContext, currentJob } from "../client/context.ts";
 import { checkRef } from "../client/submit-options.ts";
@@ -86,7 +86,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
    */
   cancel(result: ObjectRef): void {
     checkRef(result, "the task to cancel");
-    if (this.actorCalls.cancel(result)) return;
+    if (this.sender.cancel(result)) return;
     this.flush();
     this.#send({ cancel: wordsOf(result) });
   }
@@ -127,6 +127,11 @@ export class LinkedPool extends PoolClient implements ActorPool {
     if (Array.isArray(actors)) return actors;
     const advice = "Upgrade the server, or use `plasmid actors`.";
     throw new VersionError("the server's release cannot list actors for a client", { store: this.store.name }, advice);
+  }
+
+  /** @internal */
+  protected runningCount(): number | Promise<number> {
+    return this.ask(answer => ({ countRunning: currentJob() ?? 0, findActor: "", answer })).then(Number, () => 0);
   }
 
   /** @internal */

@@ -442,6 +442,8 @@ export interface ClientRequests {
   listActors: { listActors: true; findActor: ""; answer: RefWords };
   /** The reply is true while any of the client's tasks or subtasks is unfinished. Earlier releases see a lookup. */
   hasTasks: { hasTasks: true; findActor: ""; answer: RefWords };
+  /** The reply is the number of running tasks with this parent job, or 0 for none. Earlier releases see a lookup. */
+  countRunning: { countRunning: number; findActor: ""; answer: RefWords };
   /** The reply is a list of `TraceEvent`s. */
   trace: { trace: true; answer: RefWords };
   callActor: Unhurried & { callActor: Omit<is.Shape<typeof isActorCall>, "actor"> & { actor: ActorAddress } };
@@ -460,6 +462,7 @@ export const isClientRequest = is.tagged<ClientRequests>({
   findActor: is.object({ findActor: is.string, answer: isRefWords }),
   listActors: is.object({ listActors: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
   hasTasks: is.object({ hasTasks: is.oneOf(true), findActor: is.oneOf(""), answer: isRefWords }),
+  countRunning: is.object({ countRunning: is.number, findActor: is.oneOf(""), answer: isRefWords }),
   trace: is.object({ trace: is.oneOf(true), answer: isRefWords }),
   callActor: is.object({
     callActor: isActorCall,

@@ -1,13 +1,14 @@
+import { attempt } from "../../base/attempt.ts";
 import { refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
-import { pendingOf, refsOf } from "../../store/access.ts";
+import { pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { actorProcess, definedActors } from "../client/actor.ts";
 import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
-import { isPending, resolveArguments } from "../protocol/arguments.ts";
+import { freeArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { setRelocation, withoutFingerprints } from "../protocol/definitions.ts";
 import { cancelledCall, failureOf, rejectResults } from "../protocol/failure.ts";
 import {
@@ -27,6 +28,7 @@ import { runCall } from "./run-call.ts";
 const MAX_UNREPORTED = 256;
 
 type Instance = Record<string | symbol, unknown>;
+type QueuedCall = CallMessage & { copiedArgs?: unknown };
 
 /** Returns the method that `await using` would call, if there is one. */
 function disposerOf(object: Instance): (() => unknown) | undefined {
@@ -43,7 +45,7 @@ export class ActorRunner {
   readonly #onIdle: (() => void) | undefined;
   /** Whether the last message had one call, and found the actor idle. */
   #wasLone = false;
-  readonly #queue: CallMessage[] = [];
+  readonly #queue: QueuedCall[] = [];
   /** Undefined until the actor is constructed, and again once it is stopping. */
   #object: Instance | undefined;
   readonly #running = new Map<number, Cancellation>();
@@ -71,6 +73,15 @@ export class ActorRunner {
     this.#onFailure = onFailure;
     void inEmptyContext(() => outsideReplay(() => this.#construct()));
   }
+
+  // A result may need the space of the calls that wait behind it. A last resort, since they then cannot survive a restart.
+  readonly #moveQueuedArguments = (): void => {
+    for (const call of this.#queue) {
+      const args = refsOf(this.#store).borrowAt(call.args);
+      call.copiedArgs ??= attempt(() => valuesOf(this.#store).resolver.copyOf(args));
+      if (call.copiedArgs !== undefined) freeArguments(this.#store, args);
+    }
+  };
 
   add(calls: readonly CallMessage[]): void {
     for (const call of calls) this.#queue.push(call);
@@ -171,7 +182,7 @@ export class ActorRunner {
 
   readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
-  async #call(object: Instance, { job, method, args, result }: CallMessage): Promise<void> {
+  async #call(object: Instance, { job, method, args, copiedArgs, result }: QueuedCall): Promise<void> {
     const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
@@ -183,6 +194,8 @@ export class ActorRunner {
     const call = {
       task,
       args: refsOf(this.#store).borrowAt(args),
+      copiedArgs,
+      makeRoom: this.#moveQueuedArguments,
       results: [refsOf(this.#store).borrowAt(result)],
       mayRetry: false,
       assignment: this.#assignmentOf(job),

@@ -1,8 +1,9 @@
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { startTimeout } from "../../runtime/time/clock.ts";
+import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
 import { inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { withSpaceTimeout } from "../../store/wait/wait-options.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
@@ -15,6 +16,8 @@ export interface UsedArguments {
   readonly isNeeded: boolean;
   /** Holds the refs that a sent function has borrowed, which a generator or a result may need after `args` is freed. */
   readonly code?: unknown;
+  /** Called every `keptArgumentsMs` while the result still does not fit. */
+  readonly makeRoom?: (() => void) | undefined;
 }
 
 /** The refs that will receive a call's results, with the context needed to store them. */
@@ -48,6 +51,7 @@ export function unstoredResults(): number {
 // Otherwise two results could deadlock, each waiting for the space of the other's arguments.
 async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments): Promise<T> {
   let isLong = false;
+  const lastResort = used?.makeRoom && startInterval(used.makeRoom, timeouts.keptArgumentsMs);
   let timer = startTimeout(() => {
     isLong = true;
     if (++waiting === 1) onChange(true);
@@ -58,6 +62,7 @@ async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments
     return await work;
   } finally {
     timer.cancel();
+    lastResort?.cancel();
     if (isLong && --waiting === 0) onChange(false);
   }
 }
@@ -88,7 +93,7 @@ export function fulfilWhenFits(
   value: unknown,
   used?: UsedArguments,
 ): Promise<unknown> | undefined {
-  const done = pendingOf(store).fulfilAsync(result, value, { timeoutMs: RESULT_SPACE_TIMEOUT_MS });
+  const done = pendingOf(store).fulfilAsync(result, value, withSpaceTimeout({}, RESULT_SPACE_TIMEOUT_MS));
   if (typeof done === "boolean") return undefined;
   unstored++;
   return watchWait(store, done, used).finally(() => unstored--);

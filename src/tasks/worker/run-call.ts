@@ -19,7 +19,7 @@ import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfi
 import { sendStream } from "./send-stream.ts";
 
 /** A call that a worker, an actor or the host itself runs. */
-export interface RunnableCall {
+export interface RunnableCall extends Pick<UsedArguments, "makeRoom"> {
   readonly task: string;
   /** The job number assigned by the host. */
   readonly job?: number;
@@ -28,6 +28,8 @@ export interface RunnableCall {
   /** See `NamedTask`. */
   readonly each?: boolean | undefined;
   readonly args: ObjectRef;
+  /** The value of `args`, if that object was freed to make room. */
+  readonly copiedArgs?: unknown;
   readonly results: readonly ObjectRef[];
   /** Whether an error that matches `retryOn` may be retried. */
   readonly mayRetry: boolean;
@@ -107,8 +109,8 @@ async function callFunction(
   onSent: (sent: TaskFunction) => void,
 ): Promise<Delivery | undefined> {
   const { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
-  const { mayRetry, isOnNode } = runnable;
-  const stored = (await store.get(args)) as ArgumentList;
+  const { mayRetry, isOnNode, makeRoom } = runnable;
+  const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as SentCode));
   if (defined === undefined) onSent(found);
@@ -127,7 +129,7 @@ async function callFunction(
   const isList = results.length > 1 || (!each && options.returns === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
-  const used = { args, isNeeded: retriesOnCrash, code: defined === undefined ? stored[0] : undefined };
+  const used = { args, isNeeded: retriesOnCrash, makeRoom, code: defined === undefined ? stored[0] : undefined };
   const resultsOf = { task, results, onFailure, errors, cancellation, used };
   // Store the results inside the task's context, because a generator's body runs during `storeResults`.
   const deliver = (value: unknown): Delivery => {

@@ -1,0 +1,76 @@
+/** Tasks with large arguments and results, and the ways to call them. */
+import { actor, Pool, task } from "../../src/tasks/index.ts";
+
+function resized(frame: Uint8Array, bytes: number): Uint8Array {
+  return new Uint8Array(bytes).fill(frame.at(-1)!);
+}
+
+/** Returns once all `count` calls have started. */
+async function meeting(frame: Uint8Array, count: number): Promise<number> {
+  const { store } = Pool.current;
+  if (frame[0] === count - 1) store.put(true, { name: "last", pin: true });
+  await store.wait(["last"]);
+  return frame[0]!;
+}
+
+export const resize = task(import.meta, "resize", resized);
+export const meet = task(import.meta, "meet", meeting, { cpus: 0 });
+export const forward = task(import.meta, "forward", (frame: Uint8Array, bytes: number) =>
+  Pool.current.run(resize, frame, bytes),
+);
+export const meetAll = task(import.meta, "meetAll", (count: number, bytes: number) =>
+  Promise.all(eachFrame(count, bytes, frame => Pool.current.run(meet, frame, count))),
+);
+export const submitAll = task(import.meta, "submitAll", (count: number, bytes: number) =>
+  eachFrame(count, bytes, frame => resize.submit(frame, 1)),
+);
+
+export const Resizer = actor(
+  import.meta,
+  "Resizer",
+  class {
+    readonly #seen: number[] = [];
+    resize(frame: Uint8Array, bytes: number): Uint8Array {
+      this.#seen.push(frame[0]!);
+      return resized(frame, bytes);
+    }
+    seen(): number[] {
+      return this.#seen;
+    }
+  },
+);
+
+/** Reuses one buffer, so a call that does not capture its argument gets the wrong bytes. */
+export function eachFrame<T>(count: number, bytes: number, call: (frame: Uint8Array, index: number) => T): T[] {
+  const frame = new Uint8Array(bytes);
+  return Array.from({ length: count }, (_, i) => call(frame.fill(i), i));
+}
+
+export const WAYS = ["run", "submit", "submitAsync", "map", "actor", "forward"] as const;
+
+export interface Burst {
+  readonly way: (typeof WAYS)[number];
+  readonly count: number;
+  readonly argumentBytes: number;
+  readonly resultBytes: number;
+}
+
+const resizePair = task(import.meta, "resizePair", ([frame, bytes]: [Uint8Array, number]) => resized(frame, bytes));
+
+/** Starts all calls at once. Returns the last byte of each result. */
+export async function burst({ way, count, argumentBytes, resultBytes }: Burst, pool = Pool.current): Promise<number[]> {
+  await using resizer = way === "actor" ? await Resizer.create() : undefined;
+  const call: (frame: Uint8Array) => Promise<Uint8Array> = frame => {
+    if (way === "submit") return pool.get(resize.with({ pool }).submit(frame, resultBytes));
+    if (way === "submitAsync")
+      return resize
+        .with({ pool })
+        .submitAsync(frame, resultBytes)
+        .then(ref => pool.get(ref));
+    if (way === "map") return pool.map(resizePair, [[frame, resultBytes]]).then(([result]) => result!);
+    return resizer?.resize(frame, resultBytes) ?? pool.run(way === "run" ? resize : forward, frame, resultBytes);
+  };
+  return await Promise.all(eachFrame(count, argumentBytes, async frame => (await call(frame))[resultBytes - 1]!));
+}
+
+export const nestedBurst = task(import.meta, "nestedBurst", (shape: Burst) => burst(shape));

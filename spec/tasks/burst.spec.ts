@@ -1,0 +1,229 @@
+import { describe, expect, test } from "bun:test";
+import { join } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import { Cache } from "../../src/cache/index.ts";
+import { Channel } from "../../src/channel/index.ts";
+import { NodeUnavailableError, StoreFullError } from "../../src/index.ts";
+import { useClock } from "../../src/runtime/time/clock.ts";
+import { realClock } from "../../src/runtime/time/real-clock.ts";
+import { PUT_ASYNC_TIMEOUT_MS } from "../../src/store/timeouts.ts";
+import { Pool, type PoolOptions, TaskCancelledError, TaskQueueFullError } from "../../src/tasks/index.ts";
+import { ServeProcess, TestFolder } from "../server/serve.ts";
+import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
+import fc from "../support/fast-check.ts";
+import { scaled } from "../support/long.ts";
+import { workerTimeouts } from "../support/timeouts.ts";
+import { until } from "../support/until.ts";
+import {
+  type Burst,
+  burst,
+  eachFrame,
+  meet,
+  meetAll,
+  nestedBurst,
+  Resizer,
+  resize,
+  submitAll,
+  WAYS,
+} from "./burst-tasks.ts";
+
+cleanUpAfterEach();
+
+const MIB = 2 ** 20;
+const TIMEOUT_MS = scaled(60_000, 600_000);
+
+const open = (options?: PoolOptions) =>
+  Pool.open(freshName(), { capacity: 8 * MIB, lifetime: "last-close", directory, workers: 1, ...options });
+const serve = (path: string, capacity = 8 * MIB) =>
+  ServeProcess.start(path, ["--capacity", `${capacity}`, "--workers", "2", "--modules", join(root, "spec", "tasks")]);
+const indexes = (length: number) => Array.from({ length }, (_, i) => i % 256);
+const outcomes = (calls: Promise<Uint8Array>[]): Promise<unknown[]> =>
+  Promise.all(calls.map(call => call.then(([first]) => first).catch(error => error.constructor)));
+
+/** Checks bursts whose arguments exceed the store, although each call fits. Sizes are in thousandths of the capacity. */
+function forBursts(
+  ways: readonly Burst["way"][],
+  check: (shape: Burst, capacity: number) => Promise<void>,
+): Promise<void> {
+  const property = fc.asyncProperty(
+    fc.constantFrom(...ways),
+    fc.integer({ min: 4, max: scaled(8, 32) }).map(mib => mib * MIB),
+    fc.integer({ min: scaled(40, 5), max: scaled(100, 200) }),
+    fc.integer({ min: 1, max: scaled(150, 300) }),
+    fc.integer({ min: 1200, max: scaled(1500, 3000) }),
+    (way, capacity, argument, result, total) => {
+      const bytes = (share: number) => Math.floor((capacity * share) / 1000);
+      return check(
+        { way, count: Math.ceil(total / argument), argumentBytes: bytes(argument), resultBytes: bytes(result) },
+        capacity,
+      );
+    },
+  );
+  return fc.assert(property, { numRuns: scaled(1, 6), endOnFailure: true });
+}
+
+describe("calls that succeed one by one succeed all at once", () => {
+  test.each([...WAYS])(
+    "with %s",
+    way =>
+      forBursts([way], async (shape, capacity) => {
+        await using pool = await open({ capacity, workers: 2 });
+        expect(await burst(shape, pool)).toEqual(indexes(shape.count));
+      }),
+    TIMEOUT_MS,
+  );
+
+  test(
+    "from several clients of a server, and from one of its tasks",
+    () =>
+      forBursts(["run", "submit", "actor"], async (shape, capacity) => {
+        using folder = new TestFolder();
+        await using _server = await serve(folder.path, capacity);
+        await using first = await Pool.connect("main", { directory: folder.path });
+        await using second = await Pool.connect("main", { directory: folder.path });
+        const results = await Promise.all([first.run(nestedBurst, shape), burst(shape, first), burst(shape, second)]);
+        for (const result of results) expect(result).toEqual(indexes(shape.count));
+      }),
+    TIMEOUT_MS,
+  );
+
+  test.each(["run", "actor"] as const)(
+    "with %s, if a result needs the space of the queued calls",
+    async way => {
+      using _ = workerTimeouts({ keptArgumentsMs: 50 });
+      await using pool = await open();
+      expect(await burst({ way, count: 4, argumentBytes: MIB, resultBytes: 6.5 * MIB }, pool)).toEqual(indexes(4));
+    },
+    TIMEOUT_MS,
+  );
+
+  test("if they are small, but exceed the object table", async () => {
+    await using pool = await open({ maxObjects: 256 });
+    expect(await burst({ way: "run", count: 1000, argumentBytes: 1, resultBytes: 1 }, pool)).toEqual(indexes(1000));
+  });
+});
+
+describe("held calls", () => {
+  test("are sent if the running calls wait for them", async () => {
+    await using pool = await open();
+    expect(await Promise.all(eachFrame(4, MIB / 2, frame => pool.run(meet, frame, 4)))).toEqual(indexes(4));
+    pool.store.free("last");
+    expect(await pool.run(meetAll, 4, MIB / 2)).toEqual(indexes(4));
+  });
+
+  test.each([0, 1])("outlive the task that made them, with %d workers", async workers => {
+    await using pool = await open({ workers });
+    const refs = await pool.run(submitAll, 10, MIB);
+    expect(await outcomes(refs.map(ref => pool.get(ref)))).toEqual(indexes(10));
+  });
+
+  test("of an actor stay in order, and run before it is disposed", async () => {
+    await using _pool = await open();
+    const resizer = await Resizer.create();
+    const calls = eachFrame(10, MIB, (frame, i) => resizer.resize(i % 2 ? frame.slice(0, 1) : frame, 1));
+    const [seen] = await Promise.all([resizer.seen(), resizer[Symbol.asyncDispose](), ...calls]);
+    expect(seen).toEqual(indexes(10));
+  });
+
+  test("count as queued, and can be cancelled", async () => {
+    await using pool = await open({ queue: 12 });
+    const controller = new AbortController();
+    const abortable = resize.with({ signal: controller.signal });
+    const refs = eachFrame(10, MIB, frame => resize.submit(frame, 1));
+    const aborted = [pool.run(abortable, new Uint8Array(1), 1), pool.get(abortable.submit(new Uint8Array(1), 1))];
+    expect(pool.progress().waiting).toBe(12);
+    expect(() => resize.submit(new Uint8Array(1), 1)).toThrow(TaskQueueFullError);
+    pool.cancel(refs[9]!);
+    controller.abort();
+    expect(await outcomes([...refs.map(ref => pool.get(ref)), ...aborted])).toEqual([
+      ...indexes(9),
+      ...Array(3).fill(TaskCancelledError),
+    ]);
+  });
+
+  test("are overtaken by urgent tasks, and by the consumers of their results", async () => {
+    await using pool = await open();
+    const results = eachFrame(12, MIB, frame => resize.submit(frame, MIB)).map(ref => {
+      using frame = ref;
+      return pool.get(resize.submit(frame, 1));
+    });
+    await pool.run(resize.with({ priority: 1 }), new Uint8Array(MIB), 1);
+    expect(pool.progress().done).toBeLessThan(12);
+    expect(await outcomes(results)).toEqual(indexes(12));
+  });
+
+  test("retain the objects that their arguments refer to", async () => {
+    await using pool = await open();
+    const ref = resize.submit(Uint8Array.of(10), 1);
+    await pool.get(ref);
+    await until(() => pool.progress().done === 1);
+    const calls = [...eachFrame(10, MIB, frame => pool.run(resize, frame, 1)), pool.run(resize, ref, 1)];
+    ref[Symbol.dispose]();
+    expect(await outcomes(calls)).toEqual(indexes(11));
+  });
+
+  test.each([true, false])("settle when the pool closes with drain: %p", async drain => {
+    await using pool = await open();
+    const results = outcomes(
+      eachFrame(10, MIB, (frame, i) => (i % 2 ? pool.run(resize, frame, 1) : pool.get(resize.submit(frame, 1)))),
+    );
+    await pool.close({ drain });
+    expect(await results).toEqual(drain ? indexes(10) : Array(10).fill(TaskCancelledError));
+  });
+
+  test("are sent before getSync blocks, and fail if the server stays away", async () => {
+    using folder = new TestFolder();
+    await using server = await serve(folder.path);
+    await using pool = await Pool.connect("main", { directory: folder.path, reconnectTimeout: 50 });
+    const refs = eachFrame(6, MIB, frame => resize.submit(frame, 1));
+    expect(pool.store.getSync(resize.submit(refs[5]!, 1))[0]).toBe(5);
+    await server[Symbol.asyncDispose]();
+    await until(() => !pool.isConnected);
+    expect(await outcomes(eachFrame(10, MIB, frame => pool.run(resize, frame, 1)))).toEqual(
+      Array(10).fill(NodeUnavailableError),
+    );
+  });
+});
+
+describe("a burst of", () => {
+  test("sends leaves space for what the receiver writes", async () => {
+    const store = freshStore({ capacity: 8 * MIB });
+    using channel = Channel.open<Uint8Array>(store, "frames", { capacity: 1 });
+    const sent = Promise.all([...eachFrame(24, MIB / 2, frame => channel.send(frame)), channel.end()]);
+    const seen: number[] = [];
+    for await (const frame of channel) {
+      store.free(store.put(new Uint8Array(2 * MIB)));
+      seen.push(frame[0]!);
+    }
+    await sent;
+    expect(seen).toEqual(indexes(24));
+  });
+
+  test("putAsync calls times out only once none of them gets space", async () => {
+    const store = freshStore({ capacity: 8 * MIB });
+    const timeouts: (() => void)[] = [];
+    using _ = useClock({
+      ...realClock,
+      startTimeout(work, ms) {
+        if (ms > PUT_ASYNC_TIMEOUT_MS / 2) timeouts.push(work);
+        return realClock.startTimeout(work, ms);
+      },
+    });
+    const puts = eachFrame(4, 5 * MIB, frame => store.putAsync(frame));
+    for (const i of [0, 1]) {
+      store.free(await puts[i]!);
+      await puts[i + 1];
+      for (const expire of timeouts.splice(0).slice(1)) expire();
+      await until(() => timeouts.length === 2 - i);
+    }
+    timeouts[0]!();
+    await expect(puts[3]).rejects.toThrow(StoreFullError);
+    expect(store.contains(await puts[2]!)).toBe(true);
+  });
+
+  test("getOrSet calls returns all values, although they exceed the cache", async () => {
+    using cache = Cache.open<Uint8Array>(freshName(), { capacity: 8 * MIB, directory, lifetime: "last-close" });
+    const values = indexes(20).map(i => cache.getOrSet(`${i}`, async () => new Uint8Array(MIB).fill(i)));
+    expect(await outcomes(values)).toEqual(indexes(20));
+  });
+});

@@ -1,0 +1,65 @@
+import type { ObjectRef } from "../../object/ref.ts";
+import { now } from "../../runtime/time/clock.ts";
+import { attachmentOf, gateOf, refsOf } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
+import { isPending } from "../protocol/arguments.ts";
+import { WIDEN_MS } from "../timeouts.ts";
+
+/** Limits the store space that the arguments of a caller's unfinished calls take, so that their results fit. */
+export class ByteWindow {
+  /** The unfinished calls. Small calls are added up to 1/1024 of the store, and the last one stands for all. */
+  sent: { readonly result: ObjectRef; readonly bytes: number }[] = [];
+  #smallBytes = 0;
+  #widenedBytes = 0;
+  #changedAt = 0;
+  readonly capacity: number;
+
+  constructor(readonly store: Store) {
+    this.capacity = attachmentOf(store).segment.capacityMiB * 2 ** 20;
+  }
+
+  /** Whether a call may be sent now. A lone call always may. `concurrency` is how many can run at once. */
+  admits(bytes: number, concurrency: number): boolean {
+    if (this.#smallBytes + bytes < this.capacity / 1024 || this.prune() === 0) return true;
+    const { total, free, own } = this.#measure();
+    // It fails, or goes to disk.
+    if (bytes > total) return true;
+    // The share shrinks as the store fills, so any number of callers leave room without knowing of each other.
+    const share = (free * free) / total / 4;
+    return own + bytes <= Math.max(share, this.#widenedBytes, this.sent.length < 2 * concurrency ? total / 3 : 0);
+  }
+
+  add(result: ObjectRef, bytes: number): void {
+    this.#smallBytes += bytes;
+    if (this.#smallBytes < this.capacity / 1024) return;
+    if (this.sent.push({ result: refsOf(this.store).borrow(result), bytes: this.#smallBytes }) === 1)
+      this.#changedAt = now();
+    this.#smallBytes = 0;
+  }
+
+  /** Forgets the finished calls, and returns how many are left. */
+  prune(): number {
+    const { sent } = this;
+    this.sent = gateOf(this.store).ifUnlocked(store => sent.filter(({ result }) => isPending(store, result))) ?? sent;
+    if (this.sent.length < sent.length) this.#changedAt = now();
+    if (this.sent.length === 0) this.#widenedBytes = 0;
+    return this.sent.length;
+  }
+
+  /**
+   * Raises the limit the longer no call finishes, because the sent calls may be waiting for held ones. If some of them
+   * have not even started, they are more likely just slow, and half of the room stays free.
+   */
+  widen(haveAllStarted: boolean): void {
+    const { total, free, own } = this.#measure();
+    const ms = now() - this.#changedAt;
+    const [max, halfMs] = haveAllStarted ? [total, WIDEN_MS.started] : [(free + own) / 2, WIDEN_MS.queued];
+    this.#widenedBytes = Math.max(this.#widenedBytes, (max * ms) / (ms + halfMs));
+  }
+
+  #measure(): { total: number; free: number; own: number } {
+    const stats = gateOf(this.store).ifUnlocked(store => store.stats());
+    const { capacity = this.capacity, used = capacity } = stats ?? {};
+    return { total: capacity, free: capacity - used, own: this.sent.reduce((sum, { bytes }) => sum + bytes, 0) };
+  }
+}

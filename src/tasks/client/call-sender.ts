@@ -1,0 +1,539 @@
+import { AsyncLocalStorage } from "node:async_hooks";
+import { pause, race, whenAborted } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
+import { InvalidArgumentError } from "../../base/errors.ts";
+import { BareRef } from "../../object/bare-ref.ts";
+import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
+import { Snapshot } from "../../object/snapshot.ts";
+import { ignore } from "../../rpc/dispatch.ts";
+import { coalesced, nextTurn, now } from "../../runtime/time/clock.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import { attachmentOf, gateOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
+import type { Store } from "../../store/store.ts";
+import type { DeferredPut } from "../../store/write/writer.ts";
+import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
+import { TaskCancelledError, TaskQueueFullError } from "../protocol/errors.ts";
+import { cancelledMessage, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
+import { type ActorAddress, type ActorId, type RefWords, wordsOf } from "../protocol/messages.ts";
+import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
+import { ByteWindow } from "./byte-window.ts";
+import { beforeReturn, currentCaller, currentContext } from "./context.ts";
+import { captureContext, withContext } from "./propagation.ts";
+import { stillPending } from "./signals.ts";
+
+/** Maximum fraction of the object table that one client's sent calls may use. Each call takes two entries. */
+const TABLE_SHARE = 1 / 4;
+
+/** Replaces `TABLE_SHARE` for urgent calls: those whose task has returned, or whose actor is being disposed. */
+const DUE_SHARE = 3 / 4;
+
+/** Minimum number of calls and lanes before a sweep, which drops finished calls and idle lanes. */
+const MIN_SWEEP = 64;
+
+const TASKS = -1;
+
+/** `submit` never holds smaller arguments for lack of space, because the call's ref takes about as much. */
+const MIN_HELD_BYTES = 256;
+
+/** The arguments of a call, and the space that they count for. */
+interface Arguments {
+  args: DeferredPut;
+  readonly bytes: number;
+}
+
+/** A task call, which returns a `T` to its caller. */
+export interface TaskRequest<T> {
+  readonly name: string;
+  readonly list: unknown;
+  /** A caller's tasks with the same key are sent in order. */
+  readonly key: string;
+  readonly signal: AbortSignal | undefined;
+  readonly kind: "submit" | "submitAsync" | "run" | "map";
+  /** Creates the refs of the results, and passes the call to `add`. A held call gets its `args` later. */
+  start(args: ObjectRef | undefined, add: (call: TaskCall) => void): T;
+}
+
+/** A call that is buffered in this process until there is room in the actor's queue and in the store. */
+interface HeldCall extends Arguments {
+  /** The name of the method or task. */
+  readonly method: string;
+  /** Keeps the actor alive. */
+  readonly actor?: ActorId;
+  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef): void };
+  readonly needs?: ObjectRef[] | undefined;
+  /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
+  readonly result: ObjectRef | PromiseWithResolvers<unknown>;
+  /** The objects that the arguments refer to. The caller may dispose its own refs to them. */
+  retained?: ObjectRef[];
+  /** Whether it was sent, or has failed. */
+  isDone?: true;
+  /** Whether to send the call even if its lane is at its limit. */
+  isReleased?: true;
+}
+
+type StoredCall = Pick<MethodCall, "method" | "args" | "needs"> & Pick<Arguments, "bytes">;
+
+/** The calls from one caller to one actor, or its tasks with one key. */
+interface Lane {
+  /** For tasks, the number is `TASKS` and the node is their key. */
+  readonly address: ActorAddress;
+  readonly caller: number;
+  concurrency: number;
+  window: ByteWindow;
+  heldBytes: number;
+  /** The number of sent actor calls that may be unfinished. */
+  count: number;
+  /** The results of sent calls whose caller got a ref. Stored as words, because real refs would keep them alive. */
+  refs: RefWords[];
+  readonly held: HeldCall[];
+  /** Interrupts the wait of the first held call. */
+  wake?: AbortController | undefined;
+  /** Aborts the first held call's wait for store space. Otherwise the store would keep reserving space for it. */
+  spaceWait: AbortController;
+  /** Resolves once no call is held. */
+  pumped?: Promise<void> | undefined;
+  /** Set if `DUE_SHARE` applies: the held calls fail at this time, unless the actor finishes a call first. */
+  deadline?: number | undefined;
+}
+
+export interface SenderPool {
+  store(): Store;
+  /** The option `queue`. */
+  limit(): number;
+  send(actor: ActorAddress, call: MethodCall): void;
+  add(call: TaskCall): void;
+  /** See `PoolClient.isHost`. */
+  isHost(): boolean;
+  /** Whether no task can be about to free store space. */
+  isIdle(): boolean;
+  runningCount(): number | Promise<number>;
+  /** Called when a task is no longer held. */
+  onUnheld(): void;
+  /** Makes a drain wait for `work`. */
+  track(work: Promise<void>): Promise<void>;
+}
+
+/** Sends a client's calls in order, and holds them back while an actor has too many or they would fill the store. */
+export class CallSender {
+  heldTaskCount = 0;
+  readonly #pool: SenderPool;
+  readonly #lanes = new Map<string, Lane>();
+  #lastLane: Lane | undefined;
+  /** The sum of the lanes' counts. */
+  #count = 0;
+  #sweepAt = MIN_SWEEP;
+  // Deferred, because a finished call's table entries stay in use until the event loop delivers the actor's report.
+  readonly #sweepLater = coalesced(() => this.#sweep(), 1);
+  /** The held calls whose caller got a ref, by that ref's slot. */
+  readonly #bySlot = new Map<number, { readonly lane: Lane; readonly call: HeldCall }>();
+  /** The size of the object table. Read only once there are many calls, and again by each sweep: it can grow. */
+  #maxObjects = Infinity;
+  readonly #watched = new WeakSet<Store>();
+
+  constructor(pool: SenderPool) {
+    this.#pool = pool;
+  }
+
+  /** Returns a ref to the call's result, or without `needsRef` a promise for its value. @throws TaskQueueFullError */
+  call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
+    const store = this.#pool.store();
+    if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
+    if (this.#count >= MIN_SWEEP && this.#maxObjects === Infinity) this.#readTableSize();
+    const lane = this.#laneOf(actor, currentCaller());
+    const list = withContext(values, captureContext());
+    const pending = values.length === 0 ? values : pendingRefs(store, values);
+    const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
+    const isNext = lane.held.length === 0 && lane.count < this.#limitOf(lane);
+    if (needsRef && !isNext) this.#checkRefs();
+    const { args, bytes } = this.#put(lane, list, isNext);
+    if (isRef(args)) {
+      const call = { method, args, needs, bytes };
+      return needsRef ? this.#submit(lane, call, pendingOf(store).promise()) : this.#run(store, lane, call);
+    }
+    const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<unknown>();
+    this.#hold(store, lane, { method, actor, args, needs, result, bytes });
+    return "promise" in result ? result.promise : result;
+  }
+
+  /** Sends or holds a task call. Returns a promise if its refs are only created once it is sent. */
+  submit<T>(request: TaskRequest<T>, workers: number): T | Promise<T> {
+    if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
+    if (this.#maxObjects === Infinity) this.#readTableSize();
+    const lane = this.#laneOf({ number: TASKS, node: request.key }, currentCaller());
+    lane.concurrency = workers || 1;
+    const { list, kind } = request;
+    const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, !lane.held.length, kind);
+    const add = (call: TaskCall) => {
+      this.#pool.add(call);
+      lane.window.add(call.results[0]!, bytes);
+    };
+    return isRef(args) ? request.start(args, add) : this.#holdTask(lane, request, { args, bytes }, add);
+  }
+
+  #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments, add: (call: TaskCall) => void): T | Promise<T> {
+    const { name: method, kind, signal } = request;
+    const { store, capacity } = lane.window;
+    const hold = (result: HeldCall["result"], results: readonly ObjectRef[], send: (args: ObjectRef) => void) => {
+      // The context names the parent task.
+      const bound = AsyncLocalStorage.bind((args: ObjectRef) => {
+        if (currentContext()?.signal.aborted) throw cancelled(method);
+        send(args);
+      });
+      this.heldTaskCount++;
+      return this.#hold(store, lane, { ...list, method, result, task: { results, send: bound } });
+    };
+    // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
+    if (kind === "submit" || (kind === "submitAsync" && lane.heldBytes < capacity && !(list.args instanceof Promise)))
+      return request.start(undefined, call => hold(call.results[0]!, call.results, args => add({ ...call, args })));
+    const result = Promise.withResolvers<unknown>();
+    const call = hold(result, [], args => result.resolve(request.start(args, add)));
+    const cancel = () => this.#cancel(lane, call, cancelled(method));
+    if (signal?.aborted) cancel();
+    return result.promise.finally(signal && whenAborted(signal, cancel)) as Promise<T>;
+  }
+
+  // Stores the arguments of a new call if the window admits them, and otherwise copies them to private memory.
+  #put(
+    { window, concurrency, spaceWait }: Lane,
+    list: unknown,
+    isNext: boolean,
+    kind?: TaskRequest<0>["kind"],
+  ): Arguments {
+    const { store, capacity } = window;
+    const isBare = kind !== undefined && this.#pool.isHost();
+    const options = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal: spaceWait.signal, isBare, blocks: false };
+    let bytes = 0;
+    const args = valuesOf(store).writer.putWhenFits(list, options, size => {
+      // Small calls run out of table entries first. Each takes two.
+      if (kind === "run") bytes = Math.max(size, (2 * capacity) / this.#maxObjects);
+      // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
+      else if (size >= MIN_HELD_BYTES && !(kind === "submit" && attachmentOf(store).segment.spills)) bytes = size;
+      options.blocks = kind === "submit" && (bytes === 0 || bytes > capacity || this.#pool.isIdle());
+      return isNext && window.admits(bytes, concurrency);
+    });
+    return { args, bytes };
+  }
+
+  /** Cancels the held call with this result. Returns false if there is none. */
+  cancel(result: ObjectRef): boolean {
+    const found = this.#find(result);
+    if (found !== undefined) this.#cancel(found.lane, found.call, cancelled(found.call.method));
+    return found !== undefined;
+  }
+
+  #cancel(lane: Lane, call: HeldCall, error: Error): void {
+    this.#fail(lane, call, error);
+    if (lane.held[0] !== call) return;
+    lane.wake?.abort();
+    lane.spaceWait.abort();
+    lane.spaceWait = new AbortController();
+  }
+
+  failTasks(errorOf: (task: string) => Error): void {
+    for (const lane of this.#lanes.values())
+      for (const call of lane.held) if (call.task && !call.isDone) this.#cancel(lane, call, errorOf(call.method));
+  }
+
+  /** Cancels the held tasks, and sends the held actor calls as far as they fit. Returns whether any call was held. */
+  release(): boolean {
+    this.failTasks(task => cancelled(task, `the pool of task "${task}" was closed`));
+    const lanes = [...this.#lanes.values()].filter(({ held }) => held.length > 0);
+    for (const lane of lanes) this.#release(lane);
+    return lanes.length > 0;
+  }
+
+  /** Sends the calls that are held for an actor, as far as `DUE_SHARE` and the store's space allow. */
+  hurry({ number, node }: ActorAddress): void {
+    for (const lane of this.#lanes.values())
+      if (lane.address.number === number && lane.address.node === node) void this.#hurry(lane, true);
+  }
+
+  /** Forgets the calls that were sent to a store that the server has since replaced. */
+  onNewStore(): void {
+    for (const lane of this.#lanes.values()) lane.window = new ByteWindow(this.#pool.store());
+  }
+
+  #find(result: ObjectRef): { lane: Lane; call: HeldCall } | undefined {
+    const found = this.#bySlot.get(result.slot);
+    return found && resultsOf(found.call).some(ref => result.equals(ref)) ? found : undefined;
+  }
+
+  #laneOf({ number, node, concurrency = 1 }: ActorAddress & Pick<ActorId, "concurrency">, caller: number): Lane {
+    const last = this.#lastLane;
+    if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
+    this.#lastLane = getOrInsertComputed(this.#lanes, `${number} ${node} ${caller}`, () => {
+      const address = { number, ...(node !== undefined && { node }) };
+      const [window, spaceWait] = [new ByteWindow(this.#pool.store()), new AbortController()];
+      return { address, caller, concurrency, count: 0, refs: [], held: [], heldBytes: 0, window, spaceWait };
+    });
+    return this.#lastLane;
+  }
+
+  // A lane's limit is the unused rest of the client's share, so a flooded actor never starves another. At least
+  // `concurrency` calls are always allowed, because they may be waiting for each other.
+  #limitOf({ concurrency, count, deadline }: Lane): number {
+    if (deadline) return Math.max(concurrency, (this.#maxObjects * DUE_SHARE) / 2 - this.#count + count);
+    return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
+  }
+
+  #add(lane: Lane, count: number): void {
+    lane.count += count;
+    this.#count += count;
+    if (lane.deadline && count < 0) lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
+  }
+
+  #prune(lane: Lane): void {
+    const { length } = lane.refs;
+    lane.refs = gateOf(this.#pool.store()).ifUnlocked(store => stillPending(store, lane.refs)) ?? lane.refs;
+    this.#add(lane, lane.refs.length - length);
+  }
+
+  #sweep(): void {
+    this.#readTableSize();
+    for (const [key, lane] of this.#lanes) {
+      this.#prune(lane);
+      if (lane.count + lane.held.length + lane.window.prune() === 0) this.#lanes.delete(key);
+      else this.#wakeIfRoom(lane);
+    }
+    this.#lastLane = undefined;
+    this.#sweepAt = Math.max(MIN_SWEEP, 2 * (this.#count + this.#lanes.size));
+  }
+
+  // Returns how many more calls must finish before the lane resumes sending. Resuming once about a quarter of its limit
+  // is free keeps the actor busy with few wake-ups.
+  #missing(lane: Lane): number {
+    const limit = this.#limitOf(lane);
+    return lane.count - limit + Math.max(1, (limit - lane.concurrency) >> 2);
+  }
+
+  #wakeIfRoom(lane: Lane): void {
+    if (lane.wake?.signal.aborted === false && this.#missing(lane) <= 0) lane.wake.abort();
+  }
+
+  #readTableSize(): void {
+    const read = () => gateOf(this.#pool.store()).ifUnlocked(store => store.stats().maxObjects);
+    this.#maxObjects = attempt(read) ?? this.#maxObjects;
+  }
+
+  // A held call's ref also takes a table entry, so refuse more calls than the table could hold at two entries each.
+  #checkRefs(): void {
+    if (this.#maxObjects === Infinity) this.#readTableSize();
+    const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / 2;
+    if (isFull()) this.#sweep();
+    if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, "actor refs");
+  }
+
+  #submit(lane: Lane, { method, args, needs, bytes }: StoredCall, result: ObjectRef): ObjectRef {
+    this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
+    lane.window.add(result, bytes);
+    lane.refs.push(wordsOf(result));
+    this.#add(lane, 1);
+    return result;
+  }
+
+  // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
+  async #run(store: Store, lane: Lane, { method, args, needs, bytes }: StoredCall, entry?: BareRef): Promise<unknown> {
+    const result = entry ?? pendingOf(store).promiseBare();
+    this.#add(lane, 1);
+    try {
+      this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
+      lane.window.add(result, bytes);
+      return await store.get(result);
+    } finally {
+      this.#add(lane, -1);
+      this.#wakeIfRoom(lane);
+      discard(result);
+    }
+  }
+
+  #hold(store: Store, lane: Lane, call: HeldCall): HeldCall {
+    for (const { slot } of resultsOf(call)) this.#bySlot.set(slot, { lane, call });
+    lane.heldBytes += call.bytes;
+    if (call.args instanceof Snapshot)
+      call.retained = call.args.references
+        .filter(isRef)
+        .flatMap(ref => attempt(() => refsOf(store).tryHold(ref)) ?? []);
+    // Release held calls before the pool's own listener runs, because that one forwards them to the actor.
+    if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
+    this.#watched.add(store);
+    // Send held calls before the task returns: its worker may then stop, and its caller may assume that they were made.
+    beforeReturn(lane, () => this.#hurry(lane));
+    lane.held.push(call);
+    lane.pumped ??= this.#pool.track(this.#pump(lane));
+    return call;
+  }
+
+  #unhold(lane: Lane, call: HeldCall): void {
+    call.isDone = true;
+    for (const { slot } of resultsOf(call)) this.#bySlot.delete(slot);
+    lane.heldBytes -= call.bytes;
+    for (const ref of call.retained ?? []) ref[Symbol.dispose]();
+    if (call.task === undefined) return;
+    this.heldTaskCount--;
+    this.#pool.onUnheld();
+  }
+
+  // Returns a promise if some calls still have to wait.
+  #hurry(lane: Lane, ignoresWindow = false): Promise<void> | undefined {
+    if (lane.held.length === 0) return undefined;
+    this.#readTableSize();
+    lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
+    this.#advance(lane, ignoresWindow);
+    lane.wake?.abort();
+    return lane.held.length === 0 ? undefined : lane.pumped;
+  }
+
+  readonly #beforeBlocking = (refs: readonly ObjectRef[]): void => {
+    for (const ref of refs) {
+      const lane = this.#find(ref)?.lane;
+      // The awaited call may depend on calls that other lanes hold.
+      for (const other of this.#lanes.values())
+        if (other !== lane && !other.window.sent.some(({ result }) => result.equals(ref))) this.#advance(other, true);
+      if (lane !== undefined) this.#release(lane, ref);
+      if (this.#find(ref) === undefined) continue;
+      const what = "getSync would deadlock: the call waits for store space, and cannot be sent meanwhile";
+      throw new InvalidArgumentError(what, { store: this.#pool.store().name }, "write await pool.get(ref)");
+    }
+  };
+
+  // Sends the held calls up to the one with the result `last`.
+  #release(lane: Lane, last?: ObjectRef): void {
+    for (const call of lane.held) {
+      call.isReleased = true;
+      if (last !== undefined && call === this.#find(last)?.call) break;
+    }
+    this.#advance(lane);
+    lane.wake?.abort();
+  }
+
+  async #pump(lane: Lane): Promise<void> {
+    while (lane.held.length > 0) {
+      lane.wake = new AbortController();
+      const { signal } = lane.wake;
+      const call = lane.held[0]!;
+      try {
+        if (call.args instanceof Promise) call.args = await race(call.args, { signal });
+        else await this.#awaitRoom(lane, signal);
+      } catch (error) {
+        if (!signal.aborted) this.#fail(lane, call, error);
+      }
+      this.#advance(lane);
+    }
+    lane.wake = undefined;
+    lane.pumped = undefined;
+    lane.deadline = undefined;
+  }
+
+  async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {
+    await nextTurn();
+    this.#prune(lane);
+    const count = Math.min(this.#missing(lane), lane.refs.length);
+    const refs = lane.refs.map(words => refAt(words));
+    if (count > 0) await this.#pool.store().wait(refs, { count, signal, timeoutMs: HELD_CALL_POLL_MS });
+    else if (this.#missing(lane) > 0) await pause(HELD_CALL_POLL_MS, signal);
+    else return await this.#awaitWindow(lane, signal);
+    this.#prune(lane);
+    this.#sweepLater();
+    // The deadline breaks a deadlock: the actor may be awaiting a task that cannot return until these calls are sent.
+    if (lane.deadline === undefined || now() < lane.deadline) return;
+    const error = new TaskQueueFullError(lane.count, "stalled actor");
+    for (const call of lane.held.splice(0)) this.#fail(lane, call, error);
+  }
+
+  async #awaitWindow({ window, held, concurrency, deadline }: Lane, signal: AbortSignal): Promise<void> {
+    const [next] = held;
+    if (next === undefined || window.admits(next.bytes, concurrency)) return;
+    const results = window.sent.map(({ result }) => result);
+    // An error, such as a lost result, is for the reader of that result.
+    const waiting = window.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
+    await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
+    if (window.prune() < results.length) return;
+    // The calls of a task that has returned may need its resources or its result in order to start.
+    if (deadline !== undefined) window.widen(true);
+    else if (next.task !== undefined) window.widen((await this.#pool.runningCount()) >= results.length);
+    else if (concurrency > results.length) window.widen(true);
+  }
+
+  // Sends held calls until one has to wait.
+  #advance(lane: Lane, ignoresWindow = false): void {
+    let at = 0;
+    for (const call of lane.held) {
+      if (!call.isDone && !this.#trySend(lane, call, ignoresWindow)) break;
+      at++;
+    }
+    lane.held.splice(0, at);
+  }
+
+  // Returns false if the call must wait.
+  #trySend(lane: Lane, call: HeldCall, ignoresWindow: boolean): boolean {
+    const store = this.#pool.store();
+    try {
+      if (!(isRef(call.args) || call.args instanceof Promise)) {
+        const fits = () => ignoresWindow || lane.window.admits(call.bytes, lane.concurrency);
+        if (!call.isReleased && !(lane.count < this.#limitOf(lane) && fits())) return false;
+        call.args = putArguments(store, call.args, lane.spaceWait.signal, call.task && this.#pool.isHost());
+      }
+      if (!isRef(call.args)) return false;
+      const { method, args, needs, bytes, result, task } = call;
+      if (task !== undefined) {
+        task.send(args);
+      } else if ("promise" in result) {
+        const entry = pendingOf(store).tryPromiseBare();
+        if (entry === undefined) {
+          call.args = awaitFreeEntry(store, lane.spaceWait.signal).then(() => args);
+          return false;
+        }
+        // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
+        const release = () => store.closed || refsOf(store).release([args]);
+        result.resolve(this.#run(store, lane, { method, args, needs, bytes }, entry).finally(release));
+      } else {
+        this.#submit(lane, { method, args, needs, bytes }, result);
+      }
+      this.#unhold(lane, call);
+    } catch (error) {
+      this.#fail(lane, call, error);
+    }
+    return true;
+  }
+
+  #fail(lane: Lane, call: HeldCall, error: unknown): void {
+    if (call.isDone) return;
+    this.#unhold(lane, call);
+    const { method, args, result } = call;
+    const store = this.#pool.store();
+    const failure = () => (call.task ? requestFailure : failureOf)(error, { task: method, pid: process.pid });
+    if ("promise" in result) result.reject(error);
+    else rejectResults(storeOfRef(result) ?? store, resultsOf(call), failure());
+    if (isRef(args) || args instanceof Promise)
+      Promise.resolve(args)
+        .then(ref => (ref instanceof BareRef ? discard(ref) : freeArguments(store, ref)))
+        .catch(ignore);
+  }
+}
+
+function resultsOf({ task, result }: HeldCall): readonly ObjectRef[] {
+  return task?.results ?? ("promise" in result ? [] : [result]);
+}
+
+function cancelled(task: string, message = cancelledMessage(task, undefined)): Error {
+  return new TaskCancelledError(message, { task, pid: 0 });
+}
+
+/** Waits for a free table entry by storing a placeholder, so it triggers GCs and times out like any put. */
+async function awaitFreeEntry(store: Store, signal: AbortSignal): Promise<void> {
+  await nextTurn();
+  const placeholder = await putArguments(store, [], signal);
+  freeArguments(store, placeholder);
+  refsOf(store).release([placeholder]);
+}
+
+/** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
+export function putArguments(
+  store: Store,
+  args: unknown,
+  signal?: AbortSignal,
+  isBare?: boolean,
+): ObjectRef | Promise<ObjectRef> {
+  return valuesOf(store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare });
+}
