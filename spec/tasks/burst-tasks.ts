@@ -34,10 +34,21 @@ export const Resizer = actor(
       this.#seen.push(frame[0]!);
       return resized(frame, bytes);
     }
+    async awaitGate(): Promise<void> {
+      await Pool.current.store.wait(["gate"]);
+    }
     seen(): number[] {
       return this.#seen;
     }
   },
+);
+
+export const viaActor = task(
+  import.meta,
+  "viaActor",
+  (resizer: { resize(frame: Uint8Array, bytes: number): Promise<Uint8Array> }, frame: Uint8Array) =>
+    resizer.resize(frame, 2 * frame.length),
+  { cpus: 0 },
 );
 
 /** Reuses one buffer, so a call that does not capture its argument gets the wrong bytes. */

@@ -12,6 +12,7 @@ import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
+import { longOnly } from "../support/long-only.ts";
 import { workerTimeouts } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
 import {
@@ -24,6 +25,7 @@ import {
   Resizer,
   resize,
   submitAll,
+  viaActor,
   WAYS,
 } from "./burst-tasks.ts";
 
@@ -93,6 +95,21 @@ describe("calls that succeed one by one succeed all at once", () => {
       using _ = workerTimeouts({ keptArgumentsMs: 50 });
       await using pool = await open();
       expect(await burst({ way, count: 4, argumentBytes: MIB, resultBytes: 6.5 * MIB }, pool)).toEqual(indexes(4));
+    },
+    TIMEOUT_MS,
+  );
+
+  longOnly(test)(
+    "if they all wait for a slow actor",
+    async () => {
+      await using pool = await open({ capacity: 32 * MIB });
+      const resizer = await Resizer.create();
+      const opened = resizer.awaitGate();
+      const results = outcomes(eachFrame(40, MIB, frame => pool.run(viaActor, resizer, frame)));
+      await Bun.sleep(6000);
+      pool.store.put(true, { name: "gate", pin: true });
+      await opened;
+      expect(await results).toEqual(indexes(40));
     },
     TIMEOUT_MS,
   );

@@ -278,8 +278,8 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   /** @internal */
-  protected runningCount(): number {
-    return this.progress().running;
+  protected async runningCount(): Promise<number> {
+    return this.#host.countRunning(SELF, 0);
   }
 
   /**

@@ -107,7 +107,7 @@ export interface SenderPool {
   isHost(): boolean;
   /** Whether no task can be about to free store space. */
   isIdle(): boolean;
-  runningCount(): number | Promise<number>;
+  runningCount(): Promise<number>;
   /** Called when a task is no longer held. */
   onUnheld(): void;
   /** Makes a drain wait for `work`. */
@@ -451,7 +451,8 @@ export class CallSender {
     if (window.prune() < results.length) return;
     // The calls of a task that has returned may need its resources or its result in order to start.
     if (deadline !== undefined) window.widen(true);
-    else if (next.task !== undefined) window.widen((await this.#pool.runningCount()) >= results.length);
+    else if (next.task !== undefined)
+      window.widen((await race(this.#pool.runningCount(), { signal })) >= results.length);
     else if (concurrency > results.length) window.widen(true);
   }
 
@@ -460,6 +461,8 @@ export class CallSender {
     let at = 0;
     for (const call of lane.held) {
       if (!call.isDone && !this.#trySend(lane, call, ignoresWindow)) break;
+      // JavaScriptCore retains the old variables of `#pump`, and through them the call's result.
+      Object.assign(call, { result: undefined, task: undefined });
       at++;
     }
     lane.held.splice(0, at);

@@ -119,8 +119,8 @@ export abstract class PoolClient implements TaskPool {
   /** @internal The number of calls that count toward `queueLimit`. */
   protected abstract readonly unfinishedCount: number;
 
-  /** @internal The number of tasks that are on a worker. */
-  protected abstract runningCount(): number | Promise<number>;
+  /** @internal See `TaskHost.countRunning`. */
+  protected abstract runningCount(): Promise<number>;
 
   get #isQueueFull(): boolean {
     return this.unfinishedCount + this.sender.heldTaskCount >= this.queueLimit + this.#allowance;

@@ -112,6 +112,10 @@ export class Actors {
     }));
   }
 
+  get hasQueuedCalls(): boolean {
+    return this.#entries.values().some(({ host }) => host.callCount > host.settings.concurrency);
+  }
+
   get hasCalls(): boolean {
     return this.#entries.values().some(({ host }) => host.callCount > 0);
   }

@@ -290,6 +290,16 @@ export class TaskHost {
         yield { ...reportOf(job), waitsFor: awaitedBy(scheduler.state, job) ?? this.placement?.awaitedBy(job) };
   }
 
+  /**
+   * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for held calls.
+   * Returns 0 while actor calls are queued: the tasks may wait for those, and more of them would only fill the store.
+   */
+  countRunning(owner: number, parent: number): number {
+    if (this.actorRegistry.hasQueuedCalls) return 0;
+    const isOwn = (job: Job) => (job.parent ?? 0) === parent && (parent !== 0 || job.owner === owner);
+    return [...this.scheduler.jobs.values()].filter(job => isOwn(job) && isOnWorker(job.state)).length;
+  }
+
   /** Whether all tasks and actor calls have finished. */
   get isIdle(): boolean {
     return this.scheduler.count === 0 && !this.actorRegistry.hasCalls;
@@ -410,10 +420,8 @@ export class TaskHost {
     trace: ({ answer }, store) => this.#answer(store, answer, () => this.scheduler.history.trace),
     findActor: ({ findActor, answer }, store) => this.#answer(store, answer, () => this.findActor(findActor)),
     listActors: ({ answer }, store) => this.#answer(store, answer, () => this.listActors()),
-    countRunning: ({ countRunning, answer }, store) => {
-      const isCounted = ({ parent = 0, state }: Job) => parent === countRunning && isOnWorker(state);
-      this.#answer(store, answer, () => [...this.scheduler.jobs.values()].filter(isCounted).length);
-    },
+    countRunning: ({ countRunning: parent, answer }, store, { owner }) =>
+      this.#answer(store, answer, () => this.countRunning(owner, parent)),
     hasTasks: ({ answer }, store, { owner }) =>
       this.#answer(store, answer, () =>
         this.scheduler.jobs.values().some(job => job.owner === owner && job.call.actor === undefined),

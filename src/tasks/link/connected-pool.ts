@@ -151,8 +151,8 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   }
 
   /** @internal */
-  protected override runningCount(): number {
-    return this.progress().running;
+  protected override async runningCount(): Promise<number> {
+    return this.isConnected ? await super.runningCount(this.progress().running) : 0;
   }
 
   /**

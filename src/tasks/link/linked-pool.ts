@@ -130,8 +130,9 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  protected runningCount(): number | Promise<number> {
-    return this.ask(answer => ({ countRunning: currentJob() ?? 0, findActor: "", answer })).then(Number, () => 0);
+  protected async runningCount(fallback = 0): Promise<number> {
+    const count = this.ask(answer => ({ countRunning: currentJob() ?? 0, findActor: "", answer }));
+    return Number((await count.catch(() => 0)) ?? fallback);
   }
 
   /** @internal */

@@ -442,7 +442,7 @@ export interface ClientRequests {
   listActors: { listActors: true; findActor: ""; answer: RefWords };
   /** The reply is true while any of the client's tasks or subtasks is unfinished. Earlier releases see a lookup. */
   hasTasks: { hasTasks: true; findActor: ""; answer: RefWords };
-  /** The reply is the number of running tasks with this parent job, or 0 for none. Earlier releases see a lookup. */
+  /** The reply is `TaskHost.countRunning` for this parent job. Earlier releases see a lookup. */
   countRunning: { countRunning: number; findActor: ""; answer: RefWords };
   /** The reply is a list of `TraceEvent`s. */
   trace: { trace: true; answer: RefWords };
