@@ -39,6 +39,8 @@ export interface EncodeContext extends BackReferenceWriter, TypeOptions {
   readonly shared: SharedArrayBuffer[] | null;
   /** Whether SharedArrayBuffers are copied like other buffers, for readers in other processes. */
   readonly copiesShared: boolean;
+  /** Replaces the usual advice on how to encode a function or a Blob. */
+  readonly advice?: { readonly code: string; readonly blob: string };
   /** Data that the caller supplies to an extension type, such as the bytes of Blobs. It can outlive the message. */
   readonly attachment: object | null;
   /** The store that the message is for, if any. */

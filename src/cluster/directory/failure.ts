@@ -42,8 +42,7 @@ const GENERIC_REPLIES: readonly (readonly [RegExp, Cause])[] = [
   [/No such master/, ["does not monitor the primary that the URL names", "SENTINEL MASTERS lists the names."]],
 ];
 
-/** Causes of a failed connection. */
-const FAULTS = {
+const UNREACHABLE = {
   unknownHost: ["cannot be reached: its host name is unknown", "Check the name in the URL."],
   noResolver: ["cannot be reached: the lookup of its host name failed", "Check the name, and this machine's DNS."],
   // Bun reports a missing route as a refusal too.
@@ -51,6 +50,11 @@ const FAULTS = {
   noSocket: ["cannot be reached: the socket does not exist", "Check that it runs, and its unixsocket setting."],
   forbidden: ["cannot be reached: permission denied", "Check the socket's permissions, or the firewall."],
   noConnection: ["cannot be reached: the connection timed out", "Check the address, and firewalls on the way."],
+} as const;
+
+/** Causes of a failed connection. */
+const FAULTS = {
+  ...UNREACHABLE,
   silent: ["does not reply: timed out", "Check that it is a Redis or Valkey server, and not stopped or overloaded."],
   closed: ["closed the connection", "Check its log, and any proxy in front of it."],
   notRedis: ["is not a Redis or Valkey server", "Check the host and port in the URL."],
@@ -132,8 +136,7 @@ export class ConnectionError extends ServerError {
 
 /** Of several attempts to connect, returns the error of the one that got furthest. */
 export function mostTelling(errors: readonly unknown[]): unknown {
-  const isUnreachable = (error: unknown) =>
-    error instanceof ConnectionError && FAULTS[error.fault][0].startsWith("cannot be reached");
+  const isUnreachable = (error: unknown) => error instanceof ConnectionError && error.fault in UNREACHABLE;
   return errors.find(error => !isUnreachable(error)) ?? errors[0];
 }
 

@@ -20,14 +20,14 @@ export function isRevoked(value: unknown): boolean {
   }
 }
 
-export const SEND_CODE = "send its code: encode(value, { code: true }), Store.open(name, { code: true })";
+const SEND_CODE = "send its code: encode(value, { code: true }), Store.open(name, { code: true })";
 
 /** Why a function or class can't be encoded. */
-export function functionReason(callable: Callable): string {
+export function functionReason(callable: Callable, advice = SEND_CODE): string {
   if (isNative(callable))
     return "it is a native or bound function; leave it out, or register() your own function that calls it";
   const name = callable.name === "" ? "name" : callable.name;
-  return `functions and classes are not data; leave it out, call register(${JSON.stringify(name)}, …) on both sides, or ${SEND_CODE}`;
+  return `functions and classes are not data; leave it out, call register(${JSON.stringify(name)}, …) on both sides, or ${advice}`;
 }
 
 /** Explains why a built-in class's prototype object can't be encoded (its getters throw); null for other values. */

@@ -87,7 +87,7 @@ export function unsupportedReason(value: unknown, encoder: EncodeContext): strin
 
 function unsupportedFunctionReason(fn: Callable, encoder: EncodeContext): string | null {
   if (nameOf(fn) !== undefined) return null;
-  if (!encoder.code) return functionReason(fn);
+  if (!encoder.code) return functionReason(fn, encoder.advice?.code);
   const { codeType, unsupportedCode } = codeSupport();
   const reason = unsupportedCode(fn);
   if (reason !== null) return reason;

@@ -11,7 +11,7 @@ const typeOfBlob = getterOf<Blob, string>(EngineBlob.prototype, "type");
 const nameOfFile = getterOf<File, string>(EngineFile.prototype, "name");
 const timeOfFile = getterOf<File, number>(EngineFile.prototype, "lastModified");
 
-export const AWAIT_BLOB = "await encodeAsync() or putAsync(), or its bytes()";
+const AWAIT_BLOB = "await encodeAsync() or putAsync(), or its bytes()";
 
 /** Supplies the bytes of Blobs, which can only be read asynchronously. Callers set one as `encoder.attachment`. */
 export abstract class BlobSource {
@@ -35,7 +35,7 @@ export const blob: Composite<Blob> = {
   fields(value, encoder) {
     const blobs = encoder.attachment;
     if (!(blobs instanceof BlobSource))
-      throw new UnsupportedValue(`its bytes can only be read asynchronously; ${AWAIT_BLOB}`);
+      throw new UnsupportedValue(`its bytes can only be read asynchronously; ${encoder.advice?.blob ?? AWAIT_BLOB}`);
     return [...describeBlob(value), blobs.bytesOf(value)];
   },
 

@@ -1,6 +1,9 @@
 import { nameErrors } from "../../base/error-names.ts";
 import { PlasmidError } from "../../base/errors.ts";
 
+/** The message of each error without its location. */
+const reasons = new WeakMap<Error, string>();
+
 /**
  * A value cannot be encoded. The message gives the path and type of the offending part, and how to fix it.
  *
@@ -13,6 +16,7 @@ export class EncodeError extends PlasmidError {
 
   constructor(message: string, path: string, options?: ErrorOptions) {
     super("ERR_PLASMID_ENCODE", `${path}: ${message}`, options);
+    reasons.set(this, message);
     this.path = path;
   }
 }
@@ -30,14 +34,11 @@ export class DecodeError extends PlasmidError {
   readonly path: string;
 
   constructor(message: string, offset: number, path: string, options?: ErrorOptions) {
-    super("ERR_PLASMID_DECODE", message + locationSuffix(offset, path), options);
+    super("ERR_PLASMID_DECODE", `${message} (byte ${offset}, at ${path})`, options);
+    reasons.set(this, message);
     this.offset = offset;
     this.path = path;
   }
-}
-
-function locationSuffix(offset: number, path: string): string {
-  return ` (byte ${offset}, at ${path})`;
 }
 
 nameErrors({ EncodeError, DecodeError });
@@ -49,12 +50,13 @@ nameErrors({ EncodeError, DecodeError });
 export function withPath(error: unknown, from: string, to: string): unknown {
   const isEncode = error instanceof EncodeError;
   if (!(isEncode || error instanceof DecodeError) || !error.path.startsWith(from)) return error;
-  const { message, path, cause } = error;
+  const { path, cause } = error;
+  const reason = reasons.get(error) ?? error.message;
   const moved = to + path.slice(from.length);
   const options = cause === undefined ? undefined : { cause };
-  if (isEncode) return new EncodeError(message.slice(path.length + 2), moved, options);
+  if (isEncode) return new EncodeError(reason, moved, options);
   const { offset } = error as DecodeError;
-  return new DecodeError(message.slice(0, -locationSuffix(offset, path).length), offset, moved, options);
+  return new DecodeError(reason, offset, moved, options);
 }
 
 /** Marks an error stored in place of a value, such as a task's failure. The decoder rethrows it without wrapping it. */

@@ -1,12 +1,9 @@
 import type { Callable } from "../../codec/classes/callable.ts";
 import { nameOf } from "../../codec/classes/names.ts";
-import { SEND_CODE } from "../../codec/classes/unsupported-reasons.ts";
 import { Encoder } from "../../codec/encoder.ts";
 import type { Composite } from "../../codec/extension.ts";
 import { warnOfLosses } from "../../codec/graph/losses.ts";
-import { AWAIT_BLOB } from "../../codec/types/blob.ts";
 import { reduced } from "../../codec/types/custom.ts";
-import { EncodeError } from "../../codec/wire/errors.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import * as f from "../format.ts";
 import { suspects } from "../kind.ts";
@@ -26,6 +23,11 @@ let needsRepairs = false;
 /** Records the highest format version of nested collections, because the outer collection must declare it too. */
 class EmbeddedEncoder extends Encoder {
   nestedVersion = 1;
+  /** Store options and `putAsync` don't help, because entries are encoded before a put. */
+  readonly advice = {
+    code: "give the collection a ref to it, from put() on a store opened with { code: true }",
+    blob: "give the collection its bytes (await blob.bytes()), or a ref (await store.putAsync(blob))",
+  };
 
   /** Leaves the check to the builder, which knows the whole entry and its key. */
   protected override checkSuspects(_value: unknown, isEncoded: boolean): void {
@@ -87,7 +89,7 @@ export class Messages {
     const encoder = this.#encoder;
     encoder.memo.history = objects;
     encoder.nestedVersion = 1;
-    const bytes = this.#encode(value);
+    const bytes = encoder.encode(value);
     output.version = Math.max(output.version, encoder.nestedVersion);
     return this.copy(
       { bytes, buffers: encoder.buffers.splice(0), hasWholeBuffers: encoder.hasWholeBuffers },
@@ -106,23 +108,6 @@ export class Messages {
     output.ensure(p, bytes.length);
     output.bytes.set(bytes, p);
     return p + bytes.length;
-  }
-
-  /** Rewords the codec's advice: store options and `putAsync` don't help, because entries are encoded before a put. */
-  #encode(value: unknown): Uint8Array {
-    try {
-      return this.#encoder.encode(value);
-    } catch (error) {
-      if (!(error instanceof EncodeError)) throw error;
-      const reason = error.message.slice(`${error.path}: `.length);
-      const advised = reason
-        .replace(SEND_CODE, "give the collection a ref to it, from put() on a store opened with { code: true }")
-        .replace(
-          AWAIT_BLOB,
-          "give the collection its bytes (await blob.bytes()), or a ref (await store.putAsync(blob))",
-        );
-      throw advised === reason ? error : new EncodeError(advised, error.path);
-    }
   }
 
   get bufferBytes(): number {

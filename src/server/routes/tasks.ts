@@ -72,8 +72,13 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
 const MAX_SUMMARY_LENGTH = 300;
 
 function summaryOf({ error, log, isLogTruncated: _, ...record }: TaskRecord): object {
-  const firstLine = error?.message.slice(0, MAX_SUMMARY_LENGTH).split("\n", 1)[0];
-  return { ...record, error: firstLine ?? null, hasLog: log.length > 0 };
+  const firstLine = (text?: string) => text?.slice(0, MAX_SUMMARY_LENGTH).split("\n", 1)[0];
+  return {
+    ...record,
+    error: firstLine(error?.message) ?? null,
+    thrown: firstLine(error?.thrown),
+    hasLog: log.length > 0,
+  };
 }
 
 function listRecent({ context, path }: ServerCall): object {

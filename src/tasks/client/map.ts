@@ -11,6 +11,7 @@ import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ListSource } from "../protocol/arguments.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
+import { requestedErrors } from "../protocol/failure.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
 import { ChunkCopies, type ChunkSink, type Items, sendChunks } from "./map-chunks.ts";
 import { checkSignal, normalizeTimeout } from "./submit-options.ts";
@@ -76,6 +77,7 @@ export async function runMap(pool: MapPool, task: string, items: Items, settings
   const cancel = (why: string) => {
     chunks.isAborted = true;
     stopped.abort(new TaskCancelledError(`map of task "${task}" was cancelled: ${why}`, { task, pid: 0 }));
+    if (signal?.aborted) requestedErrors.add(stopped.signal.reason);
   };
   const onAbort = () => cancel("its signal was aborted");
   if (signal?.aborted) onAbort();

@@ -11,8 +11,8 @@ import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, inspectorOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { isPending } from "../protocol/arguments.ts";
-import { ActorDiedError, TaskCancelledError, type TaskError } from "../protocol/errors.ts";
-import { errorTextOf, failureOf } from "../protocol/failure.ts";
+import type { TaskError } from "../protocol/errors.ts";
+import { errorTextOf, failureOf, requestedErrors } from "../protocol/failure.ts";
 import { UNREAD_POLL_MS, UNREAD_POLL_MS_PER_RESULT } from "../timeouts.ts";
 
 /** A pool warns of at most this many tasks. */
@@ -28,12 +28,6 @@ const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
 function ifUnlocked(ref: ObjectRef, work: (store: Store) => boolean | undefined): boolean | undefined {
   const store = storeOfRef(ref);
   return store && attempt(() => gateOf(store).ifUnlocked(work));
-}
-
-/** Whether the application caused this error by cancelling a call or stopping an actor. */
-function isRequested(error: unknown): boolean {
-  if (error instanceof ActorDiedError) return error.message.includes("or its pool closed");
-  return error instanceof TaskCancelledError && !/" was cancelled(: its? (took|module)| by )/.test(error.message);
 }
 
 /** The results of one call. */
@@ -70,7 +64,7 @@ class Watch implements RefWatcher {
     try {
       if (hasFailed) store.peek(weaken(ref));
     } catch (error) {
-      if (!isStoredError(error) || isRequested(error)) return;
+      if (!isStoredError(error) || requestedErrors.has(error as Error)) return;
       const { task = "", name, message } = error as Partial<TaskError>;
       const { stack } = errorTextOf(failureOf(error, { task, pid: 0 }));
       this.failure = { task, message: `${name}: ${message}`, stack };

@@ -11,7 +11,7 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { ActorDiedError, WorkerDiedError } from "../protocol/errors.ts";
-import { Failure, failureOf } from "../protocol/failure.ts";
+import { Failure, failureOf, requestedErrors } from "../protocol/failure.ts";
 import {
   type ActorDetails,
   type ActorInfo,
@@ -67,12 +67,15 @@ export interface ActorExit {
   /** What its constructor has thrown. */
   readonly cause?: unknown;
   readonly mayRestart: boolean;
+  /** See `FailureData`. */
+  readonly isRequested?: boolean;
 }
 
 /** Details of a stopped actor, for the errors of later calls. */
 export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
   readonly type: string;
   readonly pid: number;
+  readonly node?: string | undefined;
 }
 
 /** Manages one actor: places it, starts and restarts its process, and passes its calls on. */
@@ -103,7 +106,9 @@ export class ActorHost {
   #traits: ActorTraits | undefined;
   /** See `ActorDetails`. */
   #version: string | undefined;
+  /** The process and the name of the node of the last instance. */
   #pid = 0;
+  #node: string | undefined;
   /** Why the last start has failed, if the constructor threw. */
   #startFailure: Failure | undefined;
   /** Why the actor has stopped. If undefined, `exitReason` supplies a default. */
@@ -174,12 +179,12 @@ export class ActorHost {
     const { guest } = this.settings;
     if (this.#exit !== undefined) return this.#exit;
     if (guest === undefined || guest.isEvicted())
-      return { why: "it was disposed, its creator exited, or its pool closed", mayRestart: false };
+      return { why: "it was disposed, its creator exited, or its pool closed", mayRestart: false, isRequested: true };
     return { why: `node ${this.#services.workers.open.node} was drained or stopped`, mayRestart: true };
   }
 
   get endedActor(): EndedActor {
-    return { ...this.exitReason, type: this.settings.type, pid: this.#pid };
+    return { ...this.exitReason, type: this.settings.type, pid: this.#pid, node: this.#node };
   }
 
   start(): void {
@@ -266,7 +271,9 @@ export class ActorHost {
       guest?.onExit(this.exitReason);
     });
     const { data } = actorGone(withoutFingerprints(type), this.endedActor);
-    this.#constructed.reject(new ActorDiedError(data.message, data));
+    const error = new ActorDiedError(data.message, data);
+    if (data.isRequested) requestedErrors.add(error);
+    this.#constructed.reject(error);
     if (guest === undefined) freeArguments(store, args);
   }
 
@@ -321,6 +328,7 @@ export class ActorHost {
     };
     this.#process = new ActorProcess(store, workers, message, this.#processEvents);
     this.#pid = this.#process.child.pid;
+    this.#node = workers.open.node;
   }
 
   readonly #processEvents: ProcessEvents = {
@@ -403,7 +411,8 @@ export class ActorHost {
   }
 
   #fail(call: Call, exit: ActorExit): void {
-    this.queue.fail(call, actorGone(`${this.settings.type}.${call.request.method}`, { ...exit, pid: this.#pid }));
+    const ended = { ...exit, pid: this.#pid, node: this.#node };
+    this.queue.fail(call, actorGone(`${this.settings.type}.${call.request.method}`, ended));
   }
 
   #send(calls: readonly Call[]): void {
@@ -436,6 +445,7 @@ export class ActorHost {
       evict: () => this.onEnd(),
       onStatus: ({ pid, restarts, hasWith }) => {
         this.#pid = pid;
+        this.#node = this.#job?.node && this.#services.nameOf(this.#job.node);
         this.#state.restarts = restarts;
         if (hasWith === undefined) return;
         this.#open("node", { hasWith });
@@ -482,7 +492,7 @@ function versions(): typeof import("../code/version.ts") {
 }
 
 /** The failure of a call whose actor has stopped or died. */
-export function actorGone(task: string, { why, pid, cause }: Omit<EndedActor, "type">): Failure {
+export function actorGone(task: string, { why, pid, node, cause, isRequested }: Omit<EndedActor, "type">): Failure {
   const message = `the actor of call "${task}" is gone: ${why}`;
-  return new Failure({ kind: "actor", message, task, pid, ...(cause !== undefined && { cause }) });
+  return new Failure({ kind: "actor", message, task, pid, node, isRequested, ...(cause !== undefined && { cause }) });
 }

@@ -36,7 +36,8 @@ export function storeOf({ results }: Request): Store {
 export function rejectRequest(request: Request, kind: FailureData["kind"], describe: (what: string) => string): void {
   const task = request.call?.task ?? "unknown";
   const message = describe(request.call === undefined ? "the call" : `task "${task}"`);
-  rejectResults(storeOf(request), request.results, new Failure({ kind, message, task, pid: 0 }));
+  const isRequested = kind === "cancelled";
+  rejectResults(storeOf(request), request.results, new Failure({ kind, message, task, pid: 0, isRequested }));
 }
 
 /** Requests that wait for a server to come back, in order. They keep the process alive until they expire. */

@@ -12,7 +12,7 @@ import { type Subprocess, spawnWithIpc } from "../../runtime/process/subprocess.
 import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { type CreationDefaults, DEFAULTS } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
-import { thisNode } from "../protocol/failure.ts";
+import { processText } from "../protocol/failure.ts";
 import { LINK_BYTES, MessageLink } from "../protocol/message-link.ts";
 import {
   type FromWorker,
@@ -304,7 +304,7 @@ export class Child {
 
   /** The message for actor calls that fail because this process exited. */
   get reason(): string {
-    return `process ${this.pid}${thisNode.name === undefined ? "" : ` on node ${thisNode.name}`} died: ${this.exitSummary}`;
+    return `${processText(this.pid)} died: ${this.exitSummary}`;
   }
 
   /** No-op if the process has exited or is stopping. */

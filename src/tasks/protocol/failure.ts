@@ -28,6 +28,7 @@ import {
   TaskUnknownError,
   WorkerDiedError,
 } from "./errors.ts";
+import { wasNameTaken, wasRequested } from "./older-failures.ts";
 
 /** The cluster node of this process, if it is a node's server, worker or actor. */
 export const thisNode: { name: string | undefined } = { name: undefined };
@@ -50,8 +51,13 @@ const REFUSALS = {
 
 type Refusal = keyof typeof REFUSALS;
 
-/** Hosts of 0.4 and earlier don't send `isNameTaken`, so only their message identifies that case. */
-const NAME_TAKEN = /^The name ".*" belongs to another actor/s;
+/** The errors that the application caused, by cancelling a call or stopping an actor. */
+export const requestedErrors = new WeakSet<object>();
+
+/** Names a process of this node in a message. */
+export function processText(pid: number): string {
+  return `process ${pid}${thisNode.name === undefined ? "" : ` on node ${thisNode.name}`}`;
+}
 
 /** The error with which a host refuses an actor name. */
 export function nameTakenError(name: string, store: string): ActorNameTakenError {
@@ -67,27 +73,35 @@ export interface FailureData extends TaskPlace {
   readonly cause?: unknown;
   /** Set in a refusal. A taken actor name has the kind "invalid", because earlier clients know no other. */
   readonly isNameTaken?: boolean;
+  /** See `requestedErrors`. */
+  readonly isRequested?: boolean | undefined;
 }
 
 /** @internal Throws the error of a stored failure. Encoded data refers to this function by name. */
-export function failedTask({ kind, message: text, task: key, pid, node, cause, isNameTaken }: FailureData): never {
+export function failedTask(data: FailureData): never {
+  const { kind, message: text, task: key, pid, node, cause, isNameTaken, isRequested } = data;
   const task = withoutFingerprints(key);
   const message = text.replaceAll(key, () => task);
   if (kind === "lost") throw storedError(new ObjectLostError(message, {}, "Submit the task again."));
   // The message already includes its advice.
-  if (kind === "invalid" && (isNameTaken ?? NAME_TAKEN.test(message)))
+  if (kind === "invalid" && (isNameTaken ?? wasNameTaken(message)))
     throw storedError(new ActorNameTakenError(message, {}, ""));
   if (Object.hasOwn(REFUSALS, kind)) throw storedError(new REFUSALS[kind as Refusal](message, {}, ""));
   const Failure = Object.hasOwn(KINDS, kind) ? KINDS[kind as keyof typeof KINDS] : TaskError;
-  throw new Failure(message, { task, pid, node }, cause);
+  const error = new Failure(message, { task, pid, node }, cause);
+  if (isRequested ?? wasRequested(kind, message)) requestedErrors.add(error);
+  throw error;
 }
 
 /** A value stored in place of a result. Decoding it throws the corresponding error. */
 export class Failure {
   readonly data: FailureData;
+  /** What the task itself threw, without its name and process. It is not stored. */
+  readonly thrown: string | undefined;
 
-  constructor(data: FailureData) {
-    this.data = withNode(data);
+  constructor(data: FailureData, thrown?: string) {
+    this.data = { ...withNode(data), isRequested: data.isRequested === true };
+    this.thrown = thrown;
   }
 
   /** A copy with no cause and a truncated message, for when the store is too full for the original. */
@@ -110,14 +124,7 @@ export class Failure {
 function withNode(data: FailureData): FailureData {
   const { name: node } = thisNode;
   if (node === undefined || data.pid === 0 || "node" in data || !Object.hasOwn(KINDS, data.kind)) return data;
-  // An actor may have run on another node, which its `Child.reason` then names.
-  if (data.kind === "actor")
-    return { ...data, node: new RegExp(`process ${data.pid} on node (.+?)(?: died)?:`).exec(data.message)?.[1] };
-  // Insert the node's name after "process PID", or else at the end of the message's first line.
-  const message = data.message.replace(new RegExp(`\\bprocess ${data.pid}\\b|$`, "m"), found =>
-    found === "" ? ` (node ${node})` : `${found} on node ${node}`,
-  );
-  return { ...data, message, node };
+  return { ...data, message: data.message.replace(/$/m, () => ` (node ${node})`), node };
 }
 
 const MAX_SHORT_MESSAGE_LENGTH = 1000;
@@ -126,16 +133,19 @@ const MAX_SHORT_MESSAGE_LENGTH = 1000;
 export interface ErrorText {
   readonly message: string;
   readonly stack: string | null;
+  /** See `Failure`. */
+  readonly thrown?: string | undefined;
 }
 
 const MAX_ERROR_TEXT_LENGTH = 2048;
 
-export function errorTextOf({ data: { message, task, cause } }: Failure): ErrorText {
+export function errorTextOf({ data: { message, task, cause }, thrown }: Failure): ErrorText {
   // Read the own data property, because a getter could throw.
   const stack: unknown = Error.isError(cause) && Object.getOwnPropertyDescriptor(cause, "stack")?.value;
   return {
     message: truncated(message.replaceAll(task, withoutFingerprints)),
     stack: typeof stack === "string" ? truncated(stack) : null,
+    thrown: thrown && truncated(thrown),
   };
 }
 
@@ -152,16 +162,18 @@ function describeThrown(thrown: unknown): string {
 }
 
 /** Converts a thrown value to a failure. An error from another task, such as a failed argument, is not wrapped. */
-export function failureOf(error: unknown, place: TaskPlace): Failure {
-  const how = `task "${place.task}" ${place.pid === 0 ? "did not run" : `failed in process ${place.pid}`}`;
+export function failureOf(error: unknown, given: TaskPlace): Failure {
+  const place = given.pid === 0 ? given : { node: thisNode.name, ...given };
+  const how = `task "${place.task}" ${place.pid === 0 ? "did not run" : `failed in ${processText(place.pid)}`}`;
   try {
     for (const [kind, Kind] of Object.entries(KINDS) as [keyof typeof KINDS, (typeof KINDS)[keyof typeof KINDS]][]) {
       if (!(error instanceof Kind)) continue;
       const { message, task, pid, node, cause } = error;
-      return new Failure({ kind, message, task, pid, node, ...(cause !== undefined && { cause: encodable(cause) }) });
+      const data = { kind, message, task, pid, node, isRequested: requestedErrors.has(error) };
+      return new Failure({ ...data, ...(cause !== undefined && { cause: encodable(cause) }) });
     }
     const what = error instanceof Error ? `${error.name}: ${error.message}` : describeThrown(error);
-    return new Failure({ kind: "task", message: `${how}: ${what}`, ...place, cause: encodable(error) });
+    return new Failure({ kind: "task", message: `${how}: ${what}`, ...place, cause: encodable(error) }, what);
   } catch {
     // The thrown value's own getters or methods threw.
     return new Failure({ kind: "task", message: `${how}: it threw a value that cannot be read`, ...place });
@@ -183,7 +195,8 @@ export function cancelledMessage(task: string, timeoutMs: number | undefined): s
 
 /** The failure of a cancelled call. `pid` is the process it started in, if any; `timeoutMs` the limit it exceeded. */
 export function cancelledCall(task: string, pid = 0, timeoutMs?: number): Failure {
-  return new Failure({ kind: "cancelled", message: cancelledMessage(task, timeoutMs), task, pid });
+  const isRequested = timeoutMs === undefined;
+  return new Failure({ kind: "cancelled", message: cancelledMessage(task, timeoutMs), task, pid, isRequested });
 }
 
 /** Makes a thrown value encodable. Refs in its properties are kept, because a failure is stored like any result. */

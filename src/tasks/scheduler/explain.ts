@@ -2,7 +2,7 @@
 
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
-import { cancelledMessage } from "../protocol/failure.ts";
+import { cancelledMessage, processText, thisNode } from "../protocol/failure.ts";
 import type { TaskCall } from "../protocol/task-call.ts";
 import type { Cause, JobFailure } from "../state-machine/events.ts";
 import type { Job } from "../state-machine/job.ts";
@@ -18,8 +18,11 @@ export type Involved = Pick<Executor, "pid" | "exitSummary">;
 export function failureFor({ call, cancelledBy }: Job, cause: Cause, involved?: Involved): JobFailure {
   const { task, module, options } = call;
   const pid = involved?.pid ?? 0;
-  const cancelled = (message: string): JobFailure => ({ kind: "cancelled", message, pid });
-  const died = (what: string): JobFailure => ({ kind: "died", message: `${what}: ${involved?.exitSummary}`, pid });
+  const isRequested = cause === "closed" || (cause === "request" && cancelledBy === undefined);
+  const cancelled = (message: string): JobFailure => ({ kind: "cancelled", message, pid, isRequested });
+  const died = (what: string, why = involved?.exitSummary): JobFailure => {
+    return { kind: "died", message: `${processText(pid)} ${what}: ${why}`, pid, node: thisNode.name };
+  };
   switch (cause) {
     case "request":
       return cancelled(cancelledMessage(task, undefined) + (cancelledBy === undefined ? "" : ` by ${cancelledBy}`));
@@ -30,15 +33,15 @@ export function failureFor({ call, cancelledBy }: Job, cause: Cause, involved?: 
     case "closed":
       return cancelled(`the pool of task "${task}" was closed`);
     case "died":
-      return died(`process ${pid} died while it ran task "${task}"`);
+      return died(`died while it ran task "${task}"`);
     case "diedImporting":
-      return died(`process ${pid} died while importing ${module}`);
+      return died(`died while importing ${module}`);
     case "noWorkers":
-      return died("the pool's workers fail to start");
+      return { kind: "died", message: `the pool's workers fail to start: ${involved?.exitSummary}`, pid };
     case "stuck": {
       const why = "a cancelled task kept running there, and the thread stopped responding";
       const advice = "Submit tasks that may have to be killed with `timeout` or `signal`, and without `cpus: 0`.";
-      return { kind: "died", message: `process ${pid} was killed while it ran task "${task}": ${why}. ${advice}`, pid };
+      return died(`was killed while it ran task "${task}"`, `${why}. ${advice}`);
     }
     default:
       return cause;

@@ -7,7 +7,7 @@ import { threadWaits, watchWaitsOf } from "../../store/wait/thread-waits.ts";
 import { Cancellation } from "../client/context.ts";
 import { definedTasks, type Task } from "../client/task.ts";
 import { setRelocation } from "../protocol/definitions.ts";
-import { type ErrorText, errorTextOf, Failure, rejectResults } from "../protocol/failure.ts";
+import { type ErrorText, errorTextOf, Failure, processText, rejectResults, thisNode } from "../protocol/failure.ts";
 import {
   type FromWorker,
   type NamedTask,
@@ -211,8 +211,9 @@ export class Runner {
     this.#send({ retire: true });
     if (culprit === undefined) return true;
     const { task, retriesOnCrash } = culprit.call;
-    const message = `task "${task}" left an uncaught error in process ${process.pid}: ${error}`;
-    if (!retriesOnCrash) this.#reject(culprit.call, new Failure({ kind: "died", message, task, pid: process.pid }));
+    const message = `task "${task}" left an uncaught error in ${processText(process.pid)}: ${error}`;
+    if (!retriesOnCrash)
+      this.#reject(culprit.call, new Failure({ kind: "died", message, task, pid: process.pid, node: thisNode.name }));
     culprit.cancellation.abort();
     this.#finish(culprit.call, retriesOnCrash ? "retry" : "failed");
     return true;
@@ -468,10 +469,10 @@ export class Runner {
     this.#state.importing = this.#importing.at(-1);
     const { pid } = process;
     const reason = (why === NOT_DEFINED && definedTasks.conflictOf(module, task)) || why;
-    const message = `task "${task}" is unknown in process ${pid}: the module ${module} ${reason}`;
+    const message = `task "${task}" is unknown in ${processText(pid)}: the module ${module} ${reason}`;
     const found = definedTasks.find(module, task);
     if (found !== undefined && why !== NOT_DEFINED) this.#importErrors.set(module, why);
-    return found ?? new Failure({ kind: "unknown", message, task, pid });
+    return found ?? new Failure({ kind: "unknown", message, task, pid, node: thisNode.name });
   }
 }
 

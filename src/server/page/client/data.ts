@@ -38,6 +38,7 @@ interface TaskRun {
 export interface RecentTask extends TaskRun {
   /** The first line of the message. */
   error: string | null;
+  thrown?: string;
   hasLog: boolean;
 }
 

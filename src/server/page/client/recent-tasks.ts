@@ -19,7 +19,7 @@ const addressOfTask = (store: string, { id }: RecentTask) => addressOf(store, "t
 const stateOf = ({ state }: Pick<RecentTask, "state">) => el("span", { class: `state ${state}` }, state);
 
 function cellsOf(store: string, recent: RecentTask): (Node | string)[] {
-  const { task, pid, endMs, durationMs, error, hasLog } = recent;
+  const { task, pid, endMs, durationMs, error, thrown, hasLog } = recent;
   return [
     el("a", { href: addressOfTask(store, recent) }, task),
     stateOf(recent),
@@ -27,9 +27,7 @@ function cellsOf(store: string, recent: RecentTask): (Node | string)[] {
     durationMs === null ? "–" : durationText(durationMs),
     pid === 0 ? "–" : String(pid),
     // The other columns already show the task and its process.
-    error?.replace(/^(.*? in process \d+)( on node .*?)?: /, (all, how) =>
-      how === `task "${task}" failed in process ${pid}` ? "" : all,
-    ) ?? (hasLog ? el("small", {}, "has a log") : ""),
+    thrown ?? error ?? (hasLog ? el("small", {}, "has a log") : ""),
   ];
 }
 
