@@ -83,6 +83,21 @@ export interface NodeInfo {
   readonly state: "active" | "draining" | "restarting";
   /** Whether this is the local node. */
   readonly isSelf: boolean;
+  /** Its workers, if it has any. `used` is a few seconds old, and null for a node of 0.5 or earlier. */
+  readonly workers?: {
+    readonly used: number | null;
+    readonly total: number;
+  };
+  /** The same for each of its resources. */
+  readonly resources?: Readonly<
+    Record<
+      string,
+      {
+        readonly used: number | null;
+        readonly total: number;
+      }
+    >
+  >;
   /** The version of the compiled program that its workers run, if they run one. */
   readonly executable?: string;
   /** The modules whose tasks it has refused, because it lacks them or has another version. Absent if there are none. */

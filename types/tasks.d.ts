@@ -107,7 +107,7 @@ export interface ActorInfo {
   readonly type: string;
   /** The name under which `lookup` finds it, if any. */
   readonly name: string | undefined;
-  /** The ID of its process. */
+  /** The ID of its process, or 0 while it has none. */
   readonly pid: number;
   /** The number of pending calls. */
   readonly calls: number;

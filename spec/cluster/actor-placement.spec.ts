@@ -16,7 +16,7 @@ import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { linesOf } from "../tasks/actor-classes.ts";
-import { gated, gradient, Model, step } from "../tasks/actor-programs.ts";
+import { flaky, gated, gradient, Model, step, train } from "../tasks/actor-programs.ts";
 import { FAST_DEATH, failureOf, reportOf, TestCluster, type TestNode } from "./cluster.ts";
 import { drainRequest, drainResult } from "./drain.ts";
 
@@ -143,6 +143,13 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     expect((await errorOf(model.get())).message).toContain("stopped by an operator");
   }, 60_000);
 
+  test("stops when its handle is dropped or its caller dies, and does not hold up a retry", async () => {
+    await using held = await Model.create({ args: [newFile()], ...GPU });
+    await (await Model.create({ args: [newFile()], ...GPU })).get();
+    await errorOf(pool.run(train, newFile(), newFile(), "crash"));
+    expect(await pool.run(flaky.with(GPU))).toBe((await held.place()).node === "n1" ? "n2" : "n1");
+  }, 60_000);
+
   test("moves off a draining node only if `restarts` allows it, and the move fails no call", async () => {
     const log = newFile();
     const half = { args: [log] as [string], resources: { gpu: 0.5 } };
@@ -262,6 +269,45 @@ test.skipIf(withoutDirectory)(
     const other = name === "n1" ? "n2" : "n1";
     expect(await model.infer("later", 3)).toBe(6);
     expect(linesOf(log)).toEqual([`running ${name}`, `queued ${other}`, `disposed ${name}`, `later ${other}`]);
+  },
+  120_000,
+);
+
+test.skipIf(withoutDirectory)(
+  "an operator sees an actor lose its node, wait for another, and have nowhere to go",
+  async () => {
+    await using cluster = await startCluster([1], { timeouts: FAST_DEATH });
+    const [home, first] = cluster.nodes as [TestNode, TestNode];
+    await using _pool = await connect(home);
+    const view = async () => (await (await home.server.fetch("/v1/cluster")).json()) as { deadNodes: unknown[] };
+    const add = (name: string, options = OPTIONS) =>
+      cluster.add([...options, "--resources", "gpu=1", "--node-name", name]);
+    await using model = await Model.create({ args: [newFile()], ...GPU, restarts: 3, name: "big" });
+    await until(async () => (await home.connection.nodes())[1]!.resources!.gpu!.used === 1);
+    expect((await home.connection.nodes())[1]!.workers).toEqual({ used: 0, total: 1 });
+
+    await first.kill();
+    await until(async () => (await reportOf(home)).tasks.length > 0);
+    const note = 'node n1 has left; waits for a node that has 1 of "gpu"';
+    expect(await reportOf(home)).toMatchObject({ waiting: 1, actors: [{ state: "waiting", pid: 0, note }] });
+    expect((await view()).deadNodes).toMatchObject([{ name: "n1" }]);
+    const rebooted = await add("n1");
+    expect(await model.place()).toMatchObject({ node: "n1", attempt: 2 });
+    expect(await reportOf(home)).toMatchObject({ waiting: 0, actors: [{ state: "running", node: "n1" }] });
+    expect((await view()).deadNodes).toEqual([]);
+    await home.server.logged("actor restarted");
+    expect(home.server.log).toMatch(/actor died .*actor="big" .*node="n1" .*willRestart=true/);
+
+    // This node has room, but not the code.
+    await add("bare", [...OPTIONS.slice(0, -1), files.path]);
+    await until(async () => (await rebooted.connection.nodes()).length === 3);
+    await drainRequest(rebooted, "POST");
+    expect(await drainResult(rebooted)).toMatchObject({
+      state: "drained",
+      actors: [{ name: "big", state: "waiting" }],
+    });
+    await drainRequest(rebooted, "DELETE");
+    expect(await model.place()).toMatchObject({ node: "n1", attempt: 3 });
   },
   120_000,
 );

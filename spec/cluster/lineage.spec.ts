@@ -169,7 +169,7 @@ describe.skipIf(withoutDirectory)("after a node has died", () => {
       // Cached containers also refer to results.
       for (const node of [owner!, other!, reader!]) evictUnreferenced(node);
       // The idle worker that submitted the nested task refers to its result until it collects garbage.
-      other!.store.internals.node.collectAll();
+      other!.store.internals.gc.collectAll();
       return (await metricOf(owner!, "lineage_bytes")) + (await metricOf(other!, "lineage_bytes")) === 0;
     });
     await until(() => !existsSync(file));
@@ -257,7 +257,7 @@ test.skipIf(withoutDirectory)(
     for (const ref of [...sorted, ...summaries]) ref[Symbol.dispose]();
     await until(async () => {
       // An idle worker keeps the refs of its last arguments until a store asks for a garbage collection.
-      for (const node of [owner!, other!]) node.store.internals.node.collectAll();
+      for (const node of [owner!, other!]) node.store.internals.gc.collectAll();
       return (await metricOf(owner!, "lineage_tasks")) === 0;
     });
   },

@@ -212,7 +212,7 @@ function retainedIn({ store }: TestNode) {
 async function expectNothingLeft(site: Site): Promise<void> {
   const leftovers = () => {
     // An idle process may keep a dropped ref until a store asks for a garbage collection, as a full one does.
-    for (const { store } of site.nodes) store.internals.node.collectAll();
+    for (const { store } of site.nodes) store.internals.gc.collectAll();
     Bun.gc(true);
     return [...site.nodes.flatMap(retainedIn), ...site.spillFiles()];
   };

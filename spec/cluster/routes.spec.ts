@@ -89,6 +89,7 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
       ["tasks/find-actor", ["none"]],
       ["tasks/call-actor", { epoch: "a", parts: [] }],
       ["tasks/end-actor", [1]],
+      ["tasks/displaced", null],
       ["tasks/keep", [String(ref)]],
       ["tasks/gate", { gate: String(ref), goesOn: false }],
     ];

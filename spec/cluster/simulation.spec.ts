@@ -857,6 +857,41 @@ describe("an actor", () => {
     expect(outcomes).toEqual(["B", "B", "B", "B"]);
   });
 
+  test("stays on a draining node if actors hold the resource of the only other node", () => {
+    const actors = [
+      { place: ON_B, restarts: 1, calls: calls(2, { at: 3500 }) },
+      { place: { ...GPU, near: 2 }, until: 5000 },
+    ];
+    const { places } = runActors(GPUS, actors, [{ near: 1, ms: 5000 }], [incident(2500, "drain", 1, 2000)]);
+    expect(places).toEqual(["B", "C"]);
+  });
+
+  test("stays on a draining node if another one that leaves takes the only room", () => {
+    const actors = times<ActorSketch>(2, { place: ON_B, restarts: 1, until: 4000 });
+    const nodes = [node(), node({ resources: { gpu: 2 } }), node(GPU)];
+    const { places } = runActors(nodes, actors, [{ near: 1, ms: 3000 }], [incident(300, "drain", 1, 2000)]);
+    expect(places.sort()).toEqual(["B", "BC"]);
+  });
+
+  test("uses one restart while the only node that fits is away for a minute", () => {
+    const actor = { place: GPU, restarts: 1, calls: [{}, { at: 50_000 }] };
+    const { places, outcomes } = runActors([node(), node(GPU)], [actor], [], [incident(300, "crash", 1, 60_000)]);
+    expect({ places, outcomes }).toEqual({ places: ["BB"], outcomes: ["B", "B"] });
+  });
+
+  test("gives up if no node that fits joins within ten minutes", () => {
+    const actor = { place: GPU, restarts: 1, until: 700_000, calls: [{}, { at: 50_000 }] };
+    const change = {
+      ...scenarioFrom([node(), node(GPU)], [], [incident(300, "kill", 1)]),
+      actors: [actor].map(actorFrom),
+    };
+    const { submittedAt, endedAt, failure } = [...simulate(1, { change }).tasks.values()].at(-1)!;
+    expect([Math.round((endedAt - submittedAt) / 60_000), failure]).toEqual([
+      10,
+      expect.stringContaining("no live node"),
+    ]);
+  });
+
   test("is not granted to a node of release 0.4, which still gets tasks with the same needs", () => {
     const actors = times<ActorSketch>(2, { place: { cpus: 1, ...GPU }, until: 2000 });
     const sketch = { at: 200, options: { cpus: 1, ...GPU } };
@@ -872,6 +907,18 @@ describe("an actor", () => {
       const { runs } = runActors(nodes, [{ ...LONG, place: { ...GPU, near } }], [{ near, options: GPU, at: 200 }]);
       expect(runs[0]!.node).toBe("C");
       expect(runs[0]!.at).toBeLessThan(500);
+    });
+
+    test.each([
+      [0, GPU],
+      [1, GPU],
+      [0, { cpus: 1 }],
+    ])("a task on node %d that needs %j, while the other node that fits is never idle", (near, needs) => {
+      const nodes = [node(near === 0 ? GPU : {}), node(near === 1 ? GPU : { defect: "noWorkers" }), node(GPU)];
+      const sketches = [{ near, options: needs, at: 300 }, ...times(40, { owner: 2, near: 2, ms: 70 })];
+      const { runs } = runActors(nodes, [{ ...LONG, place: { ...needs, near } }], sketches);
+      expect(runs[0]!.node).toBe("C");
+      expect(runs[0]!.at).toBeLessThan(1000);
     });
 
     test("a task of another node whose slot it has taken", () => {

@@ -64,6 +64,7 @@ test("a failed task has its error, its stack and its log", async () => {
     error: {
       message: `task "chatty" failed in process ${pid}: RangeError: first line\nsecond line`,
       stack: expect.stringContaining("monitored-tasks.ts"),
+      thrown: "RangeError: first line\nsecond line",
     },
     log: [
       { printed: `(chatty, pid ${pid}) one\n`, isError: false },

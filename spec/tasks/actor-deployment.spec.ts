@@ -94,7 +94,7 @@ test("a detached actor is shown as outdated from an edit of its sources until it
   const cli = [process.execPath, join(root, "src", "cli", "main.ts"), "actors", "--directory", app.stores.path];
   const table = Bun.spawn(cli, { stdio: ["ignore", "pipe", "inherit"] }).stdout.text();
   expect(await run("1")).toEqual(["old", true, 1]);
-  expect(await table).toMatch(/^Greeter +greeter +\d+ +\d +0 +\d+ +outdated code$/m);
+  expect(await table).toMatch(/^Greeter +greeter +\d+ +\d +0 +\d+ +– +running +outdated code$/m);
   expect(await listed()).toMatchObject({ name: "greeter", isOutdated: true });
 
   process.kill((await listed()).pid, "SIGKILL");

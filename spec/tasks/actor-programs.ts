@@ -162,3 +162,42 @@ export const Model = actor(
     }
   },
 );
+
+/** Trains a model of its own until `gate` exists. `how` says what becomes of the call. */
+async function trainOwn(log: string, gate: string, how: "await" | "race" | "crash" | "share" | "leave"): Promise<void> {
+  const { signal } = taskContext()!;
+  const aborted = new Promise((_, reject) => signal.addEventListener("abort", reject));
+  aborted.catch(() => undefined);
+  const model = await Model.create({ args: [log], resources: { gpu: 1 } });
+  if (how === "await") await model.infer("train", 1, gate);
+  else if (how === "race") await Promise.race([model.infer("train", 1, gate), aborted]);
+  else {
+    const ref = model.call.infer("train", 1, gate);
+    if (how === "leave") return;
+    if (how === "share") Pool.current.store.put({ ref }, { name: "training", pin: "name" });
+    await untilExists(log);
+    process.exit(1);
+  }
+}
+
+export const train = task(import.meta, "train", trainOwn);
+
+export const Trainer = actor(
+  import.meta,
+  "Trainer",
+  class {
+    train = trainOwn;
+  },
+);
+
+/** Fails in its first attempt, and then returns its node. */
+export const flaky = task(
+  import.meta,
+  "flaky",
+  () => {
+    const { attempt, node } = taskContext()!;
+    if (attempt === 1) throw new Error("try again");
+    return node;
+  },
+  { retries: 1, retryDelayMs: 1, retryOn: () => true },
+);

@@ -262,7 +262,7 @@ test("the commands `tasks` and `actors` list the tasks and actors of a server", 
   expect(text).toMatch(/^0 waiting, 1 running, \d+ done/);
   expect(text).toMatch(/^gated +running +\d+ +\d+ s +[0-9a-f]{32}$/m);
   expect(JSON.parse(json)).toMatchObject({ running: 1, tasks: [{ task: "gated" }] });
-  expect(actors).toMatch(/^Counter +shown +\d+ +0 +0 +\d+$/m);
+  expect(actors).toMatch(/^Counter +shown +\d+ +0 +0 +\d+ +– +running$/m);
   await running.finish();
 });
 

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Pool } from "../../src/tasks/index.ts";
+import { Failure, type FailureData, failedTask, failureOf, requestedErrors } from "../../src/tasks/protocol/failure.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { runText } from "../support/program.ts";
 import { until } from "../support/until.ts";
@@ -134,4 +135,13 @@ test("a client of a server is warned", async () => {
     await pool.store.wait([call]);
   }
   expect(warnings).toEqual([expect.stringContaining("too early"), expect.stringContaining("ActorDiedError")]);
+});
+
+test("the text of a failure decides whether it was requested only if an earlier release wrote it", async () => {
+  const errorOf = (data: FailureData) => Promise.try(failedTask, data).catch((error: Error) => error);
+  const old = { kind: "actor", message: "it was disposed, or its pool closed", task: "T", pid: 0 } as const;
+  const reworded = new Failure({ ...old, message: "stopped", isRequested: true });
+  const passedOn = failureOf(await errorOf(reworded.data), { task: "parent", pid: 1 });
+  const errors = await Promise.all([old, new Failure(old).data, reworded.data, passedOn.data].map(errorOf));
+  expect(errors.map(error => requestedErrors.has(error))).toEqual([true, false, true, true]);
 });

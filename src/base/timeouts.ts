@@ -39,6 +39,8 @@ export const DEFAULT_TIMEOUTS = {
   importMs: 30_000,
   /** How long an actor's dispose method may take before the actor is stopped by force. */
   actorDisposeMs: 5000,
+  /** A caller is warned once its call has waited this long for what actors hold. */
+  actorWarningMs: 10_000,
   /** How long the hooks of `onWorkerStop` may take before their process exits anyway. */
   stopHookMs: 5000,
   /** Under `bun --hot`, how long old code that may still be running keeps a lock that the new code needs. */

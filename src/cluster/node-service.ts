@@ -59,6 +59,7 @@ export class NodeService {
   /** Authenticates requests from peers. */
   readonly link: LinkServer;
   readonly peers: Peers;
+  readonly membershipLog = new MembershipLog((event, details) => this.#settings.logEvent(event, details));
   readonly departures: Departures;
   readonly locked: LockedNodes;
   readonly traffic = new Traffic();
@@ -167,7 +168,7 @@ export class NodeService {
   /** Asks local processes to run a GC, since their unreachable refs may pin objects on a peer whose store is full. */
   collect(): void {
     this.#collectedAt = now();
-    nodeAccessOf(this.messages).collectAll();
+    attachmentOf(this.messages).gc.collectAll();
   }
 
   nodes(): NodeStatus[] {
@@ -213,7 +214,6 @@ export class NodeService {
       place: this.#settings.place,
     };
     await this.#updates.start(this.messages);
-    const membershipLog = new MembershipLog(this.#settings.logEvent);
     this.#directory = await Directory.connect({
       url,
       cluster,
@@ -222,11 +222,11 @@ export class NodeService {
       timeoutMs: this.#settings.nodeTimeoutMs,
       ...this.#savedNames.read(),
       onMembership: event => {
-        membershipLog.membership(event);
+        this.membershipLog.membership(event);
         this.peers.membershipChanged(event);
       },
       onContact: event => {
-        membershipLog.contact(event);
+        this.membershipLog.contact(event);
         if (event.type !== "returned") return;
         for (const { id } of this.#directory?.nodes() ?? []) if (id !== this.number) this.held.reset(id);
       },

@@ -235,6 +235,9 @@ export const DIALOG_BACKOFF_MS = { initial: 20, max: 1000 };
 /** A listed node loses its tasks after not answering for this long, or for twice the node timeout if that is longer. */
 export const MIN_DIALOG_LOSS_MS = 30_000;
 
+/** How long a drain waits for the actors that have left to run elsewhere. It then lists those that have no node. */
+export const ACTOR_PLACEMENT_MS = 5000;
+
 /** How long a task waits for the directory, or for a node that alone can run it, to come back. */
 export const PARKED_TASK_TIMEOUT_MS = 600_000;
 

@@ -91,6 +91,12 @@ export class Governor {
     core.plasmid_collection_asked(at);
   }
 
+  /** Asks all processes of the store for a collection, including this one. */
+  collectAll(): void {
+    this.#segment.core.plasmid_request_collection(this.#segment.at);
+    this.serveRequest();
+  }
+
   /** Serves a pending request, and polls if a blocked event loop delays the timer. Only for slow calls. */
   serveRequest(): void {
     const { core, at } = this.#segment;

@@ -100,7 +100,7 @@ export function maintenanceOf(store: Store): Maintenance {
 
 export interface Attachment {
   readonly segment: Pick<Segment, "directory" | "spills" | "capacityMiB">;
-  readonly gc: Pick<Governor, "mode" | "onRequest">;
+  readonly gc: Pick<Governor, "mode" | "onRequest" | "collectAll">;
   readonly waits: Pick<WaitQueue, "poll" | "pollingOption" | "usesPoller">;
   readonly pendingReads: Pick<PendingReads, "beforeBlocking">;
   readonly spilled: Pick<SpilledObjects, "copyWhenFull" | "readsFromDisk">;

@@ -174,6 +174,9 @@ export const ACTOR_NAME_TIMEOUT_MS = 15_000;
 /** How often the host checks for actors that can no longer be called. */
 export const UNREACHABLE_ACTOR_POLL_MS = 500;
 
+/** Delay between requests for garbage collections while calls wait for what idle actors hold. */
+export const ACTOR_COLLECTION_BACKOFF_MS = { initial: 500, max: 30_000 };
+
 /** Delay before replacing a worker that failed to start, provided that other workers are running. */
 export const WORKER_START_RETRY_MS = 1000;
 

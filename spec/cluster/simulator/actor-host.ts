@@ -68,7 +68,7 @@ export class ActorHost {
       call.host!.#pause();
       call.host!.end(0);
     };
-    return { plan, host, evict };
+    return { plan, host, evict, mayMove: () => call.host?.isLeaving === false && call.host.state.hasRestartsLeft };
   }
 
   start(): void {

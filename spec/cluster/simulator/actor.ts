@@ -1,5 +1,6 @@
 /** What has really happened to each actor and its calls, and the checks of their starts and failures against that. */
 
+import { PARKED_TASK_TIMEOUT_MS } from "../../../src/cluster/timeouts.ts";
 import { check, type Future } from "../../tasks/simulator/pool.ts";
 
 import { ActorHost } from "./actor-host.ts";
@@ -207,6 +208,8 @@ export class Actor {
   }
 
   #isDeadlocked(): boolean {
+    // Such a client outwaits a missing node.
+    if (this.setup.until > PARKED_TASK_TIMEOUT_MS) return false;
     const { cluster } = this.home;
     let changedAt = cluster.calmAt;
     for (const { submittedAt, runs, endedAt } of cluster.tasks.values())

@@ -43,8 +43,7 @@ export function isCrowdedOut({ program }: Task, { server, setup }: Node): boolea
 }
 
 /** Those of the candidates where the task has failed least often. */
-export function bestFor(task: Task, runs = task.runs): readonly Node[] {
-  const candidates = candidatesFor(task);
+export function bestFor(task: Task, runs = task.runs, candidates = candidatesFor(task)): readonly Node[] {
   const counts = candidates.map(candidate => runs.filter(({ node }) => node === candidate).length);
   return candidates.filter((_, index) => counts[index] === Math.min(...counts));
 }
@@ -61,7 +60,8 @@ export function checkBid(server: Server, { offer, since }: HeldOffer, room: numb
     check(needed <= node.setup.resources[name]! + 1e-6, fail(`its "${name}" is in use`));
   }
   const { cpus = 1 } = offer;
-  const isTurn = offer.lane !== PLAIN_OVERFLOW && !offer.isOverflow && now - since >= BUSY_NODE_TURN_MS;
+  const isTurn =
+    (offer.isStuck || (offer.lane !== PLAIN_OVERFLOW && !offer.isOverflow)) && now - since >= BUSY_NODE_TURN_MS;
   check(cpus === 0 || room * cpus <= (isTurn ? node.setup.slots : unusedSlotsOf(server)), fail("it is busy"));
 }
 
@@ -123,7 +123,9 @@ export function checkPlace(server: Server, { task }: ServerCall): void {
   const hasWaited = server.now - (earlier.at(-1)?.at ?? Infinity) >= SPARE_RETRY_WAIT_MS;
   // A task stays unpinned when the actors that were in its way have stopped.
   if (task.wasCrowdedOut) return;
-  const candidates = hasWaited ? candidatesFor(task) : bestFor(task, earlier);
+  // A retry does not wait for a node that actors occupy.
+  const open = candidatesFor(task).filter(other => other === node || !task.crowdedNodes.has(other));
+  const candidates = hasWaited ? open : bestFor(task, earlier, open);
   check(candidates.includes(node), () => `misplaced: attempt ${task.runs.length} of ${task.name} runs on ${node.id}`);
   if (earlier.length > 0) return;
   const { preferred, submittedAt } = task;

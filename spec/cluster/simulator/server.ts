@@ -235,9 +235,12 @@ export class Server extends Pool<ServerCall> {
     const known = leases.get(node)?.member;
     const isSame = known?.epoch === epoch && known.isActive === isActive && known.problem === problem;
     const { resources } = this.state.config;
-    const member: Member = isSame
-      ? known
-      : { id: node.id, name: node.id, epoch, isActive, workers, resources, problem, hostsActors: !node.setup.isOld };
+    const actors = node.setup.isOld ? undefined : this.state.actorShares;
+    const hostsActors = !node.setup.isOld;
+    const member: Member =
+      isSame && known.actors === actors
+        ? known
+        : { id: node.id, name: node.id, epoch, isActive, workers, resources, problem, hostsActors, actors };
     leases.set(node, { member, isRestarting, renewedAt: this.now });
   }
 
@@ -434,6 +437,8 @@ export class Server extends Pool<ServerCall> {
   }
 
   #noteCrowding(task: Task): void {
+    if (task.runs.length > 0 && this.cluster.actors.length > 0)
+      for (const node of this.cluster.nodes) if (isCrowdedOut(task, node)) task.crowdedNodes.add(node);
     const near = this.cluster.nodes[task.program.near ?? -1];
     if (near === undefined || task.submittedAt === Infinity) return;
     task.wasCrowdedOut ||= [near, task.home].some(node => task.fits(node) && isCrowdedOut(task, node));

@@ -50,6 +50,8 @@ export class Task {
   isCancelled = false;
   /** It has the option `near`, and actors have held what it needs on that node or its own. */
   wasCrowdedOut = false;
+  /** The nodes where actors have held what its retry needs. */
+  readonly crowdedNodes = new Set<Node>();
   /** It is a generator that has yielded a value, and its owner knows where. */
   hasYielded = false;
   isRead = false;

@@ -212,7 +212,7 @@ export class World extends Pool<TrackedCall> {
     }
   }
 
-  #actorFor(call: TrackedCall): Pick<ActorJob, "host" | "evict"> {
+  #actorFor(call: TrackedCall): ActorJob {
     const stopAfter = (ms: number) =>
       this.after(ms, () => {
         this.store(call, call.program.id);
@@ -222,7 +222,8 @@ export class World extends Pool<TrackedCall> {
       this.onStart(call);
       stopAfter(call.program.actorMs!);
     };
-    return { host, evict: () => stopAfter(5) };
+    const plan = { restarts: 0, concurrency: 1, detached: false, usedRestarts: 0, isRestart: false };
+    return { plan, host, evict: () => stopAfter(5) };
   }
 
   protected override get hosted(): Job[] {

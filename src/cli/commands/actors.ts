@@ -12,7 +12,7 @@ export const actors = taskCommand("actors", {
   usage: "[OPTION...]",
   summary: "list or stop the actors on the local server",
   about:
-    "Lists the live actors of `plasmid serve --workers N`, with the number of pending calls for each. A detached " +
+    "Lists the live actors of `plasmid serve --workers N`, with the node, state and pending calls of each. A detached " +
     "actor is marked as outdated if its source files have changed since it started. --stop disposes of an actor, " +
     "which does not restart, and waits for its end. A name also finds an actor on another node. Exits with 1 if " +
     "there is no such actor.",
@@ -29,22 +29,22 @@ function printStopped({ id, name, node }: StoppedActor): void {
 }
 
 async function list(options: Options): Promise<void> {
-  const { actors: found } = await reportOf(options, 0);
+  const { actors: found, node: here } = await reportOf(options, 0);
   if (options.json) {
     for (const actor of found) printJson(actor);
     return;
   }
-  // A 0.3 server does not send the actor's ID.
-  const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated, node }) => [
+  // A 0.3 server does not send the actor's ID, and one before 0.6 no state.
+  const rows = found.map(({ id = "–", type, name, pid, calls, restarts, isOutdated, node, state, note }) => [
     type,
     name === undefined ? "–" : name,
     pid === 0 ? "–" : String(pid),
     String(calls),
     String(restarts),
     id,
-    [node && `on node ${node}`, pid === 0 && "waiting to start", isOutdated && "outdated code"]
-      .filter(Boolean)
-      .join(", "),
+    (state === "waiting" ? undefined : (node ?? here)) ?? "–",
+    state ?? (pid === 0 ? "waiting" : "–"),
+    [note, isOutdated && "outdated code"].filter(Boolean).join("; "),
   ]);
-  print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS", "ID", "NOTE"], rows));
+  print(printableTable(["ACTOR", "NAME", "PROCESS", "CALLS", "RESTARTS", "ID", "NODE", "STATE", "NOTE"], rows));
 }

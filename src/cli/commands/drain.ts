@@ -26,7 +26,7 @@ export const drain = clusterCommand("drain", {
   usage: "[OPTION...]",
   summary: "retire this node without losing objects",
   about:
-    "Stops the local node from taking tasks, waits for the running ones, moves the actors that other nodes have placed here if they have restarts left, and hands the objects that are pinned, " +
+    "Stops the local node from taking tasks, waits for the running ones, moves the actors that other nodes have placed here if they have restarts left and another node has room, and hands the objects that are pinned, " +
     "published or needed elsewhere over to the other nodes. Exits with 0 once that is done, and with 1 if the other " +
     "nodes cannot take the objects. It lists what cannot move and will end with the node: other actors, channels, " +
     "counters, and objects with only a local name. After a timeout or Ctrl-C the server continues: run the command " +
@@ -97,6 +97,7 @@ function verdictOf({ actors, localObjects, localStructures = 0 }: Partial<DrainS
   return ["These cannot move, and will end when this node is switched off:", ...losses.map(printable)].join("\n  ");
 }
 
-function describeActor({ id, type, name, isDetached }: EndingActor): string {
-  return `${isDetached ? "detached " : ""}actor ${type}${name === undefined ? "" : ` ${JSON.stringify(name)}`} (ID ${id})`;
+function describeActor({ id, type, name, isDetached, state }: EndingActor): string {
+  const note = state === "waiting" ? ", which has stopped here and waits for a node with room" : "";
+  return `${isDetached ? "detached " : ""}actor ${type}${name === undefined ? "" : ` ${JSON.stringify(name)}`} (ID ${id})${note}`;
 }

@@ -47,15 +47,20 @@ export function formatNodes(nodes: readonly NodeInfo[]): string {
     ...missingCode.map(({ module, reason }) => `${reason}: ${module}`),
   ]);
   const hasNotes = notes.flat().length > 0;
-  const rows = nodes.map(({ id, name, address, used, capacity, state, isSelf }, i) => [
+  const hasWorkers = nodes.some(({ workers }) => workers !== undefined);
+  const usage = (of: NodeInfo["workers"]) => (of === undefined ? "–" : `${of.used ?? "?"} of ${of.total}`);
+  const list = (all: NodeInfo["resources"] = {}) => Object.keys(all).map(name => `${name} ${usage(all[name])}`);
+  const rows = nodes.map(({ id, name, address, used, capacity, state, isSelf, workers, resources }, i) => [
     `${isSelf ? "*" : " "} ${name}`,
     id,
     address,
     `${formatBytes(used)} of ${formatBytes(capacity)}`,
     state,
+    ...(hasWorkers ? [usage(workers), list(resources).join(", ") || "–"] : []),
     ...(hasNotes ? [notes[i]!.join("; ")] : []),
   ]);
-  return printableTable(["  NAME", "NODE", "ADDRESS", "USED", "STATE", ...(hasNotes ? ["CODE"] : [])], rows);
+  const more = [...(hasWorkers ? ["WORKERS", "RESOURCES"] : []), ...(hasNotes ? ["CODE"] : [])];
+  return printableTable(["  NAME", "NODE", "ADDRESS", "USED", "STATE", ...more], rows);
 }
 
 export interface TaskOptions extends ClusterOptions {

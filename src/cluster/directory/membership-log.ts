@@ -11,15 +11,27 @@ const STATE_EVENTS: Record<NodeState, string> = {
   restarting: "node restarting",
 };
 
+const MAX_DEAD_NODES = 100;
+const DEAD_NODE_TTL_MS = 3_600_000;
+
+/** `diedAt` is when this node learned of the death, in milliseconds since the Unix epoch. */
+export type DeadNode = Pick<ClusterNode, "id" | "name" | "address"> & { readonly diedAt: number };
+
 /** Logs what happens to the other nodes, and to this node's contact with the directory. */
 export class MembershipLog {
   readonly #write: EventLog;
   /** The node that has just left because it restarted. The next event is its return. */
   #restarted: string | undefined;
   #isExpelled = false;
+  #dead: DeadNode[] = [];
 
   constructor(write: EventLog) {
     this.#write = write;
+  }
+
+  /** The nodes that have died recently and not returned, the latest first. */
+  get deadNodes(): DeadNode[] {
+    return this.#dead.filter(({ diedAt }) => Date.now() - diedAt < DEAD_NODE_TTL_MS);
   }
 
   membership(event: MembershipEvent): void {
@@ -27,6 +39,8 @@ export class MembershipLog {
     if (event.type === "joined") {
       this.#log(this.#restarted === node.id ? "node restarted" : "node joined", node);
       this.#restarted = undefined;
+      // After a reboot, a node has a new ID.
+      this.#dead = this.#dead.filter(({ id, name }) => id !== node.id && name !== node.name);
     } else if (event.type === "changed") {
       if (node.state !== event.previous.state) this.#log(STATE_EVENTS[node.state], node);
     } else if (event.reason === "restarted") {
@@ -36,6 +50,8 @@ export class MembershipLog {
     } else {
       const reason = node.state === "restarting" ? "it did not return from its restart" : "its node timeout has passed";
       this.#log("node died", node, { reason });
+      const { id, name, address } = node;
+      this.#dead = [{ id, name, address, diedAt: Date.now() }, ...this.#dead].slice(0, MAX_DEAD_NODES);
     }
   }
 

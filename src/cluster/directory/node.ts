@@ -29,6 +29,8 @@ export interface ClusterNode {
   readonly place?: unknown;
   /** What the task queue announces about the node, as a JSON value. The directory does not check it. @internal */
   readonly tasks?: unknown;
+  /** The workers and resources in use. Unlike `tasks`, a change is not urgent. @internal */
+  readonly load?: unknown;
 }
 
 /** Returns the name of the first invalid field, if any. */
@@ -61,9 +63,9 @@ export function checkNode(node: ClusterNode): ClusterNode {
 
 /** Copies the known fields of a record. */
 function fieldsOf(node: ClusterNode): ClusterNode {
-  const { id, epoch, name, address, version, capacity, used, state, place, tasks } = node;
+  const { id, epoch, name, address, version, capacity, used, state, place, tasks, load } = node;
   const optional = { ...(place !== undefined && { place }), ...(tasks !== undefined && { tasks }) };
-  return { id, epoch, name, address, version, capacity, used, state, ...optional };
+  return { id, epoch, name, address, version, capacity, used, state, ...optional, ...(load !== undefined && { load }) };
 }
 
 export function writeNode(node: ClusterNode): string {

@@ -1,6 +1,7 @@
 import { pause, race } from "../../base/async/race.ts";
+import { now } from "../../runtime/time/clock.ts";
 import type { EventLog } from "../directory/membership-log.ts";
-import { DRAIN_POLL_MS } from "../timeouts.ts";
+import { ACTOR_PLACEMENT_MS, DRAIN_POLL_MS } from "../timeouts.ts";
 import { Adoption } from "./adoption.ts";
 import type { NodeDeps } from "./deps.ts";
 import { HandOver, NO_PROGRESS, type Progress } from "./hand-over.ts";
@@ -15,6 +16,8 @@ export interface EndingActor {
   readonly type: string;
   readonly name: string | undefined;
   readonly isDetached: boolean;
+  /** "waiting" if it has left this node, and no other has taken it. */
+  readonly state?: string;
 }
 
 /** The tasks of a draining node. */
@@ -26,13 +29,15 @@ export interface DrainedTasks {
   /** How many tasks have yet to finish. */
   readonly remaining: number;
   readonly actors: readonly EndingActor[];
+  /** Asks their owners which of the actors that have left do not run again yet. */
+  displaced(): Promise<readonly EndingActor[]>;
 }
 
 export interface DrainStatus extends Progress {
   /** "drained": all that can move has moved. After "failed", as with "active", the node is in service. */
   readonly state: "active" | "draining" | "drained" | "failed";
   readonly remainingTasks: number;
-  /** The live actors. They keep running until the server stops. */
+  /** The live actors, which keep running until the server stops, and those that have left but found no node. */
   readonly actors: readonly EndingActor[];
   /** While draining, what is outstanding. After a failure, its reason. */
   readonly detail?: string;
@@ -48,6 +53,7 @@ export class Drain {
   #state: DrainStatus["state"] = "active";
   #detail: string | undefined;
   #progress = NO_PROGRESS;
+  #unplaced: readonly EndingActor[] = [];
   #cancel = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
@@ -61,7 +67,8 @@ export class Drain {
   get status(): DrainStatus {
     const remainingTasks = this.isOutOfService ? this.#tasks.remaining : 0;
     const detail = this.#detail && { detail: this.#detail };
-    return { state: this.#state, ...this.#progress, remainingTasks, actors: this.#tasks.actors, ...detail };
+    const actors = [...this.#tasks.actors, ...(this.#state === "drained" ? this.#unplaced : [])];
+    return { state: this.#state, ...this.#progress, remainingTasks, actors, ...detail };
   }
 
   get isOutOfService(): boolean {
@@ -106,11 +113,19 @@ export class Drain {
 
   async #run(handOver: HandOver, signal: AbortSignal): Promise<void> {
     using _ = handOver;
+    let placedBy: number | undefined;
     while (!signal.aborted) {
       try {
         // Count the tasks first: a task that finishes during the round may leave a result that the round has missed.
         const tasks = this.#tasks.remaining;
-        const outstanding = (await handOver.round()) ?? (tasks > 0 ? "running tasks" : undefined);
+        let outstanding = (await handOver.round()) ?? (tasks > 0 ? "running tasks" : undefined);
+        if (outstanding === undefined) {
+          // Something else may have taken the room that an actor has left for.
+          const displaced = await this.#tasks.displaced();
+          this.#unplaced = displaced.filter(({ state }) => state === "waiting");
+          placedBy ??= now() + ACTOR_PLACEMENT_MS;
+          if (displaced.length > 0 && now() < placedBy) outstanding = "actors to start on other nodes";
+        }
         if (signal.aborted) return;
         if (outstanding === undefined) return this.#enter("drained");
         this.#detail = `waiting for ${outstanding}`;
@@ -133,7 +148,7 @@ export class Drain {
     this.#state = state;
     this.#detail = reason;
     const { movedObjects, movedBytes } = this.#progress;
-    const actors = this.isOutOfService ? this.#tasks.actors : [];
+    const actors = this.isOutOfService ? this.status.actors : [];
     this.#log(EVENTS[state], {
       ...(state === "drained" && { movedObjects, movedBytes }),
       ...(actors.length > 0 && { endingActors: actors.length, actors: actors.slice(0, MAX_LOGGED_ACTORS) }),

@@ -8,6 +8,7 @@ import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { resumeStream } from "../../tasks/client/stream.ts";
 import { relativeHashOf } from "../../tasks/code/version.ts";
+import type { ActorReport } from "../../tasks/host/actors.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, MethodCall, TaskCall } from "../../tasks/protocol/task-call.ts";
@@ -26,7 +27,15 @@ import { GuestCode } from "./guest-code.ts";
 import { bestNodeFor } from "./locality.ts";
 import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
-import { ASK_DETAILS, type BundleReply, checkFoundActors, TaskPath, type TaskRequests } from "./task-messages.ts";
+import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
+import {
+  ASK_DETAILS,
+  type BundleReply,
+  checkDisplaced,
+  checkFoundActors,
+  TaskPath,
+  type TaskRequests,
+} from "./task-messages.ts";
 import { type CommonPath, codeOfNode, type TaskNode } from "./task-node.ts";
 import { TaskQueue } from "./task-queue.ts";
 
@@ -92,7 +101,22 @@ export class ClusterTasks implements Placement {
   }
 
   awaitedBy(job: Job): string {
-    return this.#queue.awaitedBy(job);
+    return awaitedBy(this.#queue.state, job);
+  }
+
+  blockersOf(job: Job): string[] {
+    return remoteBlockersOf(this.#queue.state, job);
+  }
+
+  get queues(): Placement["queues"] {
+    return this.#queue.state.groups.values().map(({ jobs }) => jobs);
+  }
+
+  /** See `DrainedTasks`. */
+  async displaced(): Promise<ActorReport[]> {
+    const owners = new Set(this.#queue.state.moves.keys().map(({ client }) => client.owner));
+    const ask = async (node: string) => checkDisplaced(await this.#deps.peers.send(node, TaskPath.DISPLACED, null));
+    return (await Promise.all([...owners].map(node => ask(node).catch(() => [])))).flat() as ActorReport[];
   }
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
@@ -237,6 +261,11 @@ export class ClusterTasks implements Placement {
     },
     [TaskPath.CALL_ACTOR]: (calls, peer) => this.#actorService.call(peer, calls),
     [TaskPath.END_ACTOR]: ids => Promise.all(ids.map(number => this.#deps.host.endActor({ number }))).then(() => null),
+    [TaskPath.DISPLACED]: (_, peer) => {
+      const { actors, actorRegistry } = this.#deps.host;
+      const wasThere = (id: string) => actorRegistry.get(Number(id))!.endedActor.node === this.nameOf(peer);
+      return actors.filter(({ id, state }) => state !== "running" && wasThere(id));
+    },
     [TaskPath.KEEP]: (refs, _, store) => refs.some(ref => this.#deps.host.isInUse(store, ObjectRef.parse(ref))),
   };
 

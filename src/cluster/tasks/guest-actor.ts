@@ -45,7 +45,7 @@ export class GuestActor implements ActorJob {
       onStatus: (status: ActorStatus) => {
         this.#report({ status });
         // A restart would load this node's files. If they have changed, the owner must find the actor a new place.
-        if (status.pid === 0 && !this.isLeaving && !this.#hasCode()) void this.#stop();
+        if (status.pid === 0 && !this.isLeaving && !this.#hasCode()) void this.leave();
       },
       onExit: (exit: ActorExit) => void this.#onExit(exit),
     };
@@ -60,12 +60,12 @@ export class GuestActor implements ActorJob {
     this.#actor?.onEnd(0);
   }
 
-  /** Stops the actor once its running calls have finished, provided that it may restart elsewhere. */
-  async leave(): Promise<void> {
-    if (!this.isLeaving && this.#actor?.queue.state.hasRestartsLeft) await this.#stop();
+  mayMove(): boolean {
+    return !this.isLeaving && this.#actor?.queue.state.hasRestartsLeft === true;
   }
 
-  async #stop(): Promise<void> {
+  /** Stops the actor once its running calls have finished, so that it restarts elsewhere. */
+  async leave(): Promise<void> {
     this.isLeaving = true;
     await this.#actor!.pause(ACTOR_MOVE_GRACE_MS);
     this.#actor!.onEnd(0);

@@ -2,6 +2,7 @@
 
 import * as is from "../../rpc/schema.ts";
 import {
+  type ActorPlan,
   type ActorStatus,
   isActorDetails,
   isActorPlan,
@@ -37,6 +38,8 @@ export const TaskPath = {
   END_ACTOR: "/v1/cluster/tasks/end-actor",
   /** Asks whether the receiver still uses any of these objects. References from evictable objects don't count. */
   KEEP: "/v1/cluster/tasks/keep",
+  /** Asks for the actors that last ran on the sender, and do not run now. Release 0.5 does not know it. */
+  DISPLACED: "/v1/cluster/tasks/displaced",
   // Only earlier releases send these, to push tasks.
   IDLE: "/v1/cluster/tasks/idle",
   RUN: "/v1/cluster/tasks/run",
@@ -58,6 +61,7 @@ export const isOffer = is.object<Offer>({
   cpus: is.optional(is.count),
   resources: is.optional(is.record(is.number)),
   isOverflow: is.optional(is.boolean),
+  isStuck: is.optional(is.boolean),
 });
 
 /** The call in a `Grant`. See `TaskCall` for the fields. */
@@ -81,7 +85,7 @@ const isSentCall = is.object({
   sizes: is.optional(isNumbers),
   options: isJobOptions,
   /** Only nodes with `hostsActors` are granted such a job. */
-  actor: is.optional(isActorPlan),
+  actor: is.optional<ActorPlan>(isActorPlan),
 });
 
 /** A `MethodCall` for an actor that the sender has placed on the receiver. */
@@ -204,6 +208,7 @@ const REQUEST_SCHEMAS = {
   [TaskPath.CANCEL]: isCallsOf(is.count),
   [TaskPath.END_ACTOR]: isNumbers,
   [TaskPath.KEEP]: isStrings,
+  [TaskPath.DISPLACED]: is.anything,
   [TaskPath.IDLE]: is.anything,
   [TaskPath.RUN]: isCallsOf(is.anything),
   [TaskPath.ENDED]: is.anything,
@@ -229,6 +234,9 @@ export const checkBundleReply = validator("a bundle", is.object({ isBuilt: is.bo
 
 export const checkNumbers = validator("a list of numbers", isNumbers);
 export const checkStates = validator("states of calls", is.array(isCallState));
+
+const isDisplaced = is.object({ id: is.string, type: is.string, name: is.optional(is.string), isDetached: is.boolean });
+export const checkDisplaced = validator("a list of actors", is.array(isDisplaced));
 
 const isFoundActor = is.object({ number: is.count, hasWith: is.optional(is.boolean), details: isActorDetails });
 /** An older server replies with the actor's number only. */

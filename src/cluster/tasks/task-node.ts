@@ -5,7 +5,7 @@ import { refsOf } from "../../store/access.ts";
 import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { Store } from "../../store/store.ts";
 import { bytesHere } from "../../tasks/protocol/arguments.ts";
-import type { Amounts } from "../../tasks/state-machine/budgets.ts";
+import type { ActorShare, Amounts } from "../../tasks/state-machine/budgets.ts";
 import type { ClusterNode } from "../directory/node.ts";
 import { queueName } from "../link/protocol.ts";
 import type { NodeService } from "../node-service.ts";
@@ -20,6 +20,9 @@ const QUEUE_VERSION = 1;
 /** How many peers are asked in one round whether they can reach this node. */
 const MAX_PROBES = 3;
 
+const NEEDS = { cpus: is.optional(is.count), resources: is.optional(is.record(is.number)) };
+const isLoad = is.object(NEEDS);
+
 /** The field `tasks` of a node's record in the directory. */
 export type TaskRecord = is.Shape<typeof isTaskRecord>;
 const isTaskRecord = is.object({
@@ -32,6 +35,9 @@ const isTaskRecord = is.object({
   resources: is.record(is.number),
   /** See `Member`. */
   hostsActors: is.optional(is.boolean),
+  actors: is.optional(
+    is.array(is.object<ActorShare>({ label: is.string, ...NEEDS })) as is.Schema<readonly ActorShare[]>,
+  ),
   /** The node is stopping or draining. */
   isPaused: is.optional(is.boolean),
   /** Why the node takes no tasks. */
@@ -45,6 +51,17 @@ const isTaskRecord = is.object({
 export function codeOfNode({ tasks }: Pick<ClusterNode, "tasks">): Pick<NodeInfo, "executable" | "missingCode"> {
   const { executable, missingCode } = isTaskRecord(tasks) ? tasks : ({} as Partial<TaskRecord>);
   return { ...(executable !== undefined && { executable }), ...(missingCode !== undefined && { missingCode }) };
+}
+
+/** What a node has announced about its workers and resources. */
+export function usageOfNode({
+  tasks,
+  load,
+}: Pick<ClusterNode, "tasks" | "load">): Pick<NodeInfo, "workers" | "resources"> {
+  if (!isTaskRecord(tasks) || tasks.workers === 0) return {};
+  const { cpus = null, resources: used } = isLoad(load) ? load : {};
+  const entries = Object.entries(tasks.resources).map(([name, total]) => [name, { used: used?.[name] ?? null, total }]);
+  return { workers: { used: cpus, total: tasks.workers }, resources: Object.fromEntries(entries) };
 }
 
 /** A node's first record. It must be there when the node registers, or peers would take it for an older release. */
@@ -67,7 +84,7 @@ export class TaskNode {
   readonly #log: ErrorLog;
   readonly #stopListening: () => void;
   #record: TaskRecord;
-  #changes: Pick<TaskRecord, "isPaused" | "problem" | "executable" | "missingCode"> = {};
+  #changes: Pick<TaskRecord, "isPaused" | "problem" | "executable" | "missingCode" | "actors"> = {};
   #timer: Timeout | undefined;
   #isReachable = false;
   #isStopped = false;
@@ -106,10 +123,10 @@ export class TaskNode {
     const node = { id, name, epoch, isActive: state === "active" };
     if (!isTaskRecord(tasks))
       return { ...node, workers: 0, resources: {}, problem: "it runs another release", isForeign: true };
-    const { workers, resources, isPaused, queue, hostsActors } = tasks;
+    const { workers, resources, isPaused, queue, hostsActors, actors } = tasks;
     const announced = workers === 0 ? "it was started without --workers" : tasks.problem;
     const problem = queue === this.queue ? announced : "it has another secret";
-    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem, hostsActors };
+    return { ...node, isActive: node.isActive && !isPaused, workers, resources, problem, hostsActors, actors };
   }
 
   readonly handlers: Handlers<Pick<TaskRequests, CommonPath>, [peer: string, store: Store], unknown> = {

@@ -17,7 +17,6 @@ import { collectResults, readInline } from "./results.ts";
 import { dialogIdFor } from "./state-machine/dialogs.ts";
 import type { Batch, Effect, Event, Message } from "./state-machine/events.ts";
 import { handle, isQuiet } from "./state-machine/machine.ts";
-import { awaitedBy } from "./state-machine/routing.ts";
 import { State } from "./state-machine/state.ts";
 import { Streams } from "./streams.ts";
 import {
@@ -93,8 +92,9 @@ export class TaskQueue implements ClusterQueue {
     return this.#state.tasks.has(job);
   }
 
-  awaitedBy(job: Job): string {
-    return awaitedBy(this.#state, job);
+  /** For reading only. */
+  get state(): State {
+    return this.#state;
   }
 
   isLocating(client: number): boolean {
@@ -153,7 +153,11 @@ export class TaskQueue implements ClusterQueue {
     const ownProblem = problem ?? (state.slots === 0 ? "its workers fail to start" : undefined);
     const { executable } = this.#deps.code;
     const missingCode = this.#deps.guestCode.missing();
-    taskNode.announce({ isPaused: state.isDraining, problem: ownProblem, executable, missingCode });
+    const { actorShares: actors, usedSlots, resources } = state.scheduler;
+    taskNode.announce({ isPaused: state.isDraining, problem: ownProblem, executable, missingCode, actors });
+    // Fractional amounts accumulate rounding errors.
+    const used = Object.keys(state.resources).map(name => [name, Number((resources.used.get(name) ?? 0).toFixed(6))]);
+    node.directory.update({ load: { cpus: usedSlots, resources: Object.fromEntries(used) } });
   }
 
   /** Delivers the last messages, until the time `end` at the latest, and leaves the streams. */

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import { tryParseDuration } from "../../base/units/duration.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
-import { codeOfNode } from "../../cluster/tasks/task-node.ts";
+import { codeOfNode, usageOfNode } from "../../cluster/tasks/task-node.ts";
 import { timeoutSignal } from "../../runtime/time/clock.ts";
 import type { ServerCall, ServerContext, ServerRoute } from "../context.ts";
 import { readBody } from "../http/body.ts";
@@ -14,8 +14,8 @@ import { nodeOf, requestSignal } from "./call.ts";
 
 const MAX_PUBLICATION_BYTES = 4096;
 
-function infoOf({ epoch: _epoch, version: _version, tasks, ...info }: NodeStatus): object {
-  return { ...info, ...codeOfNode({ tasks }) };
+function infoOf({ epoch: _epoch, version: _version, tasks, load, ...info }: NodeStatus): object {
+  return { ...info, ...codeOfNode({ tasks }), ...usageOfNode({ tasks, load }) };
 }
 
 /** Parses the body of a request to publish a name. @throws HttpError */
@@ -126,7 +126,8 @@ export const CLUSTER_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/cluster",
-    about: "Lists the cluster's nodes, this one first, and this node's fetch statistics.",
+    about:
+      "Lists the cluster's nodes, this one first, with their `workers` and `resources`; the `deadNodes` of the last hour; and this node's fetch statistics.",
     access: "read",
     answers: { 200: "the nodes", 404: "the server is not in a cluster" },
     handle(call) {
@@ -136,6 +137,7 @@ export const CLUSTER_ROUTES: readonly ServerRoute[] = [
         node: node.number,
         isDirectoryAvailable: node.directory.isAvailable,
         nodes: node.nodes().map(infoOf),
+        deadNodes: node.membershipLog.deadNodes,
         fetches: node.fetcher.stats,
       });
     },

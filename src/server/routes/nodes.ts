@@ -110,6 +110,7 @@ const MESSAGES: Readonly<Record<string, { about: string; answer: Answer }>> = {
     taskMessage(TaskPath.FIND_ACTOR, "Finds named actors for another node."),
     taskMessage(TaskPath.CALL_ACTOR, "Calls actors for another node."),
     taskMessage(TaskPath.END_ACTOR, "Stops actors for another node."),
+    taskMessage(TaskPath.DISPLACED, "Returns the actors that have left a draining node, and do not run again yet."),
     taskMessage(TaskPath.KEEP, "Returns whether another node's objects are in use here, or only cached."),
   ]),
 };

@@ -30,7 +30,7 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
   {
     method: "GET",
     path: "/v1/stores/{store}/tasks",
-    about: "The workers, the unfinished tasks, the actors, and the demand for resources.",
+    about: "The workers, the unfinished tasks, the actors with their `state`, and the demand for resources.",
     access: "read",
     query: [
       { name: "limit", about: `how many tasks to list (${LISTED.usual}; at most ${LISTED.max})`, type: "integer" },

@@ -85,7 +85,8 @@ export class ServedTasks {
     for (const name of stores.names) {
       // A cache is served to be inspected, so its workers start only on demand.
       const minWorkers = cacheNameOf(name) === undefined ? settings.minWorkers : 0;
-      const host = new TaskHost(stores.get(name), { ...options, minWorkers });
+      const write = (event: string, details: object) => log.write(event, { store: name, ...details });
+      const host = new TaskHost(stores.get(name), { ...options, minWorkers, log: write });
       host.scheduler.history.journal = new TaskJournal(host.scheduler.history.origin);
       this.hosts.set(name, host);
     }
@@ -196,6 +197,10 @@ export class ServedTasks {
   get actors(): EndingActor[] {
     const actors = [...this.hosts.values()].flatMap(host => host.actors);
     return actors.map(({ id, type, name, isDetached }) => ({ id, type, name, isDetached }));
+  }
+
+  async displaced(): Promise<EndingActor[]> {
+    return (await this.#cluster?.displaced()) ?? [];
   }
 
   /** Like `drain`, but also cancels queued tasks, and waits up to `ms` for running ones. */

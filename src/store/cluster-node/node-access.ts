@@ -1,4 +1,3 @@
-import type { Governor } from "../../gc/governor.ts";
 import { Code, ItemFlag, PeerPin, ServerChange } from "../../native/code.ts";
 import { Exchange, Home, Item, setU64, u64 } from "../../native/layout.ts";
 import { type Destination, Receive, type Transfer } from "../../native/receive.ts";
@@ -39,7 +38,6 @@ interface NodeDeps {
   readonly segment: Segment;
   readonly waits: WaitQueue;
   readonly reclaimer: SpaceReclaimer;
-  readonly gc: Governor;
   readonly refs: Refs;
   readonly pending: PendingObjects;
   readonly exports: Exports;
@@ -48,7 +46,7 @@ interface NodeDeps {
 /** The operations that never throw a LockTimeoutError: they need no lock, postpone themselves, or return a code. */
 export type LockFreeNodeAccess = Pick<
   NodeAccess,
-  | ("number" | "uptimeMs" | "leaveForRestart" | "renewPeerPins" | "collectAll" | "reportMissing" | "free")
+  | ("number" | "uptimeMs" | "leaveForRestart" | "renewPeerPins" | "reportMissing" | "free")
   | ("requests" | "fetch" | "copy" | "fill" | "download" | "upload" | "memory" | "checksum" | "confirmFree")
 >;
 
@@ -354,12 +352,6 @@ export class NodeAccess {
   /** Makes the pins for other nodes last for `ttlMs` from now, even if this process exits. */
   renewPeerPins(ttlMs: number): void {
     this.#segment.core.plasmid_renew_peer_pins(this.#segment.at, Math.min(ttlMs, MAX_TIMER_MS));
-  }
-
-  /** Asks all processes of this store, including this one, to collect garbage because another node needs space. */
-  collectAll(): void {
-    this.#segment.core.plasmid_request_collection(this.#segment.at);
-    this.#deps.gc.serveRequest();
   }
 
   /** Frees the local copy of an object. */

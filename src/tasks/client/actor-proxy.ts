@@ -1,6 +1,8 @@
 import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
+import { watchProxies } from "../../gc/thread.ts";
 import type { ObjectRef } from "../../object/ref.ts";
+import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
@@ -83,7 +85,7 @@ function rethrowLoss(task: string, error: unknown): never {
 }
 
 /** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
-export const proxyCounts = { created: 0, live: 0 };
+const proxyCounts = { created: 0, live: 0 };
 
 const dropped = new FinalizationRegistry(() => proxyCounts.live--);
 
@@ -108,7 +110,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
           ? (pool.callActor(actor, method, args, false) as Promise<unknown>)
           : pool.get(refMethod(method)(...args));
       const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
-        ? read.catch(error => rethrowLoss(method, error))
+        ? read.catch(rethrowLoss.bind(undefined, method)) // A closure would retain the actor.
         : read;
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
@@ -119,7 +121,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
   });
   const reference = new Reference(actor, pool);
   if (actor.token !== undefined) {
-    proxyCounts.created++;
+    if (proxyCounts.created++ === 0) inEmptyContext(() => watchProxies(proxyCounts));
     proxyCounts.live++;
     dropped.register(reference, undefined);
   }

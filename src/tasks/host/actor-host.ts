@@ -57,6 +57,8 @@ export interface ActorServices {
   /** Passes a command to the node that has been granted the job. */
   command(job: Job, command: ActorCommand): void;
   nameOf(node: string): string;
+  awaitedBy(job: Job): string | undefined;
+  log(event: string, details: Record<string, unknown>): void;
   onFinished(call: MethodCall): void;
   onRequest(message: FromClient, from: Client, actor: ActorHost): void;
 }
@@ -76,6 +78,13 @@ export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
   readonly type: string;
   readonly pid: number;
   readonly node?: string | undefined;
+}
+
+export interface ActorCondition {
+  /** "waiting": for a node or for resources. */
+  readonly state: "waiting" | "starting" | "running" | "restarting";
+  /** What it waits for, and why its last instance has ended. */
+  readonly note?: string;
 }
 
 /** Manages one actor: places it, starts and restarts its process, and passes its calls on. */
@@ -114,6 +123,10 @@ export class ActorHost {
   /** Why the actor has stopped. If undefined, `exitReason` supplies a default. */
   #exit: ActorExit | undefined;
   #hasWarned = false;
+  /** Why the last instance has ended, until the next one runs. */
+  #lossReason: string | undefined;
+  #deaths = 0;
+  #isRunning = false;
   #isPaused = false;
   #isStopping = false;
   #isAbandoned = false;
@@ -169,10 +182,23 @@ export class ActorHost {
     };
   }
 
-  get report(): Omit<ActorInfo, "name"> {
+  get report(): Omit<ActorInfo, "name"> & ActorCondition {
     const { type, isOutdated } = this.details;
-    const node = this.#job?.node && { node: this.#services.nameOf(this.#job.node) };
-    return { type, pid: this.#pid, calls: this.callCount, restarts: this.#state.restarts, isOutdated, ...node };
+    const job = this.#job;
+    const node = job?.node && { node: this.#services.nameOf(job.node) };
+    const isWaiting = this.settings.placement !== undefined && job?.state !== "hosting" && !node;
+    const state = isWaiting ? "waiting" : this.#isRunning ? "running" : this.isStarting ? "starting" : "restarting";
+    const awaited = isWaiting && job && this.#services.awaitedBy(job);
+    const note = [this.#lossReason, awaited && `waits for ${awaited}`].filter(Boolean).join("; ");
+    const pid = state === "running" || this.#process !== undefined ? this.#pid : 0;
+    const { restarts } = this.#state;
+    return { type, pid, calls: this.callCount, restarts, isOutdated, state, ...node, ...(note && { note }) };
+  }
+
+  /** The origin of the calls that this actor makes during its own call `number`. */
+  originOf(number = CONSTRUCTOR_CALL): MethodCall["origin"] {
+    const [call, deaths] = [this.#state.calls.get(number), this.#deaths];
+    return { pid: this.#pid, isInterrupted: () => call?.isCancelled || call?.isAborted || this.#deaths > deaths };
   }
 
   get exitReason(): ActorExit {
@@ -364,6 +390,9 @@ export class ActorHost {
   };
 
   #open(target: "process" | "node", traits: ActorTraits): void {
+    if (this.#lossReason !== undefined) this.#log("actor restarted");
+    this.#lossReason = undefined;
+    this.#isRunning = true;
     this.#traits = traits;
     this.#hasWarned = false;
     this.settings.guest?.onStatus({ pid: this.#pid, restarts: this.#state.restarts, hasWith: this.hasWith });
@@ -371,6 +400,19 @@ export class ActorHost {
     if (this.#isPaused || this.#process?.child.hasEnded) return;
     this.#state.open(target, now());
     this.queue.flush();
+  }
+
+  #log(event: string, details?: object): void {
+    const { type, name = withoutFingerprints(type) } = this.settings;
+    const instance = { pid: this.#pid, ...(this.#node && { node: this.#node }), restarts: this.#state.restarts };
+    this.#services.log(event, { id: String(this.number), actor: name, ...instance, ...details });
+  }
+
+  #noteLoss(event: string, why: string, willRestart: boolean): void {
+    this.#isRunning = false;
+    this.#deaths++;
+    this.#lossReason = withoutFingerprints(why).split("\n", 1)[0];
+    this.#log(event, { reason: this.#lossReason, willRestart });
   }
 
   #noteFailure(error: unknown): void {
@@ -390,6 +432,8 @@ export class ActorHost {
     const hasFailedToStart = this.#startFailure !== undefined;
     const willRestart = !this.#isStopping && exit.mayRestart && this.#state.hasRestartsLeft;
     this.#startFailure = undefined;
+    const event = hasFailedToStart ? "failed to start" : how === "left" && exit.mayRestart ? "left its node" : "died";
+    if (!this.#isStopping) this.#noteLoss(`actor ${event}`, exit.why, willRestart);
     for (const call of this.#state.close(how)) this.#fail(call, this.#isStopping ? this.exitReason : exit);
     for (const call of this.#state.calls.values()) if (call.isCancelled) this.queue.drop(call);
     this.#draining.set(0);
@@ -436,14 +480,16 @@ export class ActorHost {
 
   // Submits the job that reserves the actor's slots and resources, on this node or another.
   #place(store: Store): void {
-    const { module, type, file, args, placement, restarts, concurrency, detached } = this.settings;
+    const { module, type, file, args, placement, restarts, concurrency, detached, name } = this.settings;
+    const usedRestarts = this.#state.restarts;
     const result = pendingOf(store).promise() as ObjectRef<ActorExit>;
     const ended = Promise.withResolvers<void>();
     const actor: ActorJob = {
-      plan: { restarts, concurrency, detached, usedRestarts: this.#state.restarts, isRestart: !this.isStarting },
+      plan: { restarts, concurrency, detached, name, usedRestarts, isRestart: !this.isStarting },
       host: () => this.start(),
       evict: () => this.onEnd(),
       onStatus: ({ pid, restarts, hasWith }) => {
+        if (pid === 0 && this.#isRunning) this.#noteLoss("actor died", `process ${this.#pid} died`, true);
         this.#pid = pid;
         this.#node = this.#job?.node && this.#services.nameOf(this.#job.node);
         this.#state.restarts = restarts;

@@ -1,17 +1,26 @@
 import { checkInteger } from "../../base/arguments.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
+import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../client/actor.ts";
 import { workerVersionError } from "../process/worker-version.ts";
-import { freeArguments } from "../protocol/arguments.ts";
+import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { nameTakenError, rejectResults } from "../protocol/failure.ts";
 import type { ActorId, ActorInfo, ActorRules } from "../protocol/messages.ts";
 import type { MethodCall } from "../protocol/task-call.ts";
 import { UNREACHABLE_ACTOR_POLL_MS } from "../timeouts.ts";
-import { ActorHost, type ActorServices, type ActorSettings, actorGone, type EndedActor } from "./actor-host.ts";
+import {
+  type ActorCondition,
+  ActorHost,
+  type ActorServices,
+  type ActorSettings,
+  actorGone,
+  type EndedActor,
+} from "./actor-host.ts";
 import { announceName } from "./name-use.ts";
 
 /** Maximum nesting depth searched for objects that contain an actor's proxy. */
@@ -24,7 +33,7 @@ const REQUIRED_DENIALS = 2;
 const MAX_ENDED = 1000;
 
 /** The status of a live actor, for operators. */
-export interface ActorReport extends ActorInfo {
+export interface ActorReport extends ActorInfo, ActorCondition {
   /** The actor's number on its host. */
   readonly id: string;
   readonly isDetached: boolean;
@@ -120,6 +129,11 @@ export class Actors {
     return this.#entries.values().some(({ host }) => host.callCount > 0);
   }
 
+  /** Whether only its handles keep some placed actor alive. They may be garbage. */
+  get mayHaveDropped(): boolean {
+    return this.#entries.values().some(({ token, host }) => token && host.settings.placement && !isAwaited(host));
+  }
+
   /** Starts an actor. Resolves when its constructor has run. @throws (rejects) TaskError, InvalidArgumentError */
   async create(store: Store, code: ActorCode, rules: ActorRules, owner: number): Promise<ActorId> {
     const { name, restarts = 0, concurrency = 1, detached = false } = rules;
@@ -137,7 +151,7 @@ export class Actors {
     try {
       // Reserve the name first, so the loser of a race never runs its constructor.
       if (name !== undefined) await this.#reserve(name, creator);
-      const settings = { ...code, restarts, concurrency, detached, usedRestarts: 0, isRestart: false };
+      const settings = { ...code, name, restarts, concurrency, detached, usedRestarts: 0, isRestart: false };
       started = this.#start(store, settings, name, creator);
     } finally {
       if (name !== undefined) this.#reservations.delete(name);
@@ -296,13 +310,27 @@ export class Actors {
     maintenanceOf(store).reap();
     for (const [number, entry] of this.#entries) {
       const { token } = entry;
-      if (token === undefined || isRetainedByCall(entry) || this.#isRetained(store, entry.retainer)) continue;
+      if (token === undefined || isAwaited(entry.host) || this.#isRetained(store, entry.retainer)) continue;
       const needed: ObjectRef[] = [];
       entry.retainer = this.#findRetainer(store, token, needed);
-      if (entry.retainer !== undefined) entry.denials = 0;
+      if (entry.retainer !== undefined || this.#hasReader(store, entry.host)) entry.denials = 0;
       else if (needed.length === 0) void this.end(number);
       else if (!entry.isAsking) void this.#askOthers(number, entry, needed);
     }
+  }
+
+  /** Whether an interrupted caller has passed on the result of a call. The host has one ref of its own to each. */
+  #hasReader(store: Store, { queue, isAbandoned }: ActorHost): boolean {
+    for (const { request } of isAbandoned ? [] : queue.state.calls.values()) {
+      const { result, origin } = request;
+      const needed: ObjectRef[] = [];
+      const isReader = ({ kind, pid, count }: Holder) => {
+        if (kind === "containment") return this.#findContainer(store, result, needed, 0) || needed.length > 0;
+        return kind !== "draft" && pid !== origin?.pid && count > Number(pid === process.pid);
+      };
+      if (isPending(store, result) && attempt(() => store.holders(result).some(isReader)) !== false) return true;
+    }
+    return false;
   }
 
   async #askOthers(number: number, entry: Entry, needed: readonly ObjectRef[]): Promise<void> {
@@ -310,7 +338,7 @@ export class Actors {
     const isRetained = await this.others!.isAnyInUse(needed).catch(() => true);
     entry.isAsking = false;
     entry.denials = isRetained ? 0 : entry.denials + 1;
-    if (entry.denials >= REQUIRED_DENIALS && !isRetainedByCall(entry)) await this.end(number);
+    if (entry.denials >= REQUIRED_DENIALS && !isAwaited(entry.host)) await this.end(number);
   }
 
   /** Whether this node still uses another node's object. Refs to it from evictable objects don't count as a use. */
@@ -341,7 +369,10 @@ export class Actors {
   #findRetainer(store: Store, ref: ObjectRef, needed: ObjectRef[], depth = 0): ObjectRef | undefined {
     if (this.#isRetained(store, ref) || depth === MAX_DEPTH) return ref;
     if (this.#isNeededElsewhere(ref)) needed.push(ref);
-    if (!inspectorOf(store).objectInfo(ref)?.contained) return undefined;
+    return inspectorOf(store).objectInfo(ref)?.contained ? this.#findContainer(store, ref, needed, depth) : undefined;
+  }
+
+  #findContainer(store: Store, ref: ObjectRef, needed: ObjectRef[], depth: number): ObjectRef | undefined {
     for (const steps = inspectorOf(store).containerSteps(ref); ; ) {
       const { done, value } = steps.next();
       if (done) return value.map(container => this.#findRetainer(store, container, needed, depth + 1)).find(Boolean);
@@ -353,9 +384,9 @@ export class Actors {
   }
 }
 
-// A pending call keeps its actor alive, even after the calling proxy is dropped.
-function isRetainedByCall({ host }: Entry): boolean {
-  return !host.isAbandoned && host.callCount > 0;
+// A pending call keeps its actor alive, even after the calling proxy is dropped, unless its caller was interrupted.
+function isAwaited({ isAbandoned, queue }: ActorHost): boolean {
+  return !isAbandoned && queue.state.calls.values().some(({ request }) => !request.origin?.isInterrupted());
 }
 
 function idOf({ number, hasWith, settings: { concurrency, placement } }: ActorHost): ActorId {

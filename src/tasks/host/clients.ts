@@ -61,6 +61,12 @@ export class Clients {
     this.#entries.get(owner)?.client.send(message);
   }
 
+  /** Emits a warning in this process, and in the clients that submitted the jobs. */
+  warn(jobs: readonly Job[], warning: string, code: string): void {
+    process.emitWarning(warning, { type: "PlasmidWarning", code });
+    for (const owner of new Set(jobs.map(job => job.owner))) this.send(owner, { warning, code });
+  }
+
   /** Lets a client exceed its `queue` option by `allowance` calls. */
   allow(owner: number, allowance: number): void {
     const entry = this.#entries.get(owner);

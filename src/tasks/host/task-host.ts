@@ -1,8 +1,11 @@
 import { WaitGroup } from "../../base/async/wait-group.ts";
 import { LockTimeoutError } from "../../base/errors.ts";
-import { now } from "../../runtime/time/clock.ts";
+import { now, type Timeout } from "../../runtime/time/clock.ts";
 import { attachmentOf, type GatedStore, gateOf, pendingOf, refsOf } from "../../store/access.ts";
+import { withoutFingerprints } from "../protocol/definitions.ts";
+import type { JobQueue } from "../state-machine/job-queue.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
+import { watchBlockedJobs } from "./blocked-jobs.ts";
 import "../client/names.ts";
 import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
@@ -33,10 +36,13 @@ import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
-import type { ActorHost } from "./actor-host.ts";
+import type { ActorHost, ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
 import { type ActorReport, Actors, type OtherNodes } from "./actors.ts";
 import { type Client, Clients } from "./clients.ts";
+
+/** A message names at most this many actors. */
+const MAX_BLOCKERS = 5;
 
 export interface HostOptions extends SchedulerOptions {
   /** The maximum number of tasks that compute at once. With 0, tasks run in this process. */
@@ -57,6 +63,7 @@ export interface HostOptions extends SchedulerOptions {
   readonly node?: string | undefined;
   /** Whether arguments and results may contain serialized functions. Default: false. */
   readonly code?: boolean | undefined;
+  readonly log?: ActorServices["log"];
 }
 
 /** The status of an unfinished task. */
@@ -77,6 +84,8 @@ export interface TaskReport {
 
 /** A snapshot of a host's tasks, workers and actors. */
 export interface HostReport extends Progress {
+  /** This node's name, in a cluster. */
+  readonly node?: string | undefined;
   readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
   /** The unfinished tasks, starting with those that are assigned to a worker or another node. */
   readonly tasks: readonly TaskReport[];
@@ -105,6 +114,9 @@ export interface Placement extends OtherNodes {
   nameOf(node: string): string;
   /** Describes what a job in the cluster's queue is waiting for, for status reports. */
   awaitedBy(job: Job): string;
+  blockersOf(job: Job): string[];
+  /** The jobs that are on offer to other nodes. */
+  readonly queues: Iterable<JobQueue>;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
   callActor(actor: ActorAddress, call: MethodCall): void;
@@ -156,6 +168,7 @@ export class TaskHost {
   onAllowance = (owner: number, count: number): unknown => this.clients.allow(owner, count);
   /** Tracks the unfinished jobs while `stop` waits for them. */
   #draining: WaitGroup | undefined;
+  #blockedWatch: Timeout | undefined;
 
   constructor(store: GatedStore, options: HostOptions) {
     const { workers, directory, inlineStore, served, node, code = false, forwardsLines = false } = options;
@@ -190,6 +203,7 @@ export class TaskHost {
       onRequest: (message, worker) =>
         "printed" in message ? this.#onPrinted(message) : this.receive(message, worker, 0),
       onEnd: job => this.#ended(job),
+      onStall: (queued, warning) => this.clients.warn(queued, warning, "PLASMID_STALLED"),
       isLeftToOwner: job =>
         this.#draining !== undefined &&
         job.parent === undefined &&
@@ -206,7 +220,12 @@ export class TaskHost {
       store,
       workers: settings,
       scheduler: this.scheduler,
-      submit: (call, owner, parent) => this.submit(call, owner, parent),
+      log: options.log ?? ignore,
+      submit: (call, owner, parent) => {
+        this.#blockedWatch ??= watchBlockedJobs(this, store);
+        this.submit(call, owner, parent);
+      },
+      awaitedBy: job => this.awaitedBy(job),
       command: (job, command) => this.placement!.command(job, command),
       nameOf: node => this.placement!.nameOf(node),
       // Even a freed object takes an entry of the object table while there are refs to it.
@@ -225,6 +244,7 @@ export class TaskHost {
   /** Routes calls through a cluster from now on. */
   join(placement: Placement) {
     this.placement = placement;
+    this.#blockedWatch ??= watchBlockedJobs(this, this.#store);
     this.actorRegistry.others = placement;
     // Reserve the names of existing actors, because a server accepts clients shortly before it joins its cluster.
     const reserve = async (name: string) => {
@@ -252,14 +272,17 @@ export class TaskHost {
 
   /** See `Actor.list`. */
   listActors(): ActorInfo[] {
-    return this.actors.map(({ id: _id, isDetached: _isDetached, ...info }) => info);
+    return this.actors.map(({ id: _id, isDetached: _isDetached, state: _state, note: _note, ...info }) => info);
   }
 
   /** `limit` is the maximum number of tasks to list. */
   report(limit: number): HostReport {
-    const { scheduler } = this;
+    const { scheduler, progress, placement } = this;
+    const unplaced = [...scheduler.state.actorJobs].filter(job => job.state !== "hosting" && job.node === undefined);
     return {
-      ...this.progress,
+      ...progress,
+      waiting: progress.waiting + unplaced.length,
+      node: placement?.nameOf(placement.node),
       workers: [...scheduler.state.workers.values()].map(({ id, jobs, finishedCount: finished, rss }) => ({
         pid: scheduler.pidOf(id),
         tasks: jobs.size,
@@ -286,8 +309,28 @@ export class TaskHost {
     // An actor's job is listed only while it is waiting to be scheduled.
     for (const job of scheduler.jobs.values()) if (isAssigned(job) && job.call.actor === undefined) yield reportOf(job);
     for (const job of scheduler.allJobs())
-      if (!isAssigned(job) && job.state !== "hosting")
-        yield { ...reportOf(job), waitsFor: awaitedBy(scheduler.state, job) ?? this.placement?.awaitedBy(job) };
+      if (!isAssigned(job) && job.state !== "hosting") yield { ...reportOf(job), waitsFor: this.awaitedBy(job) };
+  }
+
+  /** The jobs that are next in their queues, but must wait for an actor to stop. */
+  get blockedJobs(): Job[] {
+    const { ready, light, throttled } = this.scheduler.state;
+    const queues = [ready, light, throttled, ...(this.placement?.queues ?? [])];
+    return queues.flatMap(queue => queue.heads()).filter(job => this.#blockersOf(job).length > 0);
+  }
+
+  /** Describes the actors of which one must stop before a queued job can start where it waits. */
+  #blockersOf(job: Job): string[] {
+    if (job.state === "away") return this.placement?.blockersOf(job) ?? [];
+    const isQueued = job.state === "ready" || job.state === "throttled";
+    return isQueued ? this.scheduler.state.blockersOf(job.call.options).map(({ label }) => label) : [];
+  }
+
+  /** Describes what an unassigned job waits for. */
+  awaitedBy(job: Job): string | undefined {
+    const what = awaitedBy(this.scheduler.state, job) ?? this.placement?.awaitedBy(job);
+    const blockers = this.#blockersOf(job).slice(0, MAX_BLOCKERS);
+    return blockers.length === 0 ? what : `${what}, held by ${blockers.map(withoutFingerprints).join(", ")}`;
   }
 
   /**
@@ -382,6 +425,7 @@ export class TaskHost {
   }
 
   async close(actorGraceMs?: number): Promise<void> {
+    this.#blockedWatch?.cancel();
     // The dispose methods of actors may still run tasks.
     this.scheduler.emit({ type: "clear" });
     // The stop hooks of actors and workers run at the same time, so that their limits don't add up.
@@ -408,10 +452,11 @@ export class TaskHost {
       const { method } = sent;
       // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
+      const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.#originOf(caller) : undefined);
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        this.callActor(sent.actor, { method, args, result: result!, caller, needs, isReceived: true });
+        this.callActor(sent.actor, { method, args, result: result!, caller, needs, isReceived: true, origin });
       });
       client.send({ taken: 1 });
     },
@@ -428,6 +473,14 @@ export class TaskHost {
       ),
     endActor: ({ endActor, answer }, store) => this.#answer(store, answer, () => this.endActor(endActor)),
   });
+
+  #originOf(number: number): MethodCall["origin"] {
+    const job = this.scheduler.jobs.get(number);
+    if (job === undefined) return undefined;
+    const { crashes } = job;
+    const isInterrupted = () => job.state === "cancelled" || job.crashes > crashes;
+    return { pid: this.scheduler.pidOf(job.worker), isInterrupted };
+  }
 
   // Output is never postponed: it needs no lock, and its job may have ended by the time the lock is free.
   #onPrinted({ job: number = 0, ...lines }: ClientRequests["printed"], owner = 0): void {

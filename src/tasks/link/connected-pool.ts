@@ -129,6 +129,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
       this.#runningCount = running;
       if (allowance !== undefined) this.allow(allowance);
     },
+    warning: ({ warning, code }) => process.emitWarning(warning, { type: "PlasmidWarning", code }),
     printed: ({ printed, isError }) => {
       // Unlike a write to process.stdout, console.log does not throw if the pipe is closed.
       if (this.#settings.logs) console[isError ? "error" : "log"]("%s", printed.slice(0, -1));

@@ -137,9 +137,10 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected sendCall(actor: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
+    const actorCall = currentContext()?.call;
     const call = { caller: (caller as number) || undefined, needs: needs?.map(wordsOf) };
     const message = {
-      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), ...call },
+      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), ...call, actorCall },
       isUnhurried: this.#hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });

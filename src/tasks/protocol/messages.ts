@@ -183,6 +183,8 @@ export const isActorPlan = is.object({
   concurrency: is.where(is.count, count => count > 0),
   detached: is.boolean,
   usedRestarts: is.count,
+  /** For messages. Release 0.5 neither sends nor reads it. */
+  name: is.optional(is.string),
   /** An earlier instance has been constructed. */
   isRestart: is.boolean,
 });
@@ -219,7 +221,7 @@ export interface ActorInfo {
   readonly type: string;
   /** The name under which `lookup` finds it, if any. */
   readonly name: string | undefined;
-  /** The ID of its process. */
+  /** The ID of its process, or 0 while it has none. */
   readonly pid: number;
   /** The number of pending calls. */
   readonly calls: number;
@@ -272,6 +274,8 @@ export interface HostEvents {
   /** The server is shutting down: it cancels queued tasks, and disconnects when the running ones have finished. */
   stopping: { stopping: true };
   printed: Printed;
+  /** For the client to emit. Releases before 0.6 ignore it. */
+  warning: { warning: string; code: string };
 }
 
 /** Messages from a host to the process of an actor. */
@@ -415,6 +419,8 @@ const isActorCall = is.object({
   args: isRefWords,
   result: isRefWords,
   caller: is.optional(is.count),
+  /** See `SubmitMessage`. */
+  actorCall: is.optional(is.count),
   needs: is.optional(is.array(isRefWords)),
 });
 

@@ -64,6 +64,8 @@ export interface MethodCall {
   readonly needs?: readonly ObjectRef[] | undefined;
   /** Whether the call came from another process, so that only the host holds these ref objects. */
   readonly isReceived?: boolean;
+  /** Set if a task or an actor of this host made the call. It is interrupted once it was cancelled, or has died. */
+  readonly origin?: { readonly pid: number; isInterrupted(): boolean } | undefined;
   /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
   readonly onEnd?: (isReturned: boolean) => void;
 }
@@ -81,6 +83,8 @@ export interface ActorJob {
   host(): void;
   /** Called if the job is cancelled after `host`. */
   evict(): void;
+  /** For another node's actor, whether it has a restart left. */
+  mayMove?(): boolean;
   /** This and `onCalled` receive reports from the node that was granted the job. `collect` stores a call's result. */
   onStatus?(status: ActorStatus): void;
   /** Called for each call that had not been sent yet when the actor's node was lost. */

@@ -56,6 +56,7 @@ export interface SchedulerOptions {
 export interface SchedulerEvents extends Pick<ProcessHost, "onRequest" | "versions"> {
   readonly onFetchError: (job: Job, error: unknown) => void;
   readonly onEnd: (job: Job) => void;
+  readonly onStall: (queued: readonly Job[], warning: string) => void;
   /** Whether the host is stopping, and the job will run elsewhere or later with the same arguments and results. */
   readonly isLeftToOwner: (job: Job) => boolean;
   /** Lets a client exceed its `queue` option by `count` calls. */
@@ -426,7 +427,7 @@ export class Scheduler {
         this.#tick = startTimeout(() => this.#onTick(), effect.ms).unref();
         break;
       case "stalled":
-        process.emitWarning(stallWarning(this.#store.name, effect.holders, effect.queued, effect.ms), "PlasmidWarning");
+        this.#events.onStall(effect.queued, stallWarning(this.#store.name, effect.holders, effect.queued, effect.ms));
         break;
       default:
         this.#command(effect);

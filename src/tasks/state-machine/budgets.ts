@@ -7,6 +7,26 @@ export const TOLERANCE = 1e-9;
 
 export type Amounts = Readonly<Record<string, number>>;
 
+export interface Needs {
+  readonly cpus?: number | undefined;
+  readonly resources?: Amounts | undefined;
+}
+
+/** What the actors of one class and name hold on a node. */
+export interface ActorShare extends Needs {
+  readonly label: string;
+}
+
+/** Those of the `holders` that have something of which they leave too little for `needs`. */
+export function blockersOf<T extends Needs>(needs: Needs, total: Needs, holders: readonly T[]): T[] {
+  const names = Object.keys(needs.resources ?? {});
+  const measures = [(of: Needs) => of.cpus ?? 1, ...names.map(name => (of: Needs) => of.resources?.[name] ?? 0)];
+  const lacking = measures.filter(
+    amountOf => holders.reduce((sum, one) => sum + amountOf(one), amountOf(needs)) > amountOf(total) * (1 + TOLERANCE),
+  );
+  return holders.filter(holder => lacking.some(amountOf => amountOf(holder) > 0));
+}
+
 /** A resource with a larger total is a quantity, such as bytes, and has no numbered units. */
 export const MAX_UNITS = 256;
 

@@ -141,6 +141,11 @@ export class JobQueue {
       for (const queues of [special, plain]) for (const queue of queues.values()) yield* queue;
   }
 
+  /** The next job of each client, priority and set of requirements. */
+  heads(): Job[] {
+    return this.levels.flatMap(({ special, plain }) => [...special.values(), ...plain.values()].map(one => one.first!));
+  }
+
   #count(level: Level, queue: ClientQueue, isPlain: boolean, change: number): void {
     this.size += change;
     queue.size += change;

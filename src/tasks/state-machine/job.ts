@@ -90,6 +90,8 @@ class TaskJob {
   state: JobState = "new";
   /** The unfinished jobs that this one submitted. */
   children: Set<TaskJob> | undefined;
+  /** The attempts that have ended with the death of their worker. */
+  crashes = 0;
   /** The number of retries used. */
   retries = 0;
   /** How many of the retries don't count, because the worker was killed on account of another job. */

@@ -260,6 +260,7 @@ function onExited(state: State, { worker, running, finished, importing, spent }:
     } else if (job.state !== "running" && !started.has(job) && job.deaths++ < MAX_DEATHS) {
       state.transition(job, "ready", true);
     } else {
+      job.crashes++;
       if (cause === "died") job.isSuspect ||= started.size > 1;
       else if (job.call.options.retries > 0 && job.excused < MAX_DEATHS) job.excused++;
       if (mayRunAgain(job, spent.includes(job))) delay(state, job);

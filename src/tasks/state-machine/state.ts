@@ -1,4 +1,5 @@
-import { type Amounts, ByteBudget, Resources, TOLERANCE } from "./budgets.ts";
+import { getOrInsert } from "../../runtime/values/maps.ts";
+import { type ActorShare, type Amounts, ByteBudget, blockersOf, type Needs, Resources } from "./budgets.ts";
 import type { Cause, Effect } from "./events.ts";
 import {
   holdsBytes,
@@ -63,6 +64,7 @@ export class State {
   /** The unfinished jobs that place an actor, and the slots of those that are "hosting". */
   readonly actorJobs = new Set<Job>();
   heldSlots = 0;
+  actorShares: readonly ActorShare[] = [];
   /** The number of delayed jobs that will need a slot. */
   delayedCount = 0;
   /** The number of jobs that have ended on a worker where they had a slot. */
@@ -108,20 +110,18 @@ export class State {
   }
 
   /** Whether the pool has enough slots and resources in total to ever run a call. */
-  canRun({ cpus = 1, resources }: { cpus?: number | undefined; resources?: Amounts }): boolean {
+  canRun({ cpus = 1, resources }: Needs): boolean {
     return (cpus <= this.config.slots || this.config.isInline) && this.resources.lacking(resources) === undefined;
   }
 
   /** Whether actors hold so much that a call cannot start until one of them stops, which may be never. */
-  isCrowdedOut({ cpus = 1, resources = {} }: { cpus?: number | undefined; resources?: Amounts }): boolean {
+  isCrowdedOut(needs: Needs): boolean {
     if (this.actorJobs.size === 0 || this.config.isInline) return false;
-    const lacks = ([name, amount]: [string, number]) => {
-      let needed = amount;
-      for (const { state, call } of this.actorJobs)
-        if (state === "hosting") needed += call.options.resources?.[name] ?? 0;
-      return needed > this.resources.totalOf(name) * (1 + TOLERANCE);
-    };
-    return cpus > this.config.slots - this.heldSlots || Object.entries(resources).some(lacks);
+    return !this.canRun(needs) || this.blockersOf(needs).length > 0;
+  }
+
+  blockersOf(needs: Needs): ActorShare[] {
+    return blockersOf(needs, { cpus: this.config.slots, resources: this.config.resources }, this.actorShares);
   }
 
   /**
@@ -236,6 +236,7 @@ export class State {
     if (sign === 0) return;
     this.resources.charge(job, sign);
     this.heldSlots += sign * job.cpus;
+    this.actorShares = sharesOf(this.actorJobs);
   }
 
   #updateBytes(job: Job, from: JobState, to: JobState): void {
@@ -268,4 +269,18 @@ export class State {
 
 function widestOf({ jobs }: Worker): Job | undefined {
   return [...jobs.values()].filter(({ cpus }) => cpus > 1).sort((a, b) => b.cpus - a.cpus)[0];
+}
+
+function sharesOf(jobs: Iterable<Job>): ActorShare[] {
+  const shares = new Map<string, { label: string; cpus: number; resources: Record<string, number> }>();
+  for (const { state, cpus, call } of jobs) {
+    const { task, actor, options } = call;
+    if (state !== "hosting" || (cpus === 0 && options.resources === undefined)) continue;
+    const label = `actor "${task}"${actor!.plan.name ? ` named "${actor!.plan.name}"` : ""}`;
+    const share = getOrInsert(shares, label, { label, cpus: 0, resources: {} });
+    share.cpus += cpus;
+    for (const [name, n] of Object.entries(options.resources ?? {}))
+      share.resources[name] = (share.resources[name] ?? 0) + n;
+  }
+  return [...shares.values()];
 }

@@ -75,9 +75,10 @@ function checkStall(state: State): void {
   if (busy.some(({ openProbes, isThreadBlocked }) => openProbes > 0 && !isThreadBlocked)) return;
   const holds = (job: Job, worker: Worker) => job.call.options.resources !== undefined || job.cpus * worker.slots > 0;
   const holders = busy.flatMap(worker => [...worker.jobs.values()].filter(job => holds(job, worker)));
+  // The host reports the jobs that wait only for actors.
+  if (holders.length === 0) return;
   for (const job of state.actorJobs)
     if (job.state === "hosting" && (job.cpus > 0 || job.call.options.resources !== undefined)) holders.push(job);
-  if (holders.length === 0) return;
   state.hasReportedStall = true;
   state.effects.push({ type: "stalled", holders, queued, ms });
 }

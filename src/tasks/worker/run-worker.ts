@@ -14,8 +14,7 @@ import { watchBlocking } from "../../store/wait/thread-waits.ts";
 import { abortedCalls, currentJob } from "../client/context.ts";
 import { SERVER_IN_WORKER } from "../process/bundle.ts";
 import "../client/names.ts";
-import { defaultMode, watchProxies } from "../../gc/thread.ts";
-import { proxyCounts } from "../client/actor-proxy.ts";
+import { defaultMode } from "../../gc/thread.ts";
 import { enterPool } from "../client/current.ts";
 import { hasStopHooks, runStopHooks, whenStopHookExists } from "../client/stop-hooks.ts";
 import { LinkedPool } from "../link/linked-pool.ts";
@@ -88,7 +87,6 @@ export function runWorker(replay?: () => Promise<void>): void {
   ignoreSignals();
   writeSynchronously();
   prefixConsole((lines, isError) => forward?.(lines, isError));
-  watchProxies(proxyCounts);
   // The application may have installed its shutdown handlers meanwhile.
   replayed = replay?.().then(ignoreSignals);
 }

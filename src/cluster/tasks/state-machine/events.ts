@@ -2,7 +2,7 @@
 
 import type { JobOptions, Printed } from "../../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../../tasks/protocol/task-call.ts";
-import type { Amounts } from "../../../tasks/state-machine/budgets.ts";
+import type { ActorShare, Amounts } from "../../../tasks/state-machine/budgets.ts";
 import type { JobFailure, Event as SchedulerEvent } from "../../../tasks/state-machine/events.ts";
 import type { Job } from "../../../tasks/state-machine/job.ts";
 
@@ -24,6 +24,8 @@ export interface Member {
   readonly isForeign?: boolean;
   /** Whether the node can host other nodes' actors. Release 0.4 would run their jobs as ordinary tasks. */
   readonly hostsActors?: boolean | undefined;
+  /** What its actors held a moment ago. Release 0.5 does not announce that. */
+  readonly actors?: readonly ActorShare[] | undefined;
 }
 
 /** A stream entry, which says that one of the owner's groups has tasks. The owner picks them when a bid arrives. */
@@ -36,6 +38,8 @@ export interface Offer extends Requirements {
   readonly priority: number;
   /** The tasks are queued for a busy node, so only an idle one should bid. Release 0.3 omits it. */
   readonly isOverflow?: boolean | undefined;
+  /** See `Group`. Release 0.5 ignores it. */
+  readonly isStuck?: boolean;
 }
 
 /** One attempt of a task. The state machine reads only these fields of the call, and the host adds what it needs. */

@@ -36,6 +36,7 @@ const HANDLERS: { readonly [Type in Event["type"]]: (state: State, event: EventO
   tick,
   drain: (state, { isDraining }) => {
     state.isDraining = isDraining;
+    state.moves.clear();
     if (!isDraining) return;
     runner.recall(state);
     // Don't wait for the next dispatch: the drain may check for remaining work in this turn of the event loop.

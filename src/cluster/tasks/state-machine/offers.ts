@@ -46,6 +46,7 @@ export function updateWindow(state: State, group: Group, count: number, first: J
       priority: first!.priority,
       ...requirements,
       ...(isOverflow && { isOverflow }),
+      ...(group.isStuck && { isStuck: true }),
     };
     offers.set(offer.id, { stream, offer, since: state.now });
     state.effects.push({ type: "post", stream, offer });
@@ -55,7 +56,7 @@ export function updateWindow(state: State, group: Group, count: number, first: J
 // Returns the streams that need another offer. A shared stream is used only if all its readers may take the tasks,
 // since any other reader would swallow offers. Otherwise the nodes' own streams are used, as any of them may have room.
 function streamsFor(state: State, group: Group, size: number): string[] {
-  const shared = sharedStreamOf(state, group);
+  const shared = group.isStuck ? undefined : sharedStreamOf(state, group);
   if (shared !== undefined) return Array.from({ length: size - group.offers.size }, () => shared);
   const open = new Set(group.offers.values().map(({ stream }) => stream));
   const nodes = group.nodes.filter(node => !open.has(nodeStream(node)));

@@ -49,6 +49,7 @@ export function updateOverflow(state: State): void {
         () => new Group(name, requirementsOf(backlog.sample), [], false),
       );
       group.busySince = backlog.queues.length > 0 ? Math.min(group.busySince, now) : Number.POSITIVE_INFINITY;
+      group.isStuck = backlog.queues.length > 0 && state.scheduler.isCrowdedOut(group.requirements);
       offer(state, group, offered < MAX_OFFERED_GROUPS ? jobsOf(state, group, backlog) : Iterator.from([]));
       if (group.nodes.length > 0) offered++;
     }

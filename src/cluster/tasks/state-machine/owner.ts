@@ -99,9 +99,14 @@ export function onBid(state: State, dialog: Dialog, bid: MessageOf<"claim">): vo
   else if (isCrowdedOut && group?.nodes.length === 1) unpin(state, group);
 }
 
-function unpin(state: State, { jobs }: Group): void {
-  const pinned = [...jobs.jobs().filter(job => !isUnpinned(state, job))];
-  for (const job of pinned) state.unpinned.add(job);
+// Ends the preference of a group's tasks for its node, whether that came from `near` or from their arguments.
+function unpin(state: State, { jobs, nodes }: Group): void {
+  const tasks = [...jobs.jobs()].map(job => state.tasks.get(job)!);
+  const pinned = tasks.filter(({ job, preferred }) => preferred === nodes[0] || !isUnpinned(state, job));
+  for (const task of pinned) {
+    state.unpinned.add(task.job);
+    task.preferred = state.config.node;
+  }
   if (pinned.length > 0) reroute(state);
 }
 

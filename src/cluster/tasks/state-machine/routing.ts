@@ -1,5 +1,6 @@
 /** Decides where a task waits: in the local scheduler, in a group, or parked until a node is available. */
 
+import { type ActorShare, blockersOf } from "../../../tasks/state-machine/budgets.ts";
 import type { JobFailure } from "../../../tasks/state-machine/events.ts";
 import type { Job } from "../../../tasks/state-machine/job.ts";
 import { PARKED_TASK_TIMEOUT_MS } from "../../timeouts.ts";
@@ -15,6 +16,19 @@ export function fits(node: Pick<Member, "workers" | "resources">, { cpus = 1, re
   // Even a task that takes no slot needs a worker.
   if (Math.max(1, cpus) > node.workers) return false;
   return resources === undefined || Object.entries(resources).every(([name, n]) => n <= (node.resources[name] ?? 0));
+}
+
+/** The actors that leave a node too little for a job. */
+function blockersOn(member: Member | undefined, { call }: Job): ActorShare[] {
+  return member?.actors ? blockersOf(call.options, { ...member, cpus: member.workers }, member.actors) : [];
+}
+
+/** Describes the actors in a job's way, if there are some on each node that it is offered to. */
+export function remoteBlockersOf(state: State, job: Job): string[] {
+  const labelsOn = (node: string) =>
+    blockersOn(state.members.get(node), job).map(({ label }) => `${label} on node ${state.nameOf(node)}`);
+  const labels = state.tasks.get(job)?.group?.nodes.map(labelsOn) ?? [];
+  return labels.some(({ length }) => length === 0) ? [] : labels.flat();
 }
 
 export function canRunHere({ scheduler, resources }: State, { call }: Job): boolean {
@@ -75,7 +89,9 @@ export function route(state: State, task: Task, isFirst = false): void {
   const failures = state.failures.get(job);
   if (failures !== undefined) {
     const others = [...state.members.values()].filter(one => isAvailable(state, one) && isCapable(state, one, job));
-    failures.choose(job, [...others.map(({ id }) => id), ...(fitsHere ? [state.config.node] : [])]);
+    // A retry does not wait for a better node that actors occupy.
+    const nodes = others.filter(one => blockersOn(one, job).length === 0).map(({ id }) => id);
+    failures.choose(job, fitsHere && !state.scheduler.isCrowdedOut(options) ? [...nodes, state.config.node] : nodes);
   }
   if (job.state !== "away") {
     giveToScheduler(state, task);
@@ -134,7 +150,9 @@ export function requirementsOf({ call: { options } }: Job): Requirements {
 function park(state: State, task: Task): void {
   const { job } = task;
   const { timeoutMs = Number.POSITIVE_INFINITY } = job.call.options;
-  if (state.now - task.since < Math.min(timeoutMs, state.config.scaleUpMs ?? 0)) {
+  // The node that an actor has lost may be rebooting, and then joins under a new ID.
+  const rebootMs = job.call.actor?.plan.usedRestarts ? PARKED_TASK_TIMEOUT_MS : 0;
+  if (state.now - task.since < Math.min(timeoutMs, Math.max(rebootMs, state.config.scaleUpMs ?? 0))) {
     state.transition(task, "parked");
     return;
   }
@@ -149,7 +167,7 @@ function park(state: State, task: Task): void {
   }
   state.transition(task, "parked");
   const limitMs = Math.min(timeoutMs, PARKED_TASK_TIMEOUT_MS);
-  if (state.now - task.since < limitMs) return;
+  if (state.now - task.since < limitMs || (awaited === undefined && state.isUp && state.isListing)) return;
   const what = state.isUp && awaited !== undefined ? `node ${awaited.name}` : "the cluster directory";
   const message = `task "${job.call.task}" needs ${needsOf(job)}, and waited ${limitMs} ms for ${what} to come back`;
   giveToScheduler(state, task, { kind: limitMs === timeoutMs ? "cancelled" : "node", message, pid: 0 });

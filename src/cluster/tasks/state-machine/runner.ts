@@ -1,6 +1,6 @@
 /** The runner's side: reads offers, bids for as many tasks as it has room for, and reports on them. */
 
-import { TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
+import { blockersOf, TOLERANCE } from "../../../tasks/state-machine/budgets.ts";
 import { isFinal, type Job } from "../../../tasks/state-machine/job.ts";
 import { OFFER_DELAY_MS, OFFER_TTL_MS, PREFETCH_HOLD_MS } from "../../timeouts.ts";
 import { dialogWith, send } from "./dialogs.ts";
@@ -249,12 +249,21 @@ export function giveBackSurplus(state: State): void {
   }
 }
 
-/** Asks the actors on a draining node to move. An actor that no other node can host stays. */
+/** Asks the actors on a draining node to move. An actor that fits beside no other node's actors stays. */
 export function moveActors(state: State): void {
   const hosts = [...state.members.values()].filter(member => member.hostsActors && isAvailable(state, member));
-  for (const guest of state.guests)
-    if (isHosting(guest) && hosts.some(member => fits(member, guest.grant.call.options)))
-      state.effects.push({ type: "leave", guest });
+  for (const guest of state.guests) {
+    if (!isHosting(guest) || state.moves.has(guest) || !guest.job!.call.actor!.mayMove?.()) continue;
+    const { options } = guest.grant.call;
+    const host = hosts.find(({ id, workers, resources, actors = [] }) => {
+      const coming = [...state.moves].flatMap(([{ grant }, node]) => (node === id ? grant.call.options : []));
+      const blockers = blockersOf(options, { cpus: workers, resources }, [...actors, ...coming]);
+      return fits({ workers, resources }, options) && blockers.length === 0;
+    });
+    if (host === undefined) continue;
+    state.moves.set(guest, host.id);
+    state.effects.push({ type: "leave", guest });
+  }
 }
 
 export function isHosting({ job }: Guest): boolean {

@@ -35,7 +35,8 @@ export function overflowName({ call: { options } }: Job): string {
   return cpus === undefined && resources === undefined ? PLAIN_OVERFLOW : JSON.stringify([cpus, resources]);
 }
 
-export const isOverflow = (offer: Offer): boolean => offer.isOverflow ?? offer.lane === PLAIN_OVERFLOW;
+export const isOverflow = (offer: Offer): boolean =>
+  !offer.isStuck && (offer.isOverflow ?? offer.lane === PLAIN_OVERFLOW);
 
 /**
  * The states of a task that this node owns, each with the states that may follow it.
@@ -83,6 +84,8 @@ export class Group {
   busySince = Number.POSITIVE_INFINITY;
   /** The earliest time at which a retry in this group stops avoiding the nodes where it has failed. */
   rerouteAt = Number.POSITIVE_INFINITY;
+  /** Whether an overflow waits for this node's actors. Busy nodes then give it a turn too. */
+  isStuck = false;
 
   /** With `isMovable`, the one node in `nodes` is only preferred, and others may take the tasks once it is busy. */
   constructor(
@@ -187,6 +190,8 @@ export class State {
   /** The generator guests whose owner must get the message "streaming" once they have started. */
   readonly unannounced = new Set<Guest>();
   readonly guestResources: Resources;
+  /** The actors that the current drain has asked to move, each with a node that had room for it. */
+  readonly moves = new Map<Guest, string>();
   /** The size of the last grant if it filled its bid, and otherwise 0. */
   lastGrantSize = 0;
   /** Since when a slot has been free. */

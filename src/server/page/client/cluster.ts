@@ -1,18 +1,20 @@
 import { get, poll } from "./api.ts";
 import type { Cluster, ClusterNode } from "./data.ts";
 import { el, escapeBidi, facts, failure, setRows, table } from "./elements.ts";
-import { bytesText, plural } from "./units.ts";
+import { bytesText, clockText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
 const POLL_MS = 2000;
-const COLUMNS = ["Node", "Address", "State", "Memory in use", "References to this node", "Sent", "Received"];
+const TRAFFIC = ["References to this node", "Sent", "Received"];
+const COLUMNS = ["Node", "Address", "State", "Workers", "Resources", "Memory in use", ...TRAFFIC];
 
+const usage = (of: ClusterNode["workers"]) => (of === undefined ? "–" : `${of.used ?? "?"} of ${of.total}`);
 const nameOf = ({ name, isSelf }: ClusterNode) => (isSelf ? `${name} (this node)` : name);
 
-function summary({ isDirectoryAvailable, fetches, nodes }: Cluster): HTMLElement {
+function summary({ isDirectoryAvailable, fetches, nodes, deadNodes }: Cluster): HTMLElement {
   const { waiting, running, bytesRunning, fetched, fetchedBytes, failed } = fetches;
   return facts({
-    Nodes: String(nodes.length),
+    Nodes: deadNodes.length === 0 ? String(nodes.length) : `${nodes.length} live, ${deadNodes.length} dead`,
     Directory: isDirectoryAvailable ? "available" : "unreachable: name lookups and new nodes are blocked",
     "In transit": `${plural(running, "object")}, ${bytesText(bytesRunning)}; ${waiting} waiting`,
     Fetched: `${plural(fetched, "object")}, ${bytesText(fetchedBytes)}; ${failed} failed`,
@@ -35,10 +37,13 @@ class TransferRates {
     };
     const rows = nodes.map(node => {
       const { id, address, state, used, capacity, isSelf, references, sentBytes, receivedBytes } = node;
+      const resources = Object.entries(node.resources ?? {}).map(([name, of]) => `${name} ${usage(of)}`);
       return [
         nameOf(node),
         address,
         state,
+        usage(node.workers),
+        resources.join(", ") || "–",
         `${bytesText(used)} of ${bytesText(capacity)}`,
         ...(isSelf
           ? ["–", "–", "–"]
@@ -100,7 +105,11 @@ export const cluster: View = {
     container.append(top, el("h2", {}, "Nodes"), list, finder(signal));
     poll(POLL_MS, signal, top, async () => {
       const found = await get<Cluster>("v1/cluster", signal);
-      setRows(list, rates.rows(found.nodes));
+      const dead = found.deadNodes.map(({ name, address, diedAt }) => {
+        const state = el("span", { class: "state failed" }, `died at ${clockText(new Date(diedAt))}`);
+        return [name, address, state, ...COLUMNS.slice(3).map(() => "–")];
+      });
+      setRows(list, [...rates.rows(found.nodes), ...dead]);
       top.replaceChildren(summary(found));
     });
   },

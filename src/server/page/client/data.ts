@@ -15,6 +15,8 @@ export interface StoreSummary {
   hasTasks: boolean;
 }
 
+type Instance = { state: string; pid: number; node?: string; note?: string };
+
 export interface TaskReport {
   waiting: number;
   running: number;
@@ -22,7 +24,8 @@ export interface TaskReport {
   failed: number;
   workers: { pid: number; tasks: number; finished: number; rss: number }[];
   tasks: { task: string; state: string; pid: number; node?: string; waitsFor?: string }[];
-  actors: { type: string; name?: string; pid: number; calls: number; restarts: number; isOutdated: boolean }[];
+  node?: string;
+  actors: (Instance & { type: string; name?: string; calls: number; restarts: number; isOutdated: boolean })[];
 }
 
 interface TaskRun {
@@ -65,11 +68,14 @@ export interface ClusterNode {
   references: number;
   sentBytes: number;
   receivedBytes: number;
+  workers?: { used: number | null; total: number };
+  resources?: Record<string, ClusterNode["workers"]>;
 }
 
 export interface Cluster {
   isDirectoryAvailable: boolean;
   nodes: ClusterNode[];
+  deadNodes: { name: string; address: string; diedAt: number }[];
   fetches: {
     waiting: number;
     running: number;

@@ -7,6 +7,7 @@ import { bytesText, countText, plural } from "./units.ts";
 import type { View } from "./view.ts";
 
 const POLL_MS = 1000;
+const ACTOR_COLUMNS = ["Class", "Name", "Node", "State", "Process", "Calls", "Restarts", "Note"];
 
 /** Downloads the recent tasks in the format of Chrome's trace viewer. */
 async function download(store: string, signal: AbortSignal): Promise<void> {
@@ -24,7 +25,7 @@ function summary({ waiting, running, done, failed }: TaskReport): HTMLElement {
   });
 }
 
-function drawReport({ workers, tasks: found, actors }: TaskReport): HTMLElement[] {
+function drawReport({ workers, tasks: found, actors, node: here }: TaskReport): HTMLElement[] {
   const process = (pid: number) => (pid === 0 ? "–" : String(pid));
   const workerRows = workers.map(({ pid, tasks: count, finished, rss }) => [
     String(pid),
@@ -37,22 +38,24 @@ function drawReport({ workers, tasks: found, actors }: TaskReport): HTMLElement[
     waitsFor ? `waits for ${waitsFor}` : node ? `on node ${node}` : state,
     process(pid),
   ]);
-  const actorRows = actors.map(({ type, name, pid, calls, restarts, isOutdated }) => [
+  const actorRows = actors.map(({ type, name, pid, calls, restarts, isOutdated, node, state, note }) => [
     type,
     name ?? "–",
-    String(pid),
+    (state === "waiting" ? undefined : (node ?? here)) ?? "–",
+    el("span", { class: note === undefined ? "state" : "state failed" }, state),
+    process(pid),
     String(calls),
     String(restarts),
-    isOutdated ? "outdated code" : "",
+    [note, isOutdated && "outdated code"].filter(Boolean).join("; "),
   ]);
-  const section = (title: string, columns: string[], rows: string[][], ifEmpty?: string) => [
+  const section = (title: string, columns: string[], rows: (Node | string)[][], ifEmpty?: string) => [
     el("h2", {}, title),
     rows.length === 0 && ifEmpty !== undefined ? el("p", {}, ifEmpty) : table(title, columns, rows),
   ];
   return [
     ...section("Workers", ["Process", "Assigned", "Finished", "Memory"], workerRows),
     ...section("Unfinished tasks", ["Task", "State", "Process"], taskRows, "All tasks are done."),
-    ...section("Actors", ["Class", "Name", "Process", "Calls", "Restarts", "Note"], actorRows, "No actors."),
+    ...section("Actors", ACTOR_COLUMNS, actorRows, "No actors."),
   ];
 }
 
