@@ -119,12 +119,16 @@ export function checkRelease(server: Server, call: ServerCall): void {
 export function checkPlace(server: Server, { task }: ServerCall): void {
   const { node } = server;
   if (!task.isUndisturbed || task.resubmissions > 0) return;
+  for (const other of node.cluster.nodes)
+    if (other.server.state.actorJobs.size > 0 && isCrowdedOut(task, other)) task.crowdedNodes.add(other);
   const earlier = task.runs.slice(0, -1);
   const hasWaited = server.now - (earlier.at(-1)?.at ?? Infinity) >= SPARE_RETRY_WAIT_MS;
   // A task stays unpinned when the actors that were in its way have stopped.
   if (task.wasCrowdedOut) return;
   // A retry does not wait for a node that actors occupy.
-  const open = candidatesFor(task).filter(other => other === node || !task.crowdedNodes.has(other));
+  const open = candidatesFor(task).filter(
+    other => other === node || earlier.length === 0 || !task.crowdedNodes.has(other),
+  );
   const candidates = hasWaited ? open : bestFor(task, earlier, open);
   check(candidates.includes(node), () => `misplaced: attempt ${task.runs.length} of ${task.name} runs on ${node.id}`);
   if (earlier.length > 0) return;

@@ -272,6 +272,7 @@ export class ActorHost {
     // Also wait for a running constructor, because what it opens can only be disposed of once it has returned.
     await Promise.all([drained, race(this.#process?.constructing, { timeoutMs: ACTOR_STOP_GRACE_MS })]);
     await this.pause(0);
+    for (const call of this.#state.calls.values()) call.isAborted = true;
     await this.#process?.dispose();
   }
 

@@ -18,7 +18,7 @@ export interface Call extends QueuedCall {
   readonly request: MethodCall;
   /** Ends the wait for its arguments. */
   wait: AbortController | undefined;
-  /** Whether the host has ended it, because it was cancelled or its actor is gone. */
+  /** Whether it was unfinished when its actor was stopped. */
   isAborted?: boolean;
 }
 
@@ -110,7 +110,6 @@ export class ActorQueue {
   }
 
   fail(call: Call, failure: Failure): void {
-    call.isAborted = true;
     rejectResults(this.#store, [call.request.result], failure);
     this.cancelSubtasks(call.number);
     this.remove(call, false);
