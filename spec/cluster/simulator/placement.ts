@@ -8,6 +8,7 @@ import {
   OFFER_DELAY_MS,
   SPARE_RETRY_WAIT_MS,
 } from "../../../src/cluster/timeouts.ts";
+import { blockersOf } from "../../../src/tasks/state-machine/budgets.ts";
 import type { Job } from "../../../src/tasks/state-machine/job.ts";
 import { check } from "../../tasks/simulator/pool.ts";
 import type { ServerCall } from "./call.ts";
@@ -121,6 +122,10 @@ export function checkPlace(server: Server, { task }: ServerCall): void {
   if (!task.isUndisturbed || task.resubmissions > 0) return;
   for (const other of node.cluster.nodes)
     if (other.server.state.actorJobs.size > 0 && isCrowdedOut(task, other)) task.crowdedNodes.add(other);
+  // The owner learns only with its next renewal that an actor has stopped.
+  for (const { id, workers: cpus, resources, actors = [] } of task.home.server.queue.state.members.values())
+    if (blockersOf(task.program.options, { cpus, resources }, actors).length > 0)
+      task.crowdedNodes.add(node.cluster.nodeOf(id));
   const earlier = task.runs.slice(0, -1);
   const hasWaited = server.now - (earlier.at(-1)?.at ?? Infinity) >= SPARE_RETRY_WAIT_MS;
   // A task stays unpinned when the actors that were in its way have stopped.
