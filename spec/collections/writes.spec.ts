@@ -127,8 +127,7 @@ test("arrays of a map that has moved to private memory", () => {
 });
 
 test("getIn reads an element of an array in place, but does not expose the array's buffer", () => {
-  const map = SharedMap.from([[0, { array: Buffer.alloc(100_000, 1) }]]);
-  for (const key of ["buffer", "parent"])
-    new Uint8Array(map.getIn(0, "array", key as never) as never as ArrayBuffer).fill(2);
+  const map = SharedMap.from<number, unknown>([[0, { array: Buffer.alloc(100_000, 1) }]]);
+  for (const key of ["buffer", "parent"]) new Uint8Array(map.getIn(0, "array", key) as ArrayBuffer).fill(2);
   expect([map.getIn(0, "array", 7), map.getIn(0, "array", "length")]).toEqual([1, 100_000]);
 });

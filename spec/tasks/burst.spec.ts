@@ -8,6 +8,7 @@ import { useClock } from "../../src/runtime/time/clock.ts";
 import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../../src/store/timeouts.ts";
 import { Pool, type PoolOptions, TaskCancelledError, TaskQueueFullError } from "../../src/tasks/index.ts";
+import { requestedErrors } from "../../src/tasks/protocol/failure.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
@@ -156,6 +157,13 @@ describe("held calls", () => {
       ...indexes(9),
       ...Array(3).fill(TaskCancelledError),
     ]);
+  });
+
+  test("cause no warning of an unread failure if they were cancelled", async () => {
+    await using pool = await open();
+    const last = eachFrame(10, MIB, frame => resize.submit(frame, 1))[9]!;
+    pool.cancel(last);
+    expect(requestedErrors.has(await pool.get(last).catch(error => error))).toBe(true);
   });
 
   test("are overtaken by urgent tasks, and by the consumers of their results", async () => {

@@ -13,7 +13,7 @@ import type { Store } from "../../store/store.ts";
 import type { DeferredPut } from "../../store/write/writer.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
 import { TaskCancelledError, TaskQueueFullError } from "../protocol/errors.ts";
-import { cancelledMessage, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
+import { cancelledMessage, failureOf, rejectResults, requestedErrors, requestFailure } from "../protocol/failure.ts";
 import { type ActorAddress, type ActorId, type RefWords, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
@@ -55,7 +55,7 @@ export interface TaskRequest<T> {
 }
 
 /** A call that is buffered in this process until there is room in the actor's queue and in the store. */
-interface HeldCall extends Arguments {
+interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   /** The name of the method or task. */
   readonly method: string;
   /** Keeps the actor alive. */
@@ -72,7 +72,7 @@ interface HeldCall extends Arguments {
   isReleased?: true;
 }
 
-type StoredCall = Pick<MethodCall, "method" | "args" | "needs"> & Pick<Arguments, "bytes">;
+type StoredCall = Pick<MethodCall, "method" | "args" | "needs" | "actorCall"> & Pick<Arguments, "bytes">;
 
 /** The calls from one caller to one actor, or its tasks with one key. */
 interface Lane {
@@ -147,12 +147,13 @@ export class CallSender {
     const isNext = lane.held.length === 0 && lane.count < this.#limitOf(lane);
     if (needsRef && !isNext) this.#checkRefs();
     const { args, bytes } = this.#put(lane, list, isNext);
+    const actorCall = currentContext()?.call;
     if (isRef(args)) {
-      const call = { method, args, needs, bytes };
+      const call = { method, args, needs, bytes, actorCall };
       return needsRef ? this.#submit(lane, call, pendingOf(store).promise()) : this.#run(store, lane, call);
     }
     const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<unknown>();
-    this.#hold(store, lane, { method, actor, args, needs, result, bytes });
+    this.#hold(store, lane, { method, actor, args, needs, result, bytes, actorCall });
     return "promise" in result ? result.promise : result;
   }
 
@@ -324,8 +325,8 @@ export class CallSender {
     if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, "actor refs");
   }
 
-  #submit(lane: Lane, { method, args, needs, bytes }: StoredCall, result: ObjectRef): ObjectRef {
-    this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
+  #submit(lane: Lane, { method, args, needs, bytes, actorCall }: StoredCall, result: ObjectRef): ObjectRef {
+    this.#pool.send(lane.address, { method, args, needs, result, actorCall, caller: lane.caller });
     lane.window.add(result, bytes);
     lane.refs.push(wordsOf(result));
     this.#add(lane, 1);
@@ -333,11 +334,16 @@ export class CallSender {
   }
 
   // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
-  async #run(store: Store, lane: Lane, { method, args, needs, bytes }: StoredCall, entry?: BareRef): Promise<unknown> {
+  async #run(
+    store: Store,
+    lane: Lane,
+    { method, args, needs, bytes, actorCall }: StoredCall,
+    entry?: BareRef,
+  ): Promise<unknown> {
     const result = entry ?? pendingOf(store).promiseBare();
     this.#add(lane, 1);
     try {
-      this.#pool.send(lane.address, { method, args, needs, result, caller: lane.caller });
+      this.#pool.send(lane.address, { method, args, needs, result, actorCall, caller: lane.caller });
       lane.window.add(result, bytes);
       return await store.get(result);
     } finally {
@@ -478,7 +484,7 @@ export class CallSender {
         call.args = putArguments(store, call.args, lane.spaceWait.signal, call.task && this.#pool.isHost());
       }
       if (!isRef(call.args)) return false;
-      const { method, args, needs, bytes, result, task } = call;
+      const { method, args, needs, bytes, actorCall, result, task } = call;
       if (task !== undefined) {
         task.send(args);
       } else if ("promise" in result) {
@@ -489,9 +495,9 @@ export class CallSender {
         }
         // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
         const release = () => store.closed || refsOf(store).release([args]);
-        result.resolve(this.#run(store, lane, { method, args, needs, bytes }, entry).finally(release));
+        result.resolve(this.#run(store, lane, { method, args, needs, bytes, actorCall }, entry).finally(release));
       } else {
-        this.#submit(lane, { method, args, needs, bytes }, result);
+        this.#submit(lane, { method, args, needs, bytes, actorCall }, result);
       }
       this.#unhold(lane, call);
     } catch (error) {
@@ -520,7 +526,9 @@ function resultsOf({ task, result }: HeldCall): readonly ObjectRef[] {
 }
 
 function cancelled(task: string, message = cancelledMessage(task, undefined)): Error {
-  return new TaskCancelledError(message, { task, pid: 0 });
+  const error = new TaskCancelledError(message, { task, pid: 0 });
+  requestedErrors.add(error);
+  return error;
 }
 
 /** Waits for a free table entry by storing a placeholder, so it triggers GCs and times out like any put. */

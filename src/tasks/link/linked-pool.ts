@@ -136,8 +136,7 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  protected sendCall(actor: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
-    const actorCall = currentContext()?.call;
+  protected sendCall(actor: ActorAddress, { method, args, result, caller, needs, actorCall }: MethodCall): void {
     const call = { caller: (caller as number) || undefined, needs: needs?.map(wordsOf) };
     const message = {
       callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), ...call, actorCall },

@@ -60,6 +60,8 @@ export interface MethodCall {
   readonly args: ObjectRef;
   readonly result: ObjectRef;
   readonly caller: Caller;
+  /** If the caller is an actor, the number of its own call during which it made this one. */
+  readonly actorCall?: number | undefined;
   /** The arguments that were pending when the call was made. The actor gets the call once they are ready. */
   readonly needs?: readonly ObjectRef[] | undefined;
   /** Whether the call came from another process, so that only the host holds these ref objects. */
