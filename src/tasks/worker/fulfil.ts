@@ -86,6 +86,8 @@ export async function putWhenFits(
   }
 }
 
+const RESULT_WAIT = withSpaceTimeout({}, RESULT_SPACE_TIMEOUT_MS);
+
 /** Fulfils a result. Returns a promise if it must wait for space. @throws EncodeError; (rejects) StoreFullError */
 export function fulfilWhenFits(
   store: Store,
@@ -93,7 +95,7 @@ export function fulfilWhenFits(
   value: unknown,
   used?: UsedArguments,
 ): Promise<unknown> | undefined {
-  const done = pendingOf(store).fulfilAsync(result, value, withSpaceTimeout({}, RESULT_SPACE_TIMEOUT_MS));
+  const done = pendingOf(store).fulfilAsync(result, value, RESULT_WAIT);
   if (typeof done === "boolean") return undefined;
   unstored++;
   return watchWait(store, done, used).finally(() => unstored--);
