@@ -155,9 +155,12 @@ export function handOut(view: ArrayBufferView): Uint8Array {
   const links = Linked.of(buffer)!;
   // Bun would count the size of each alias as new garbage, so callers share one until it is transferred.
   if (links.alias === undefined || links.alias.detached) {
+    // Like `retainBytes`, but confirmed together with the alias, or a Worker terminated in between would leak the lease.
+    links.core!.plasmid_share(links.context);
+    const owner = toArrayBuffer(links.at as Pointer, 0, 1, links.context as Pointer, links.core!.release, false);
     links.alias = aliasOf(buffer)!;
+    Linked.of(links.alias)!.owner = owner;
     retainWith(links.alias, buffer);
-    retainBytes(links.alias);
   }
   return new Uint8Array(links.alias, byteOffset, byteLength);
 }
