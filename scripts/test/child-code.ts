@@ -15,6 +15,8 @@ import type { Environment } from "./environment.ts";
 /** The internal modules that child processes of specs import. */
 const INTERNAL_MODULES = [
   "src/runtime/time/clock.ts",
+  "src/runtime/values/hash.ts",
+  "src/base/attempt.ts",
   "src/base/errors.ts",
   "src/base/timeouts.ts",
   "src/base/system/write-all.ts",

@@ -2,7 +2,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { decode, encode, register, registerSerializer } from "../../src/codec/index.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
 import { cleanUpAfterEach, freshCache } from "../cache/caches.ts";
-import { encodeError } from "./refused.ts";
+import { decodeError, encodeError } from "./refused.ts";
 
 cleanUpAfterEach();
 
@@ -104,6 +104,10 @@ test("a subclass that would become its base class warns, and its own serializer 
   ]);
   registerSerializer(Euro, { serialize: () => 0, deserialize: () => new Euro() });
   expect(decode(encode(new Euro()))).toBeInstanceOf(Euro);
+});
+
+test("this package's errors cause no warning", () => {
+  expect(warningsOf(() => encode([encodeError(Symbol()), decodeError("c1")]))).toEqual([]);
 });
 
 test("a subclass warns if its inherited reducer builds the base class", () => {

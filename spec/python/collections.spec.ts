@@ -348,8 +348,10 @@ after = [1]
 answer([{"large": large}, Map(set=shared_set), with_refs, large, after, after, with_refs[0]["set"]])`;
   type Out = [{ large: SharedMap }, Map<string, SharedSet>, typeof withRefs, SharedMap, unknown, unknown, SharedSet];
   const out = await inPython<Out>([large, set, withRefs], program, store);
+  // Only a stored collection returns views, whose descriptions include their whole chunk.
+  const stored = await store.get(store.put(large));
   expect(describeValue([out[0].large, out[1].get("set")!, out[6]].map(c => [...c]))).toEqual(
-    describeValue([large, set, set].map(c => [...c])),
+    describeValue([stored, set, set].map(c => [...c])),
   );
   expect([out[3] === out[0].large, out[4] === out[5], out[4]]).toEqual([true, true, [1]]);
   expect([out[3].get("key 8999"), out[3].floor("key 10!"), out[6].has(1n)]).toEqual([8999, ["key 10", 10], true]);

@@ -85,7 +85,8 @@ function lostMembers(value: object, encoder: EncodeContext): string | null {
   if (isPlainError(value, encoder) || encoder.repairs?.copies.has(value)) return null;
   const type = sentClassOf(value, encoder);
   if (type !== undefined) {
-    if (engineClassName(type) !== undefined) return null;
+    // The classes of the runtime and this package's errors are known to work.
+    if (engineClassName(type) !== undefined || nameOf(type)?.name.startsWith("plasmid.")) return null;
     const reason = uncopiedStateReason(value, type);
     if (reason !== null) return reason;
     if (!encoder.code && baseTypeOf(value) === (instance as unknown) && hasAccessors(value))
