@@ -76,6 +76,15 @@ describe.each(["a pool", "a server"])("an actor's GPU in %s", kind => {
     60_000,
   );
 
+  test("is released by one cancel of the task that awaits it", async () => {
+    const log = newFile();
+    const ref = train.with({ pool }).submit(log, newFile(), "await");
+    await until(() => linesOf(log).length > 0);
+    pool.cancel(ref);
+    await useAll();
+    await expect(pool.get(ref)).rejects.toThrow("was cancelled");
+  }, 60_000);
+
   test("stays for a call whose caller has returned, or has passed on the result", async () => {
     const [left, shared, gate] = [newFile(), newFile(), newFile()];
     await Promise.allSettled([pool.run(train, left, gate, "leave"), pool.run(train, shared, gate, "share")]);

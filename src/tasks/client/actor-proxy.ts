@@ -1,3 +1,4 @@
+import { race } from "../../base/async/race.ts";
 import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { watchProxies } from "../../gc/thread.ts";
@@ -7,6 +8,7 @@ import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
 import type { PoolClient } from "./client.ts";
+import { currentJob, taskContext } from "./context.ts";
 import { findPool } from "./current.ts";
 import type { Submitted } from "./task.ts";
 
@@ -84,6 +86,20 @@ function rethrowLoss(task: string, error: unknown): never {
   );
 }
 
+/** Stops awaiting a call when the task `creator` is cancelled, so that it ends and drops its actor's resources. */
+function untilCancelled(call: Promise<unknown>, creator: number | undefined): Promise<unknown> {
+  const signal = creator !== undefined && creator === currentJob() ? taskContext()!.signal : undefined;
+  // Calls that the task makes to clean up are awaited as usual.
+  if (signal?.aborted !== false) return call;
+  const onAbort = (): never => {
+    // The task may not be awaiting this call.
+    raced.catch(() => {});
+    throw signal.reason;
+  };
+  const raced: Promise<unknown> = race(call, { signal, onAbort });
+  return raced;
+}
+
 /** Proxies of unnamed actors in this process: the total created, and those not yet garbage collected. */
 const proxyCounts = { created: 0, live: 0 };
 
@@ -95,7 +111,7 @@ export function actorProxy(actor: ActorId): object {
 }
 
 /** Creates a proxy that calls the actor through `pool`. `limits` apply to each of its calls. */
-export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimits): object {
+export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimits, creator?: number): object {
   const refMethod =
     (method: string) =>
     (...args: readonly unknown[]) => {
@@ -110,7 +126,7 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
           ? (pool.callActor(actor, method, args, false) as Promise<unknown>)
           : pool.get(refMethod(method)(...args));
       const value: Promise<unknown> & { [Symbol.asyncIterator]?: unknown } = actor.isPlaced
-        ? read.catch(rethrowLoss.bind(undefined, method)) // A closure would retain the actor.
+        ? untilCancelled(read.catch(rethrowLoss.bind(undefined, method)), actor.token && creator) // A closure would retain the actor.
         : read;
       value[Symbol.asyncIterator] = rejectIteration;
       return value;
@@ -129,7 +145,8 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
     get(target, name) {
       if (name === "call") return calls;
       if (name === "with" && !actor.hasWith)
-        return (options?: ActorCallOptions) => createProxy(actor, pool, { ...limits, ...checkCallOptions(options) });
+        return (options?: ActorCallOptions) =>
+          createProxy(actor, pool, { ...limits, ...checkCallOptions(options) }, creator);
       if (typeof name !== "string") return Reflect.get(target, name);
       // `await` and JSON.stringify probe for these names, so they must not be treated as remote methods.
       if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
