@@ -34,7 +34,7 @@ export const Resizer = actor(
       this.#seen.push(frame[0]!);
       return resized(frame, bytes);
     }
-    async awaitGate(): Promise<void> {
+    async awaitGate(_frame?: Uint8Array): Promise<void> {
       await Pool.current.store.wait(["gate"]);
     }
     seen(): number[] {

@@ -177,6 +177,36 @@ describe("held calls", () => {
     expect(await outcomes(results)).toEqual(indexes(12));
   });
 
+  test("do not wait behind calls whose arguments are pending", async () => {
+    await using pool = await open();
+    await using resizer = await Resizer.create();
+    const gate = resizer.call.awaitGate();
+    const waiting = eachFrame(7, MIB, frame => pool.run(resize, frame, gate as never));
+    expect([...(await pool.run(resize, resize.submit(Uint8Array.of(7), 1), 1))]).toEqual([7]);
+    pool.store.put(true, { name: "gate", pin: true });
+    await Promise.all(waiting);
+  });
+
+  test.each([1, -1])("leave room for results if each has its own priority, in steps of %d", async step => {
+    await using pool = await open();
+    const calls = eachFrame(
+      30,
+      MIB / 2,
+      async (frame, i) => (await pool.run(resize.with({ priority: step * i }), frame, MIB))[0],
+    );
+    expect(pool.store.stats().used).toBeLessThan(7 * MIB);
+    expect(await Promise.all(calls)).toEqual(indexes(30));
+  });
+
+  test("do not include calls that can run at once", async () => {
+    await using pool = await open();
+    await using resizer = await Resizer.create({ concurrency: 5 });
+    const calls = eachFrame(5, MIB, frame => resizer.awaitGate(frame));
+    expect(pool.store.stats().used).toBeGreaterThan(5 * MIB);
+    pool.store.put(true, { name: "gate", pin: true });
+    await Promise.all(calls);
+  });
+
   test("retain the objects that their arguments refer to", async () => {
     await using pool = await open();
     const ref = resize.submit(Uint8Array.of(10), 1);

@@ -24,6 +24,8 @@ export class ByteWindow {
     const { total, free, own } = this.#measure();
     // It fails, or goes to disk.
     if (bytes > total) return true;
+    // It can start at once, and a running call gives up its arguments if its result needs their space.
+    if (this.sent.length < concurrency && bytes <= free - total / 4) return true;
     // The share shrinks as the store fills, so any number of callers leave room without knowing of each other.
     const share = (free * free) / total / 4;
     return own + bytes <= Math.max(share, this.#widenedBytes, this.sent.length < 2 * concurrency ? total / 3 : 0);

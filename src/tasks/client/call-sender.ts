@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { pause, race, whenAborted } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
@@ -33,6 +34,9 @@ const MIN_SWEEP = 64;
 
 const TASKS = -1;
 
+/** Ends the key of tasks that have a pending argument. */
+export const DEPENDENT = "dependent";
+
 /** `submit` never holds smaller arguments for lack of space, because the call's ref takes about as much. */
 const MIN_HELD_BYTES = 256;
 
@@ -46,8 +50,9 @@ interface Arguments {
 export interface TaskRequest<T> {
   readonly name: string;
   readonly list: unknown;
-  /** A caller's tasks with the same key are sent in order. */
+  /** A caller's tasks with the same key are sent by priority, and then in order. */
   readonly key: string;
+  readonly priority: number;
   readonly signal: AbortSignal | undefined;
   readonly kind: "submit" | "submitAsync" | "run" | "map";
   /** Creates the refs of the results, and passes the call to `add`. A held call gets its `args` later. */
@@ -58,6 +63,7 @@ export interface TaskRequest<T> {
 interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   /** The name of the method or task. */
   readonly method: string;
+  readonly priority?: number;
   /** Keeps the actor alive. */
   readonly actor?: ActorId;
   readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef): void };
@@ -81,12 +87,14 @@ interface Lane {
   readonly caller: number;
   concurrency: number;
   window: ByteWindow;
+  /** The window of the calls that have overtaken others, whose arguments were still pending. */
+  readyWindow?: ByteWindow;
   heldBytes: number;
   /** The number of sent actor calls that may be unfinished. */
   count: number;
   /** The results of sent calls whose caller got a ref. Stored as words, because real refs would keep them alive. */
   refs: RefWords[];
-  readonly held: HeldCall[];
+  held: HeldCall[];
   /** Interrupts the wait of the first held call. */
   wake?: AbortController | undefined;
   /** Aborts the first held call's wait for store space. Otherwise the store would keep reserving space for it. */
@@ -173,7 +181,7 @@ export class CallSender {
   }
 
   #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments, add: (call: TaskCall) => void): T | Promise<T> {
-    const { name: method, kind, signal } = request;
+    const { name: method, kind, signal, priority } = request;
     const { store, capacity } = lane.window;
     const hold = (result: HeldCall["result"], results: readonly ObjectRef[], send: (args: ObjectRef) => void) => {
       // The context names the parent task.
@@ -182,7 +190,7 @@ export class CallSender {
         send(args);
       });
       this.heldTaskCount++;
-      return this.#hold(store, lane, { ...list, method, result, task: { results, send: bound } });
+      return this.#hold(store, lane, { ...list, method, priority, result, task: { results, send: bound } });
     };
     // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
     if (kind === "submit" || (kind === "submitAsync" && lane.heldBytes < capacity && !(list.args instanceof Promise)))
@@ -365,7 +373,10 @@ export class CallSender {
     this.#watched.add(store);
     // Send held calls before the task returns: its worker may then stop, and its caller may assume that they were made.
     beforeReturn(lane, () => this.#hurry(lane));
-    lane.held.push(call);
+    // The first call may already be waiting for space, so it keeps its place.
+    const { held } = lane;
+    const isBehind = (at: number) => at > 0 && held[at]!.priority! < call.priority!;
+    held.splice(call.priority ? partitionPoint(held.length, isBehind) : held.length, 0, call);
     lane.pumped ??= this.#pool.track(this.#pump(lane));
     return call;
   }
@@ -447,7 +458,8 @@ export class CallSender {
     for (const call of lane.held.splice(0)) this.#fail(lane, call, error);
   }
 
-  async #awaitWindow({ window, held, concurrency, deadline }: Lane, signal: AbortSignal): Promise<void> {
+  async #awaitWindow(lane: Lane, signal: AbortSignal): Promise<void> {
+    const { window, held, concurrency, deadline } = lane;
     const [next] = held;
     if (next === undefined || window.admits(next.bytes, concurrency)) return;
     const results = window.sent.map(({ result }) => result);
@@ -455,11 +467,27 @@ export class CallSender {
     const waiting = window.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
     await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
     if (window.prune() < results.length) return;
+    if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) this.#sendReady(lane);
     // The calls of a task that has returned may need its resources or its result in order to start.
     if (deadline !== undefined) window.widen(true);
     else if (next.task !== undefined)
       window.widen((await race(this.#pool.runningCount(), { signal })) >= results.length);
     else if (concurrency > results.length) window.widen(true);
+  }
+
+  // The sent calls may wait indefinitely for their arguments, so held calls whose own are ready don't wait for them.
+  #sendReady(lane: Lane): void {
+    const { window, held } = lane;
+    const isReady = ({ isDone, retained = [] }: HeldCall) =>
+      !isDone && pendingRefs(window.store, retained).length === 0;
+    const ready = gateOf(window.store).ifUnlocked(() => held.filter(isReady)) ?? [];
+    if (lane.readyWindow?.store !== window.store) lane.readyWindow = new ByteWindow(window.store);
+    lane.window = lane.readyWindow;
+    const waiting = ready.find(call => !this.#trySend(lane, call, false));
+    lane.window = window;
+    lane.held = held.filter(call => !call.isDone);
+    // Only the first call's wait for space is awaited.
+    if (waiting?.args instanceof Promise) lane.held = [...new Set([waiting, ...lane.held])];
   }
 
   // Sends held calls until one has to wait.

@@ -12,7 +12,7 @@ import { discard, isPending, type ListSource } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
-import { CallSender, type TaskRequest } from "./call-sender.ts";
+import { CallSender, DEPENDENT, type TaskRequest } from "./call-sender.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
@@ -167,11 +167,14 @@ export abstract class PoolClient implements TaskPool {
     const { task, args, list, options, kind, hasSignal, stopped: signal = options.signal } = call;
     const rules = jobOptionsOf(task.options, options, hasSignal);
     // Tasks that the scheduler may start ahead of others must not be held behind them.
-    const { priority, resources, cpus } = rules;
-    let key = priority || resources || cpus === 0 ? JSON.stringify([priority, resources, cpus]) : "";
-    if (args.some(this.#isPendingResult)) key += "dependent";
+    const { priority = 0, resources, cpus } = rules;
+    let key = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
+    if (args.some(this.#isPendingResult)) key += DEPENDENT;
     const start: TaskRequest<RefsOfCall>["start"] = (stored, add) => this.#start(call, rules, stored!, add);
-    return this.sender.submit({ name: task.name, list, key, signal, kind, start }, this.workers + this.otherWorkers);
+    return this.sender.submit(
+      { name: task.name, list, key, priority, signal, kind, start },
+      this.workers + this.otherWorkers,
+    );
   }
 
   readonly #isPendingResult = (argument: unknown): boolean => {
