@@ -113,6 +113,8 @@ export function accessorSupport(): typeof import("../functions/accessors.ts") {
 
 export function accessorsOf(value: object, base: Leaf | Composite | null, allowed: TypeOptions): Accessors {
   if (!allowed.code || base?.prototypes.length || !hasAccessors(value)) return NO_ACCESSORS;
+  // The exports of a module that was compiled to CommonJS are sent as values, like those of a namespace.
+  if (Object.hasOwn(value, "__esModule")) return NO_ACCESSORS;
   const { sent, lost } = accessorSupport().accessorsOf(value);
   // An accessor may need a property that is omitted, or capture a value that can't be encoded.
   if (allowed.repairs?.omitted.has(value) || omittedKeys(value, allowed).length > 0)
