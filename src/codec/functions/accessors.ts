@@ -40,10 +40,10 @@ const builtParts = new WeakMap<object, object>();
 
 function partOf(fn: Function, hasCode: boolean): Part | undefined {
   const source = restoredSource(fn);
-  if (captured(fn) === null && textParts.has(source)) return textParts.get(source);
-  // The operand of `typeof` does not count as a free variable, but may be one.
-  if (isNative(fn) || (fn.length === 0 && !captured(fn) && /\btypeof (?!this\b)/.test(source.text))) return undefined;
   const environment = captured(fn);
+  if (environment === null && textParts.has(source)) return textParts.get(source);
+  // The operand of `typeof` does not count as a free variable, but may be one.
+  if (isNative(fn) || (fn.length === 0 && !environment && /\btypeof (?!this\b)/.test(source.text))) return undefined;
   const globals = source.free.filter(name => environment?.find(name) == null);
   const captures = globals.length < source.free.length || source.usesThis || source.text.includes("typeof");
   // A name such as `self` or `performance` may be a variable that hides the global, and then only the value is right.

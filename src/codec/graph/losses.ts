@@ -41,7 +41,7 @@ export function warnOfLosses(encoder: EncodeContext, root: unknown, rootPath: st
 const classNumbers = new WeakMap<Callable, number>();
 let classCount = 0;
 
-/** Distinguishes registered classes of the same name. Others may be created anew for each message, so they all get 0. */
+/** Distinguishes registered classes of the same name. Unregistered ones get 0, since each message may have its own. */
 function numberOfClass(value: object): number {
   const type = constructorOf(value);
   return type === undefined || nameOf(type) === undefined
@@ -70,9 +70,9 @@ function lostSubclass(value: object): string | null {
   const own = constructorOf(value);
   if (own === undefined || VIEW_FIELDS in value) return null;
   if (custom === REDUCE) {
-    if (Object.hasOwn(prototype, REDUCE)) return null;
+    if (Object.hasOwn(value, REDUCE) || Object.hasOwn(prototype, REDUCE)) return null;
     const [build, args] = (value as Record<typeof REDUCE, () => [Callable, unknown[]]>)[REDUCE]();
-    if (Object.hasOwn(value, REDUCE) || [build, ...args].includes(own)) return null;
+    if ([build, ...args].includes(own)) return null;
     if (nameOf(build)?.module?.startsWith("plasmid-store")) return null;
     return "the reducer of its base class rebuilds it without knowing its class; register() its class, and give that its own reducer";
   }

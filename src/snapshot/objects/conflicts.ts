@@ -16,7 +16,7 @@ export interface Digest {
   sum: number;
 }
 
-/** A value that is published anew has about the same size. One that is much smaller has lost what was accumulated. */
+/** A republished value has about the same size. A much smaller one suggests that accumulated data is missing. */
 export function lossOf(savedBytes: number, bytes: number): number {
   return savedBytes > 1.125 * bytes + 64 ? Loss.LARGER : Loss.DIFFERENT;
 }
