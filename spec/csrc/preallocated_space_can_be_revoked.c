@@ -1,5 +1,5 @@
-/* One store puts small objects, for which it preallocates space. Another store needs the whole capacity again and again, and always gets it. Each
- * put returns its own object, or reports that the store is full. */
+/* One store puts small objects, for which it preallocates space. Another store needs the whole capacity again and again, and gets it whenever
+ * the first holds no object. Each put returns its own object, or reports that the store is full. */
 #include <pthread.h>
 
 #include "support.h"
@@ -8,7 +8,7 @@
 
 #define CAPACITY (16u << 20)
 #define SIZES 8
-#define MAX_PUTS 50000000u /* an upper bound, in case the other store is rarely scheduled */
+#define PUTS_PER_ROUND 5000u
 
 static const char *name;
 static uint32_t stop;
@@ -33,9 +33,21 @@ static void *take_all(void *argument) {
 		pm_store(taken, pm_load(taken) + 1);
 		WELL(plasmid_abort(store, (uint32_t)draft));
 		plasmid_release(NULL, (void *)(uintptr_t)item.context);
+		WELL(plasmid_drain(store));
+		usleep(50); /* otherwise nearly all puts would be refused */
 	}
 	WELL(plasmid_close(store));
 	return NULL;
+}
+
+/* Clearing a full heap yields the lock many times, so it may never find a busy store without an object in use. */
+static void pause_until_taken(plasmid_store *store, const uint64_t *taken) {
+	WELL(plasmid_drain(store));
+	const uint64_t before = pm_load(taken);
+	for (uint32_t waited_ms = 0; pm_load(taken) == before; waited_ms++) {
+		CHECK(waited_ms < HANG_MS);
+		wait_ms(1);
+	}
 }
 
 int main(void) {
@@ -46,7 +58,7 @@ int main(void) {
 	uint64_t random = 1, taken = 0, full = 0, puts = 0;
 	pthread_t other;
 	CHECK(pthread_create(&other, NULL, take_all, &taken) == 0);
-	for (uint32_t i = 0; i < scaled(1000000) || (i < MAX_PUTS && pm_load(&taken) == 0); i++) {
+	for (uint32_t i = 0; puts < scaled(500000); i++) {
 		uint32_t bytes = (roll(&random) % SIZES) * 64 + 8;
 		memcpy(exchange->data, &i, sizeof i);
 		int32_t token = plasmid_put_small(store, bytes);
@@ -60,7 +72,8 @@ int main(void) {
 		WELL(plasmid_peek(store, REF(last)));
 		CHECK(memcmp(exchange->data, &i, sizeof i) == 0);
 		plasmid_release(NULL, (void *)(uintptr_t)plasmid_context(store, (uint32_t)token));
-		puts++;
+		if (++puts % PUTS_PER_ROUND == 0)
+			pause_until_taken(store, &taken);
 	}
 	pm_store(&stop, 1);
 	CHECK(pthread_join(other, NULL) == 0);
@@ -68,7 +81,7 @@ int main(void) {
 	WELL(plasmid_check(store));
 	printf("%llu puts, %llu refused, %llu times all the room was taken\n", (unsigned long long)puts,
 	       (unsigned long long)full, (unsigned long long)taken);
-	CHECK(puts > 0 && taken > 0);
+	CHECK(taken >= puts / PUTS_PER_ROUND);
 	WELL(plasmid_close(store));
 	WELL(plasmid_destroy(DIRECTORY, name));
 	return 0;
