@@ -1,5 +1,5 @@
 /* Some systems do not support fallocate completely. tmpfs before Linux 6.11 undoes a call that a signal interrupts, gVisor supports only mode 0,
- * and ramfs has no fallocate. The core reserves the space anyway, and changes no byte. */
+ * ramfs has no fallocate, and a sandbox may deny it. The core reserves the space anyway, and changes no byte. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -15,6 +15,8 @@
 enum system {
 	INTERRUPTED,
 	MODE_0_ONLY,
+	DENIED,
+	FILTERED,
 	NONE
 };
 
@@ -27,6 +29,10 @@ int __wrap_fallocate(int fd, int mode, off_t at, off_t bytes) {
 	calls++;
 	if (system_is == INTERRUPTED && bytes > BETWEEN_SIGNALS) {
 		errno = EINTR;
+		return -1;
+	}
+	if (system_is == DENIED || system_is == FILTERED) {
+		errno = system_is == DENIED ? EPERM : ENOSYS;
 		return -1;
 	}
 	if (system_is == NONE || (system_is == MODE_0_ONLY && mode != 0)) {

@@ -252,22 +252,30 @@ int pm_file_is_at(pm_file_id id, int dir_fd, const char *path) {
 	return id.inode == named.st_ino && id.device == named.st_dev;
 }
 
+/* A sandbox that denies fallocate is treated like a file system without it. */
+static int call_fallocate(int fd, int mode, uint64_t from, uint64_t bytes) {
+	const int r = fallocate(fd, mode, (off_t)from, (off_t)bytes);
+	if (r != 0 && (errno == EPERM || errno == EACCES || errno == ENOSYS))
+		errno = EOPNOTSUPP;
+	return r;
+}
+
 /* Allocates a range without changing the file's length. gVisor does not support FALLOC_FL_KEEP_SIZE. On gVisor, a plain
  * fallocate is used instead, provided that the range is already inside the file. */
 static int allocate_once(int fd, uint64_t from, uint64_t bytes) {
 	struct stat info;
-	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes) == 0)
+	if (call_fallocate(fd, FALLOC_FL_KEEP_SIZE, from, bytes) == 0)
 		return 0;
 	if (errno != EOPNOTSUPP || fstat(fd, &info) != 0)
 		return -1;
 	if ((uint64_t)info.st_size >= from + bytes)
-		return fallocate(fd, 0, (off_t)from, (off_t)bytes);
+		return call_fallocate(fd, 0, from, bytes);
 	errno = EOPNOTSUPP;
 	return -1;
 }
 
 static int punch_once(int fd, uint64_t from, uint64_t bytes) {
-	return fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)from, (off_t)bytes);
+	return call_fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, from, bytes);
 }
 
 /* Applies `once` to the range [from, to) in steps. Before Linux 6.11, tmpfs rolls back a whole fallocate call when a

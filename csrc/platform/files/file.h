@@ -119,7 +119,7 @@ int pm_file_begin_exclusive(int fd);
 void pm_file_end_exclusive(int fd);
 
 /* Allocates space for the range [from, to), so that later writes to it cannot fail. Each system call allocates at most
- * PM_RESERVE_STEP bytes. Returns 0, or -1 with errno: ENOSPC, or EOPNOTSUPP if the file system has no fallocate. */
+ * PM_RESERVE_STEP bytes. Returns 0, or -1 with errno: ENOSPC, or EOPNOTSUPP if fallocate is missing or denied. */
 int pm_file_allocate(int fd, uint64_t from, uint64_t to);
 
 /* Like pm_file_allocate, but works on any file system: without fallocate, it reserves the space by faulting pages
