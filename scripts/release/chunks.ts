@@ -1,8 +1,9 @@
 /** Bundles entry points of the package into chunks that they share, so that each class exists once. */
-import { basename, join, relative, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import type { BuildConfig } from "bun";
 import { toCommonJs } from "./commonjs.ts";
 import { withMergedChunks } from "./merge-chunks.ts";
+import { compactSourceMap } from "./source-map.ts";
 
 /** Where the chunks belong. At the same depth as `src/native`, so that relative paths to the cores stay valid. */
 export const HOME = "src/prebundled";
@@ -81,13 +82,6 @@ export async function splitChunks(
 export async function buildChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
   const { files, chunkOf } = await splitChunks(directory, entries, { sourcemap: "linked" });
   const convert = (name: string, text: string) =>
-    name.endsWith(".map") ? referringToSources(text, join(directory, home)) : toCommonJs(text);
+    name.endsWith(".map") ? compactSourceMap(text, join(directory, home)) : toCommonJs(text);
   return { files: new Map(files.entries().map(([name, text]) => [name, convert(name, text)])), chunkOf };
-}
-
-/** Makes a source map refer to the package's sources instead of containing them. Bun needs the field anyway. */
-function referringToSources(text: string, home: string): string {
-  const map = JSON.parse(text) as { sources: string[] };
-  const sources = map.sources.map(path => relative(home, resolve(path)));
-  return JSON.stringify({ ...map, sources, sourcesContent: sources.map(() => null) });
 }
