@@ -5,7 +5,8 @@ import { isGone } from "../native/failure.ts";
 import { Message } from "../native/layout.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { MAX_TIMER_MS, now, startUserTimeout, type Timeout } from "../runtime/time/clock.ts";
-import { gateOf, refsOf } from "../store/access.ts";
+import { gateOf, refsOf, valuesOf } from "../store/access.ts";
+import { ReadMode } from "../store/read/read-mode.ts";
 import type { Store } from "../store/store.ts";
 import { BUNDLE_HEAD_BYTES } from "./bundle.ts";
 import { type ChannelCalls, ENDED, Role } from "./calls.ts";
@@ -417,7 +418,8 @@ export class Inbox {
   // Reads a large message in place. Returns false if the channel dropped it or another receiver took it.
   #read(message: Received): boolean {
     try {
-      message.value = this.#valueIn(this.#store.peek(message.ref!), message);
+      const mode = message.range === undefined ? ReadMode.ONCE : ReadMode.BLOCKING;
+      message.value = this.#valueIn(valuesOf(this.#store).resolver.resolve(message.ref!, mode).value, message);
     } catch (error) {
       if (isGone(error)) return false;
       message.error = decodeError(error);

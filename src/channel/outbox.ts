@@ -2,11 +2,12 @@ import { TimeSlice } from "../base/async/time-slice.ts";
 import { TimedOutError } from "../base/errors.ts";
 import { withPath } from "../codec/wire/errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
-import { NO_PIN } from "../native/ref-id.ts";
+import { NO_PIN, packRefs } from "../native/ref-id.ts";
+import type { BareRef } from "../object/bare-ref.ts";
 import { type EncodedValue, payloadBytes } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { Encoded } from "../object/snapshot.ts";
-import { valuesOf } from "../store/access.ts";
+import { refsOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../store/wait/wait-options.ts";
@@ -60,7 +61,8 @@ class SendBatch implements Pending {
   isBusy = false;
   error: unknown;
 
-  constructor(outbox: Outbox, values: readonly unknown[], delayMs: number) {
+  constructor(outbox: Outbox, values: readonly unknown[], delayMs: number, stored?: ObjectRef) {
+    this.#object = stored;
     this.#outbox = outbox;
     this.#delayMs = delayMs;
     this.#values = values;
@@ -254,8 +256,21 @@ export class Outbox {
       const code = this.#sendSmall(value, delayMs);
       if (code === 1) return this.#sent(1);
       if (code === 0 && this.#throwsWhenFull) throw fullError();
+      const ref = typeof code === "number" ? undefined : valuesOf(this.#store).writer.tryPut(code, 0, true);
+      if (ref !== undefined) return this.#sendStored(ref as BareRef, delayMs, fullError);
     }
     return this.sendMany([value], delayMs, options, fullError);
+  }
+
+  // Fast path for one large message. It gets a handle only if it has to wait.
+  #sendStored(ref: BareRef, delayMs: number, fullError: () => Error): Promise<void> {
+    const refs = refsOf(this.#store);
+    if (this.calls.sendObject(0, ref, delayMs) !== 1) {
+      const batch = new SendBatch(this, [], delayMs, refs.adopt(ref.token, packRefs([ref])));
+      return this.#sendBatch(batch, 1, undefined, fullError);
+    }
+    refs.forget(ref.token);
+    return this.#sent(1);
   }
 
   sendMany(
@@ -268,13 +283,16 @@ export class Outbox {
     this.#checkEnding();
     timeoutOf(options);
     checkSignal(options, this.segment.name);
-    const batch = new SendBatch(this, values, delayMs);
+    return this.#sendBatch(new SendBatch(this, values, delayMs), values.length, options, fullError);
+  }
+
+  #sendBatch(batch: SendBatch, count: number, options: WaitOptions | undefined, fullError: () => Error): Promise<void> {
     if (this.#waiting.length > 0) {
       // Store a large message now rather than copying it for later, unless an earlier send is still waiting for space.
       if (!this.#waiting.at(-1)!.needsSpace) this.#await(batch, batch.encode(true));
     } else {
       const code = batch.send(0);
-      if (code === 1) return this.#sent(values.length);
+      if (code === 1) return this.#sent(count);
       if (typeof code !== "number") {
         this.#await(batch, code);
       } else if (code === 0 ? this.#throwsWhenFull : !SpaceReclaimer.isOutOfSpace(code)) {

@@ -47,6 +47,18 @@ export function argumentOf(words: Uint32Array): Pointer | Uint32Array {
   return symbols().host === undefined ? ptr(words) : words;
 }
 
+const SLAB_BYTES = 8192;
+let slab = new ArrayBuffer(0);
+let slabUsed = 0;
+
+/** Returns zeroed words for structs. Giving each small array a buffer with an address would cost a microsecond. */
+function allocateWords(bytes: number): Uint32Array {
+  if (bytes > SLAB_BYTES) return new Uint32Array(bytes / 4);
+  if (slabUsed + bytes > slab.byteLength) [slab, slabUsed] = [new ArrayBuffer(SLAB_BYTES), 0];
+  slabUsed += bytes;
+  return new Uint32Array(slab, slabUsed - bytes, bytes / 4);
+}
+
 /** The `plasmid_item[]` for one call to the core. Keeps the memory that the items point to alive. */
 export class Items {
   /** The array that is passed to the core. */
@@ -56,8 +68,9 @@ export class Items {
   readonly #alive: unknown[] = [];
 
   constructor(objects: readonly EncodedObject[]) {
-    this.words = new Uint32Array((objects.length * Item.size) / 4);
-    this.signed = new Int32Array(this.words.buffer);
+    const words = allocateWords(objects.length * Item.size);
+    this.words = words;
+    this.signed = new Int32Array(words.buffer, words.byteOffset, words.length);
     for (let i = 0; i < objects.length; i++) this.#write(i * Item.size, objects[i]!);
   }
 
@@ -101,7 +114,7 @@ export class Items {
   }
 
   #spans(object: EncodedObject): Uint32Array {
-    const spans = new Uint32Array((object.buffers.length * Span.size) / 4);
+    const spans = allocateWords(object.buffers.length * Span.size);
     let at = 0;
     for (const buffer of object.buffers) {
       // The encoded value still records the length of a buffer that is now detached, so no reader could decode it.

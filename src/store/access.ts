@@ -74,7 +74,7 @@ export interface ValueAccess {
   >;
   readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessage" | "allocateMessageAsync">;
   readonly updater: Pick<Updater, "turnFor" | "put" | "updateAsync">;
-  readonly resolver: Pick<Resolver, "peekSmall" | "copyOf" | "resolveVersion">;
+  readonly resolver: Pick<Resolver, "resolve" | "peekSmall" | "copyOf" | "resolveVersion">;
   cachedObjects(): CachedObjects;
 }
 

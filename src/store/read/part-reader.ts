@@ -17,7 +17,7 @@ import { statsOf } from "../admin/stats.ts";
 import type { Refs } from "../refs.ts";
 import { PART_FETCH_TIMEOUT_MS } from "../timeouts.ts";
 import { Readiness } from "../wait/readiness.ts";
-import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
+import { type Absent, blocks, type Found, ReadMode, type Spilled, sharesViews } from "./read-mode.ts";
 import type { SpilledObjects } from "./spilled-objects.ts";
 
 /** Minimum cache size at which garbage-collected parts are swept out. Later sweeps run when the size has doubled. */
@@ -143,8 +143,7 @@ export class PartReader {
   }
 
   #read(ref: ObjectRef, mode: ReadMode, copiedBelow: number): Found | Absent | Spilled {
-    // A lease detaches its views, and a copy must have none, so neither shares parts with other reads.
-    if (mode >= ReadMode.LEASE) return this.#load(ref, mode);
+    if (!sharesViews(mode)) return this.#load(ref, mode);
     const id = idText(ref);
     const privatized = this.#segment.privatized[0]!;
     const cached = this.#cache.get(id);
@@ -168,7 +167,7 @@ export class PartReader {
 
   #load(ref: ObjectRef, mode: ReadMode): Found | Absent | Spilled {
     // The server can't wait, because it is the one that fetches.
-    const waits = (mode === ReadMode.BLOCKING || mode >= ReadMode.LEASE) && !this.#codec.isServer;
+    const waits = blocks(mode) && mode !== ReadMode.LOCAL && !this.#codec.isServer;
     const found = waits ? this.#fetch(ref, mode) : this.#resolve(ref, mode);
     return "spilled" in found || "absent" in found ? found : this.#located(found, ref, mode);
   }

@@ -1,6 +1,6 @@
 import type { ObjectRef } from "../../object/ref.ts";
 
-/** How `Resolver.resolve` reads an object. LEASE and COPY must be last: only lower modes reuse cached buffers. */
+/** How `Resolver.resolve` reads an object. */
 export const ReadMode = {
   /** Restores a spilled object synchronously, and waits for parts that are on another node. */
   BLOCKING: 0,
@@ -14,8 +14,20 @@ export const ReadMode = {
   LEASE: 4,
   /** Like BLOCKING, but copies the buffers, so that they hold no store memory. */
   COPY: 5,
+  /** Like BLOCKING, for an object that will not be read again, so that caching its views would only delay their release. */
+  ONCE: 6,
 } as const;
 export type ReadMode = (typeof ReadMode)[keyof typeof ReadMode];
+
+/** Whether a read waits until a spilled object is restored. */
+export function blocks(mode: ReadMode): boolean {
+  return mode !== ReadMode.NON_BLOCKING && mode !== ReadMode.IN_MEMORY;
+}
+
+/** Whether a read may return the buffers of another. A lease detaches its views, and a copy must have none. */
+export function sharesViews(mode: ReadMode): boolean {
+  return mode !== ReadMode.LEASE && mode !== ReadMode.COPY;
+}
 
 export interface Found {
   readonly value: unknown;

@@ -338,11 +338,14 @@ export class Writer {
   }
 
   /** Stores a value without parts, unless that fails or needs to reclaim space. `flags` are bits of `ItemFlag`. */
-  tryPut(encoded: EncodedValue, flags = 0): ObjectRef | undefined {
-    if (encoded.parts !== undefined) return undefined;
-    const items = new Items([{ ...encoded, flags }]);
+  tryPut(encoded: EncodedValue, flags = 0, isBare = false): ObjectRef | undefined {
+    const { inband, buffers, references, parts } = encoded;
+    if (parts !== undefined) return undefined;
+    this.#reclaimer.reuse.collect(payloadBytes(encoded));
+    const items = new Items([{ inband, buffers, references, flags }]);
     const code = this.#core.plasmid_put_many(this.#at, items.words, 1);
-    return code < 0 ? undefined : this.#adoptFirst(items, code);
+    if (code < 0) return undefined;
+    return isBare ? this.#refs.bare(items.token(0), items.signed, items.refAt(0)) : this.#adoptFirst(items, code);
   }
 
   /** Stores the message that is in the exchange buffer, without waiting for space. The ref doesn't retain it. */
