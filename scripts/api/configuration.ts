@@ -16,6 +16,7 @@ const VARIABLES: Readonly<Record<string, string | null>> = {
   PLASMID_GC: "The default of the option `gc` of stores and caches, also in task workers and in the server.",
   PLASMID_POLLING: "`0` turns the store option `polling` off by default, also for a server's workers.",
   PLASMID_COPY_THREADS: "The default of the store option `copyThreads`.",
+  PLASMID_HUGE_PAGES: "`0` turns [huge pages](process.md#huge-pages) off.",
   PLASMID_LIBRARY: "The path of the native library, `libplasmid.so`. Default: the package's own.",
   PLASMID_CODE_CACHE:
     "The directory for [compiled code](../operate/deployment.md#start-up); empty disables that cache. Default: in `XDG_CACHE_HOME` or `~/.cache`.",

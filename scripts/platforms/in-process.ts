@@ -21,6 +21,7 @@ const FILES: ExceptedFiles = {
   "spec/store/checksum.spec.ts": FILE,
   "spec/store/combined/soak.spec.ts": "model.spec.ts runs the same commands",
   "spec/store/copy-threads.spec.ts": "an in-process store has no threads",
+  "spec/store/huge-pages.spec.ts": "an in-process store has no file",
   "spec/store/cut.spec.ts": FILE,
   "spec/store/death.spec.ts": OTHERS,
   "spec/store/descriptors.spec.ts": "an in-process store has no file descriptors",

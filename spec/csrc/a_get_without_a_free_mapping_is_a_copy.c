@@ -205,7 +205,7 @@ static void of_one_that_stands_on_disk(void) {
 	};
 	spilling s;
 	view v;
-	uint32_t nth = 1;
+	uint32_t nth = 1, optional = 0;
 	int32_t r;
 	spilling_begin(&s, 1);
 	store = spilling_open(&s);
@@ -214,9 +214,14 @@ static void of_one_that_stands_on_disk(void) {
 	for (;; nth++) {
 		arm(nth, ENOMEM);
 		r = get(plasmid_lease, ref, &v);
-		CHECK(r < 0 && disarm());
+		CHECK(disarm());
 		if (r == PLASMID_E_NO_VIEW)
 			break;
+		if (r < 0)
+			continue;
+		CHECK(++optional == 1); /* the search for an aligned address */
+		let_go(v);
+		WELL(plasmid_drain(store));
 	}
 	arm(nth, ENOMEM);
 	WELL(get(plasmid_lease_private, ref, &v));

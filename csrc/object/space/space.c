@@ -178,9 +178,9 @@ int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to) {
 	return reserve_range(client, client->plan.heap_at, pm_to_bytes(client, from), pm_to_bytes(client, to));
 }
 
-/* Tries to commit [from, to) on several threads, if the pages are for a large object of `granules`. */
+/* Tries to commit [from, to) on several threads and with huge pages, if that pays for an object of `granules`. */
 static bool commit_in_bulk(pm_client *client, uint32_t granules, uint32_t from, uint32_t to) {
-	return pm_to_bytes(client, granules) >= PM_BULK_BYTES &&
+	return pm_bulk_pays(pm_to_bytes(client, granules), pm_to_bytes(client, to)) &&
 	       pm_bulk_reserve(client, pm_to_bytes(client, from), pm_to_bytes(client, to));
 }
 
@@ -193,8 +193,11 @@ static int32_t grow_heap(pm_client *client, uint32_t granules, uint32_t min, boo
 	uint32_t to = step(from, mib, pm_to_granules(client, PM_RESERVE_STEP), pm_heap_granules(client));
 	uint32_t bulk_step = pm_to_granules(client, BULK_STEP);
 	uint32_t bulk = (uint32_t)pm_align(min - from < bulk_step ? min - from : bulk_step, mib);
-	uint32_t bulk_to = step(from, bulk, bulk, pm_heap_granules(client));
+	const uint32_t limit = pm_heap_granules(client);
+	uint32_t bulk_to = pm_to_bytes(client, granules) >= PM_BULK_BYTES ? step(from, bulk, bulk, limit) : to;
 	pm_reserving_begin(client);
+	const uint64_t end = pm_bulk_end(client, pm_to_bytes(client, bulk_to));
+	bulk_to = end < pm_to_bytes(client, limit) ? pm_to_granules(client, end) : limit;
 	int32_t r = 0;
 	if (commit_in_bulk(client, granules, from, bulk_to))
 		to = bulk_to;

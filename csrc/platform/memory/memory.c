@@ -27,8 +27,19 @@ static int flags_of(enum pm_sharing sharing) {
 	return (sharing == PM_SHARED ? MAP_SHARED : MAP_PRIVATE) | MAP_NORESERVE;
 }
 
+/* Suggests a free address for a mapping, or NULL. A huge page is mapped whole only if its address is aligned too. */
+static void *aligned_like(uint64_t offset, uint64_t bytes) {
+	if (bytes < PM_HUGE_PAGE_BYTES)
+		return NULL;
+	uint8_t *area = map(NULL, -1, 0, bytes + PM_HUGE_PAGE_BYTES, PM_ACCESS_NONE, flags_of(PM_PRIVATE) | MAP_ANONYMOUS);
+	if (area == NULL)
+		return NULL;
+	munmap(area, bytes + PM_HUGE_PAGE_BYTES);
+	return area + (offset - (uintptr_t)area) % PM_HUGE_PAGE_BYTES;
+}
+
 void *pm_memory_map(int fd, uint64_t offset, uint64_t bytes, enum pm_access access, enum pm_sharing sharing) {
-	return map(NULL, fd, offset, bytes, access, flags_of(sharing));
+	return map(aligned_like(offset, bytes), fd, offset, bytes, access, flags_of(sharing));
 }
 
 int pm_memory_map_at(void *at, int fd, uint64_t offset, uint64_t bytes, enum pm_access access,
@@ -78,10 +89,6 @@ static long fault_count(void) {
 int pm_memory_populate(void *at, uint64_t bytes) {
 	uintptr_t before = (uintptr_t)at % pm_page_bytes();
 	return madvise((uint8_t *)at - before, before + bytes, MADV_POPULATE_WRITE);
-}
-
-void pm_memory_advise_huge(void *at, uint64_t bytes) {
-	madvise(at, bytes, MADV_HUGEPAGE);
 }
 
 bool pm_memory_faults_huge(void *at) {

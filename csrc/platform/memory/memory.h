@@ -49,9 +49,6 @@ int pm_memory_discard(void *at, uint64_t bytes);
  * of raising SIGBUS, and before Linux 5.14. */
 int pm_memory_populate(void *at, uint64_t bytes);
 
-/* Asks for huge pages in a mapping. Only has an effect if the file system is mounted with huge=advise. */
-void pm_memory_advise_huge(void *at, uint64_t bytes);
-
 /* Populates the first and the last page of PM_HUGE_PAGE_BYTES. Returns true if a single fault mapped both. */
 bool pm_memory_faults_huge(void *at);
 

@@ -1,5 +1,6 @@
 /* memory.c - a page allocator for linear memory. Mapping a file returns a pointer to the file's own bytes, so all
  * mappings are coherent. */
+#include "platform/memory/huge_pages.h"
 #include "platform/memory/memory.h"
 
 #include <string.h>
@@ -176,8 +177,17 @@ int pm_memory_populate(void *at, uint64_t bytes) {
 	return -1;
 }
 
-void pm_memory_advise_huge(void *at, uint64_t bytes) {
+bool pm_huge_pages_enabled(void) {
+	return false;
+}
+
+void pm_huge_pages_advise(void *at, uint64_t bytes) {
 	(void)at, (void)bytes;
+}
+
+bool pm_huge_page_allocate(void *at) {
+	(void)at;
+	return false;
 }
 
 bool pm_memory_faults_huge(void *at) {

@@ -3,6 +3,7 @@
 #include "platform/cpu/atomic.h"
 #include "platform/memory/copy.h"
 #include "platform/files/file.h"
+#include "platform/memory/huge_pages.h"
 #include "platform/memory/memory.h"
 #include "platform/threads/parallel.h"
 #include "segment/client/descriptors.h"
@@ -10,6 +11,8 @@
 
 #define WRITE_SLICE_BYTES (1u << 20)
 #define COLD_MIN 65536u /* minimum size for which a file write is cheaper than faulting in new pages */
+#define HUGE_MIN_OBJECT (256u << 10) /* the put of a smaller object never waits for huge pages */
+#define SMALL_HEAP_BYTES (16u << 20) /* up to this size, no memory is spent on completing a huge page */
 
 /* Allocates and maps the pages of [at, at + bytes) in the heap. */
 static bool populate(pm_client *client, uint64_t at, uint64_t bytes) {
@@ -24,7 +27,7 @@ static bool populate(pm_client *client, uint64_t at, uint64_t bytes) {
 
 typedef struct reservation {
 	pm_client *client;
-	bool has_huge_pages;
+	bool faults_are_huge;
 	uint32_t failed;
 } reservation;
 
@@ -34,11 +37,24 @@ static void reserve_slice(void *context, uint64_t from, uint64_t bytes, bool is_
 	pm_client *client = job->client;
 	if (pm_load_relaxed(&job->failed) != 0)
 		return;
+	const uint64_t at = from - client->plan.heap_at;
 	/* On a mount with huge=advise, only a fault allocates a huge page. */
-	bool is_done = is_caller && !job->has_huge_pages ? pm_file_reserve(pm_store_fd(client), from, from + bytes) == 0
-	                                                 : populate(client, from - client->plan.heap_at, bytes);
+	const bool is_huge =
+			job->faults_are_huge || (bytes == PM_HUGE_PAGE_BYTES && pm_huge_page_allocate(client->heap_writable + at));
+	const bool is_done = is_caller && !is_huge ? pm_file_reserve(pm_store_fd(client), from, from + bytes) == 0
+	                                           : populate(client, at, bytes);
 	if (!is_done)
 		pm_store_relaxed(&job->failed, 1);
+}
+
+bool pm_bulk_pays(uint64_t object_bytes, uint64_t to) {
+	return object_bytes >= PM_BULK_BYTES ||
+	       (object_bytes >= HUGE_MIN_OBJECT && to > SMALL_HEAP_BYTES && pm_huge_pages_enabled());
+}
+
+uint64_t pm_bulk_end(const pm_client *client, uint64_t to) {
+	const uint64_t heap_at = client->plan.heap_at;
+	return to > SMALL_HEAP_BYTES && pm_huge_pages_enabled() ? pm_align(heap_at + to, PM_HUGE_PAGE_BYTES) - heap_at : to;
 }
 
 bool pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to) {
@@ -50,8 +66,8 @@ bool pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to) {
 	reservation job = {.client = client};
 	const uint64_t heap_at = client->plan.heap_at, first = pm_align(heap_at + from, PM_HUGE_PAGE_BYTES) - heap_at;
 	/* The advice covers the whole heap, so that it does not split the mapping. */
-	pm_memory_advise_huge(client->heap_writable, client->size.heap_mapped);
-	job.has_huge_pages = first + PM_HUGE_PAGE_BYTES <= to && pm_memory_faults_huge(client->heap_writable + first);
+	pm_huge_pages_advise(client->heap_writable, client->size.heap_mapped);
+	job.faults_are_huge = first + PM_HUGE_PAGE_BYTES <= to && pm_memory_faults_huge(client->heap_writable + first);
 	pm_parallel(heap_at + from, heap_at + to, PM_HUGE_PAGE_BYTES, reserve_slice, &job);
 	return job.failed == 0;
 }

@@ -2,7 +2,7 @@
  *
  * File calls are the cheapest way to allocate and to fill new pages: they neither zero nor map them. But the kernel
  * runs only one of them per file at a time, whereas page faults run in parallel. So the calling thread works through
- * the file, and the helpers through the writable mapping. */
+ * the file, and the helpers through the writable mapping. Huge pages are cheaper than either. */
 #ifndef PM_SEGMENT_BULK_WRITE_H
 #define PM_SEGMENT_BULK_WRITE_H
 
@@ -17,6 +17,12 @@ typedef struct pm_destination {
 	uint64_t at;   /* its offset in the heap */
 	uint64_t cold; /* offset in the object at which its never-written pages begin */
 } pm_destination;
+
+/* Returns whether to call pm_bulk_reserve for an object of this size, and a range of the heap that ends at `to`. */
+bool pm_bulk_pays(uint64_t object_bytes, uint64_t to);
+
+/* Returns where a heap should end that grows to at least `to` bytes, so that its last huge page is complete. */
+uint64_t pm_bulk_end(const pm_client *client, uint64_t to);
 
 /* Tries to allocate the pages of the heap's bytes [from, to), without changing their contents. Returns false if the
  * caller must reserve them in the ordinary way, which also reports why that fails. Call it without the lock. */
