@@ -123,12 +123,8 @@ test("a load decodes no small value, and a delete during the load is not undone"
     to.namespace("a").delete(deleted);
   };
   const { objects } = await load(to, path.file, { once: true, onProgress });
-  // A deletion also affects the few keys with the same hash. Those take the slow path, as do records across two reads.
-  expect([objects > 2980, convert.mock.calls.length < 20, to.namespace("a").has(deleted!)]).toEqual([
-    true,
-    true,
-    false,
-  ]);
+  // Records across two reads take the slow path.
+  expect([objects, convert.mock.calls.length < 20, to.namespace("a").has(deleted!)]).toEqual([2999, true, false]);
   const loaded = [...to.namespace("a").keys()];
   expect(loaded.map(key => to.namespace("a").get(key))).toEqual(loaded.map(rowsOf));
 });
@@ -175,4 +171,47 @@ test("tagged entries survive a loader that opens the cache as a store of another
   await load(freshStore({}, `cache/${name}`), path.file, { once: true });
   using to = Cache.open(name, { directory });
   expect([to.get("key"), to.deleteByTag("tag"), to.get("key")]).toEqual([1, undefined, undefined]);
+});
+
+test.each(["before", "during"])("1,000 deletes %s a load cost no other entry", async when => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(0, "8MiB"), freshCache(0, "8MiB")];
+  const keys = Array.from({ length: 4000 }, (_, i) => `${i % 10 ? "k" : LONG_KEY}${i}`);
+  for (const key of keys) from.set(key, 1);
+  await save(from, path.file);
+  const pending = keys.slice(0, 1000);
+  const invalidate = () => {
+    to.deleteByTag("other");
+    to.expireByTag("other");
+    to.namespace("other").clear();
+    for (const [i, key] of pending.splice(0).entries()) to[i % 2 ? "delete" : "expire"](key);
+  };
+  if (when === "before") invalidate();
+  await load(to, path.file, { once: true, onProgress: invalidate });
+  expect(keys.filter((key, i) => to.has(key) !== i >= 1000)).toEqual([]);
+});
+
+test("a key stays deleted if its process, like release 0.5, has no filter of deleted keys", async () => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(), freshCache()];
+  const keys = ["before", "old", "after", "other"];
+  for (const key of keys) from.set(key, 1);
+  await save(from, path.file);
+  using old = new Entries(to.name, { directory });
+  old.invalidations.deleted = undefined;
+  to.delete("before");
+  old.delete("=old", "old", []);
+  to.delete("after");
+  await load(to, path.file, { once: true });
+  expect(keys.filter(key => to.has(key))).toEqual(["other"]);
+});
+
+test("deleting tags before a load removes the same entries as in a running cache", async () => {
+  using path = snapshotPath();
+  const [from, to] = [freshCache(), freshCache()];
+  for (let i = 0; i < 2000; i++) from.set(`k${i}`, i, { tags: [`t${i}`] });
+  await save(from, path.file);
+  for (const cache of [from, to]) for (let i = 0; i < 1000; i++) cache.deleteByTag(`t${i}`);
+  expect((await load(to, path.file, { once: true })).objects).toBeGreaterThan(950);
+  expect([...to.keys()].sort()).toEqual([...from.keys()].sort());
 });

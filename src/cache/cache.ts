@@ -1,5 +1,6 @@
 import { checkChoice, checkOptionsStrict, showValue, throwPrivateConstructor } from "../base/arguments.ts";
 import { isThenable, race } from "../base/async/race.ts";
+import { attempt } from "../base/attempt.ts";
 import { InvalidArgumentError, LockTimeoutError } from "../base/errors.ts";
 import { LOCATION, STORE_OF_CACHE } from "../base/identity.ts";
 import type { OptionNames } from "../base/option-names.ts";
@@ -458,8 +459,8 @@ export class Cache<T = unknown> implements Disposable {
         counters.count(Stat.MISSES);
         return this.#ownValue(key, await waitFor(wait.result), isFirst, flight.job);
       }
-      const outcome = await waitFor(within(settled(wait.result), times.timeout));
-      if (outcome !== undefined && "value" in outcome) return this.#ownValue(key, outcome.value, isFirst, flight.job);
+      const outcome = await waitFor(within(wait.result, times.timeout));
+      if (outcome !== undefined) return this.#ownValue(key, outcome.value, isFirst, flight.job);
       counters.count(Stat.STALE);
       return stale.value as T;
     } finally {
@@ -565,24 +566,13 @@ function memoryOf(value: object): object {
 /** Deep-copies a value through the codec. */
 function copyOf(value: unknown, sharesArrays = true): unknown {
   const buffers: Uint8Array[] | undefined = sharesArrays ? [] : undefined;
-  try {
-    return decode(encode(value, { buffers }), { buffers });
-  } catch {
-    // The value contains an ObjectRef, which can't be encoded outside a store.
-    return value;
-  }
+  // A value that contains an ObjectRef can't be encoded outside a store.
+  return attempt(() => decode(encode(value, { buffers }), { buffers })) ?? value;
 }
 
-/** Wraps a promise's value or error, so that the result never rejects. */
-function settled(result: Promise<unknown>): Promise<Outcome> {
-  return result.then(
-    value => ({ value }),
-    error => ({ error }),
-  );
-}
-
-/** Waits at most `timeoutMs` for an outcome. With 0, waits only until the next event loop iteration. */
-function within(outcome: Promise<Outcome>, timeoutMs: number): Promise<Outcome | undefined> {
+/** Returns undefined if `result` rejects or takes over `timeoutMs`. With 0, waits for one event loop iteration. */
+function within(result: Promise<unknown>, timeoutMs: number): Promise<{ value: unknown } | undefined> {
+  const outcome = result.then(value => ({ value })).catch(() => undefined);
   if (timeoutMs > 0) return race(outcome, { timeoutMs, unref: true });
   return Promise.race([outcome, nextTurn().then(() => undefined)]);
 }

@@ -27,6 +27,15 @@ const MAX_PROBES = 32;
 
 const MAX_CACHED_LEVELS = 1024;
 
+/** The filter's words: the invalidations that it has counted, a sequence number up to which it has all, and its bits. */
+const Filter = { COUNT: 0, COMPLETE: 1, BITS: 2 } as const;
+const MULTIPLIERS = [0x9e3779b1, 0x85ebca77, 0xc2b2ae3d, 0x27d4eb2f];
+
+function bitsOf(filter: Uint32Array, name: string): number[] {
+  const [hash, scale] = [xxHash32(name), (32 * (filter.length - Filter.BITS)) / 2 ** 32];
+  return MULTIPLIERS.map(factor => 32 * Filter.BITS + Math.floor((Math.imul(hash, factor) >>> 0) * scale));
+}
+
 /** The size of the table in a cache of this capacity. */
 export function invalidationBytes(capacity: number): number {
   const wanted = 2 ** Math.round(Math.log2(capacity / BYTES_PER_SLOT));
@@ -60,6 +69,8 @@ export class Invalidations {
   #halves: Int32Array;
   /** The results of `levelsOfName`, by the start of the name. */
   readonly #levels = new Map<string, readonly number[]>();
+  /** A Bloom filter of deleted keys, which tells them from others in their slots. Absent if there was no room. */
+  deleted: Uint32Array | undefined;
 
   constructor({ buffer, token }: SharedStructure) {
     this.token = token;
@@ -71,6 +82,7 @@ export class Invalidations {
   close(): void {
     this.#words = new BigInt64Array(0);
     this.#halves = new Int32Array(0);
+    this.deleted = undefined;
   }
 
   /** The current sequence number. An entry records it when its computation starts. */
@@ -108,9 +120,14 @@ export class Invalidations {
     return FIRST_SLOT + this.tagSlots + (xxHash32(name) % (this.tagSlots / 4));
   }
 
-  /** Like `slotOfKey`, but avoids hashing: while the global sequence number is still `since`, returns its position. */
-  guardOfKey(name: string, since: number): number {
-    return since === this.sequence ? NUMBER : this.slotOfKey(name);
+  /** Returns a table position, and a value that it exceeds if `name` is deleted after `since`. Hashes only if needed. */
+  guardOfKey(name: string, since: number): { word: number; max: number } {
+    if (since === this.sequence) return { word: NUMBER, max: since };
+    const filter = this.deleted;
+    // Read this before the bits, which then include every deletion up to it.
+    const complete = filter === undefined ? 0 : Atomics.load(filter, Filter.COMPLETE);
+    const isIntact = filter && bitsOf(filter, name).some(bit => !(Atomics.load(filter, bit >>> 5) & (1 << bit)));
+    return { word: this.slotOfKey(name), max: isIntact ? Math.max(since, complete) : since };
   }
 
   /** Returns the table position that records a namespace's `clear`. Collisions need thousands of namespaces. */
@@ -166,12 +183,21 @@ export class Invalidations {
     return first + 2 * home + 1;
   }
 
-  /** Invalidates all entries that depend on this slot and whose computation has already started. */
-  invalidate(slot: number): void {
-    const words = this.#words;
-    this.#raise(slot, Atomics.add(words, NUMBER, 1n) + 1n);
+  /** Invalidates the entries that depend on this slot and whose computation has started. For a key, pass its `name`. */
+  invalidate(slot: number, name?: string): void {
+    this.#raise(slot, this.#nextSequence(name));
     // Increment the change counter last, because readers revalidate their entries only when it changes.
-    Atomics.add(words, CHANGES, 1n);
+    Atomics.add(this.#words, CHANGES, 1n);
+  }
+
+  #nextSequence(name?: string): bigint {
+    const [filter, sequence] = [this.deleted, Atomics.add(this.#words, NUMBER, 1n) + 1n];
+    if (filter === undefined) return sequence;
+    if (name !== undefined) for (const bit of bitsOf(filter, name)) Atomics.or(filter, bit >>> 5, 1 << bit);
+    // Release 0.5 does not count, nor does a process that dies here, so COMPLETE never passes their deletions.
+    const count = Atomics.add(filter, Filter.COUNT, 1) + 1;
+    if (count === Number(Atomics.load(this.#words, NUMBER))) Atomics.store(filter, Filter.COMPLETE, count);
+    return sequence;
   }
 
   /** Skips sequence numbers, so that later invalidations also affect entries that come from another cache. */
@@ -190,7 +216,7 @@ export class Invalidations {
   /** Takes a sequence number for an expiration, which `record` stores elsewhere. */
   expire(record: (sequence: bigint) => void): void {
     Atomics.or(this.#words, CHANGES, BigInt(HAS_EXPIRATIONS) << 32n);
-    record(Atomics.add(this.#words, NUMBER, 1n) + 1n);
+    record(this.#nextSequence());
     Atomics.add(this.#words, CHANGES, 1n);
   }
 

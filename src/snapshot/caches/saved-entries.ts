@@ -87,7 +87,7 @@ export class SavedEntries implements Converter, Disposable {
     return entries.store.lease(refsOf(entries.store).borrow(ref)).useInternally(stored => {
       const entry = unpackEntry(stored);
       const next = entry && this.#renewed(name, entry);
-      const state = { ...entries.stateOf(name), max: this.#since };
+      const state = { ...entries.stateOf(name), max: entries.invalidations.guardOfKey(name, this.#since).max };
       if (next === undefined || (state.owner !== undefined && !this.#mayReplace(name, state.owner))) return false;
       return entries.put(name, next.packed, next.life, state);
     });
@@ -100,9 +100,9 @@ export class SavedEntries implements Converter, Disposable {
     const entry = this.#bytes.read(bytes, start, length);
     const next = entry && this.#renewed(name, entry);
     if (next === undefined) return entry && false;
-    const word = invalidations.guardOfKey(name, this.#since);
+    const { word, max } = invalidations.guardOfKey(name, this.#since);
     // With `isUpdate`, the core creates no handle, which saves the call to release it.
-    const condition = { owner, isUpdate: true, structure: invalidations.token, word, max: this.#since };
+    const condition = { owner, isUpdate: true, structure: invalidations.token, word, max };
     const ref = valuesOf(store).writer.tryPutSmall(this.#bytes.write(next.packed), name, ItemFlag.REPLACE, condition);
     if (ref !== undefined) objects.expire(ref, next.life);
     return ref && true;
