@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import type { Store } from "../../src/index.ts";
-import { load, save } from "../../src/snapshot/index.ts";
+import { load, type SnapshotProgress, save } from "../../src/snapshot/index.ts";
 import { cleanUpAfterEach, freshStore } from "../store/fresh.ts";
 import { fill, keptIn, putLayered, rebooted, snapshotPath, warnings } from "./support.ts";
 
@@ -111,4 +112,74 @@ test("a status that is reset before each load does not pile up files", async () 
     await save(store, path.file);
   }
   expect(keptIn(path.folder).length).toBe(2);
+});
+
+const rows = (length: number, value = "row"): [string, string][] => Array.from({ length }, (_, i) => [`${i}`, value]);
+
+const KEYED: Record<string, (entries: [string, string][]) => unknown> = {
+  "a SharedMap": entries => SharedMap.from(entries),
+  "a SharedMap with parts": entries => SharedMap.from(rows(5000)).with(entries),
+  "a SharedSet": entries => SharedSet.from(entries.map(([key]) => key)),
+  "a Map": entries => new Map(entries),
+  "an object": entries => Object.fromEntries(entries),
+  "a nested map": entries => ({ shop: { users: new Map(entries) } }),
+};
+
+/** Returns the kept files after six boots that each publish `early` before the load, and `late` after it. */
+async function keptAfterBoots(early: (boot: number) => unknown, late?: (boot: number) => unknown): Promise<Buffer[]> {
+  using path = snapshotPath();
+  using _ = warnings();
+  let store = freshStore();
+  for (let boot = 0; boot < 6; boot++) {
+    store = rebooted(store);
+    publish(store, early(boot));
+    await load(store, path.file, { once: true });
+    if (late !== undefined) publish(store, late(boot));
+    await save(store, path.file);
+  }
+  return keptIn(path.folder);
+}
+
+test.each(Object.keys(KEYED))("%s that gets another record before each load loses none", async kind => {
+  const kept = await keptAfterBoots(boot => KEYED[kind]!([...rows(50), [`record ${boot}`, ""]]));
+  expect([0, 1, 2, 3, 4].filter(boot => !kept.some(file => file.includes(`record ${boot}`)))).toEqual([]);
+});
+
+test.each(Object.keys(KEYED))("%s that is republished with new values and more keys keeps two files", async kind => {
+  expect((await keptAfterBoots(boot => KEYED[kind]!(rows(50 + 20 * boot, `v${boot}`)))).length).toBe(2);
+});
+
+test.each(Object.keys(KEYED))("%s that grows in each life keeps a file per boot only for new records", async kind => {
+  const create = KEYED[kind]!;
+  const empty = () => create([]);
+  expect((await keptAfterBoots(empty, () => create(rows(6000)))).length).toBe(2);
+  expect((await keptAfterBoots(empty, boot => create([...rows(500), [`record ${boot}`, ""]]))).length).toBe(5);
+});
+
+test("a republished map whose values contain refs is still compared by its keys", async () => {
+  using path = snapshotPath();
+  using _ = warnings();
+  let store = freshStore();
+  for (const key of "aaaabcd") {
+    store = rebooted(store);
+    publish(store, SharedMap.from([[key, store.put(Math.random())]]));
+    await load(store, path.file, { once: true });
+    await save(store, path.file);
+  }
+  expect(keptIn(path.folder).length).toBe(2 + 3);
+});
+
+test.each([100, 1500])("a resumed load names the earlier of %d conflicts", async count => {
+  using path = snapshotPath();
+  using warned = warnings();
+  let store = fill(freshStore());
+  await save(store, path.file);
+  store = rebooted(store);
+  for (let i = 0; i < count; i++) publish(store, "early", `n${i}`);
+  const onProgress = ({ bytes, totalBytes }: SnapshotProgress) => {
+    if (bytes > totalBytes / 4) throw new Error("stop");
+  };
+  await expect(load(store, path.file, { once: true, onProgress })).rejects.toThrow("stop");
+  expect((await load(store, path.file, { once: true })).conflicts).toHaveLength(Math.min(count, 1000));
+  expect(warned[1]).toContain(/"n\d+"/.exec(warned[0]!)![0]);
 });

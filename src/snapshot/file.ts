@@ -1,5 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { basename, dirname } from "node:path";
+import { attempt } from "../base/attempt.ts";
 import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
 import { ByteReader } from "./format/bytes.ts";
 import type { PinnedRecords } from "./format/pinned-records.ts";
@@ -55,12 +56,8 @@ export class SnapshotFile implements Disposable {
   header(): StoreHeader | undefined {
     const head = this.#endAt(0);
     const at = START.length + 4;
-    try {
-      const header = decodeHeader(head.subarray(at, at + readWord(head, START.length)), START.length);
-      return "store" in header ? header : undefined;
-    } catch {
-      return undefined;
-    }
+    const header = attempt(() => decodeHeader(head.subarray(at, at + readWord(head, START.length)), START.length));
+    return header !== undefined && "store" in header ? header : undefined;
   }
 
   /** Distinguishes this file from others, without reading all of it. */

@@ -12,7 +12,7 @@ import { canonicalPath } from "./format/replace-file.ts";
 import { SaveFileError, type StructureCounts } from "./format/save-format.ts";
 import { LoadState, Mark, outcomeOf, SharedRefs, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
-import { Conflicts, Loss } from "./objects/conflicts.ts";
+import { Conflicts } from "./objects/conflicts.ts";
 import type { ObjectSettings } from "./objects/load-objects.ts";
 import type { LoadSettings as RecordSettings, SavedStore } from "./objects/saved-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
@@ -112,24 +112,19 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
 /** Skips a repeated load with `once`, and warns if the file has been replaced since. */
 function ignore(store: Store, path: string): LoadResult {
   using mark = Mark.ofPath(store, path);
-  try {
-    if (mark.fingerprint !== 0n && mark.mismatchAt(path) !== undefined)
-      warnOnce(
-        `${path} was not loaded: it has been replaced, but the store "${store.name}" still exists. To restore a backup, ` +
-          "destroy the store first, or load the file with the option replace. The next save keeps it under another name.",
-      );
-  } catch {
-    // The store does not need the file, so it need not be readable.
-  }
+  // The store does not need the file, so it need not be readable.
+  if (mark.fingerprint !== 0n && attempt(() => mark.mismatchAt(path)) !== undefined)
+    warnOnce(
+      `${path} was not loaded: it has been replaced, but the store "${store.name}" still exists. To restore a backup, ` +
+        "destroy the store first, or load the file with the option replace. The next save keeps it under another name.",
+    );
   return { ...NOTHING };
 }
 
 /** Loads a file, unless `once` is set and it is loaded already. Records progress for a later loader and for `save`. */
 async function loadMarked(store: Store, path: string, settings: LoadSettings): Promise<LoadResult> {
-  const room = new Room(
-    store,
-    attempt(() => headerAt(path)),
-  );
+  const header = attempt(() => headerAt(path));
+  const room = new Room(store, header);
   using _ = await room.retry(() => takeTurn(store, settings.signal));
   using mark = await room.retry(() => Mark.ofPath(store, path));
   if (mark.state === LoadState.DONE && settings.once) return { ...NOTHING };
@@ -193,13 +188,13 @@ export async function loadRecords(
   using store = messagesOf(owner);
   const { header } = saved;
   const room = new Room(store, header, totalBytes);
-  using mark = digest === undefined ? undefined : await room.retry(() => Mark.ofContents(store, digest));
+  using mark = digest === undefined ? undefined : await room.retry(() => Mark.ofContents(store, digest, true));
   const isRepeated = mark?.state === LoadState.DONE;
   if (isRepeated && once) return { ...NOTHING };
   const resumes = mark !== undefined && !isRepeated && !replace;
   using journal = resumes && pinned?.shared.size ? new SharedRefs(store, digest!, pinned.shared) : undefined;
   using restorer = new StructureLoader(store, saved.header, signal, replace);
-  const conflicts = new Conflicts(store, resumes ? mark.conflicts : undefined);
+  const conflicts = resumes ? new Conflicts(store, mark.conflicts, mark.log) : new Conflicts(store);
   using _ = { [Symbol.dispose]: () => warnOfConflicts(conflicts) };
   const outcome = outcomeOf(store, header);
   // The store's values then derive from those in the file.
@@ -232,19 +227,13 @@ export async function loadRecords(
   if (!hadAll && mayBeKept) attempt(() => Mark.noteOutcome(store, header, conflicts.totals));
   if (mark !== undefined) mark.state = LoadState.DONE;
   report(objects);
-  const { names } = conflicts;
-  return {
-    loaded: true,
-    objects,
-    skipped: saved.skipped,
-    ...restorer.counts,
-    ...(names.length > 0 && { conflicts: names }),
-  };
+  const result = { loaded: true, objects, skipped: saved.skipped, ...restorer.counts };
+  return conflicts.names.size > 0 ? { ...result, conflicts: [...conflicts.names] } : result;
 }
 
 function warnOfConflicts({ store, names, totals }: Conflicts): void {
-  if (totals[0] === Loss.NONE) return;
-  const what = names.length > 0 ? listed(names) : "names that an interrupted load had reached";
+  if (totals[0] === 0) return;
+  const what = names.size > 0 ? listed([...names]) : "names that an interrupted load had reached";
   const text =
     `The store "${store.name}" already had other values for ${what}, so the saved ones were not loaded. ` +
     "The next save keeps the file under another name. To get them back, load it into another store, " +

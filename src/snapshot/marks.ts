@@ -38,6 +38,7 @@ const PARTIAL_FINGERPRINT = 4;
 /** The index of the 32-bit words with `Conflicts.totals`, in the marks of contents and of outcomes. */
 const CONFLICTS = 6;
 const BYTES = 40;
+const LOG_BYTES = 4096;
 
 const LOCK_NAME = "plasmid load";
 const SHOWN_CHARACTERS = 64;
@@ -48,8 +49,8 @@ export class Mark implements Disposable {
   readonly #structure: SharedStructure;
   readonly #words: Uint32Array;
 
-  private constructor(store: Store, name: string) {
-    const layout = { bytes: BYTES, isPersistent: true, isPassive: true };
+  private constructor(store: Store, name: string, bytes = BYTES) {
+    const layout = { bytes, isPersistent: true, isPassive: true };
     this.#store = store;
     this.#structure = structuresOf(store).open(StructureKind.snapshot, name, layout)!;
     this.#words = arrayOver(Uint32Array, this.#structure.buffer);
@@ -61,8 +62,8 @@ export class Mark implements Disposable {
   }
 
   /** The mark of a file's contents, since its path may differ between containers. @throws StoreFullError */
-  static ofContents(store: Store, digest: string): Mark {
-    return new Mark(store, digest);
+  static ofContents(store: Store, digest: string, hasLog = false): Mark {
+    return new Mark(store, digest, hasLog ? BYTES + LOG_BYTES : BYTES);
   }
 
   /** The mark for the channels and counters of a saved store, which all of its files share. @throws StoreFullError */
@@ -79,6 +80,10 @@ export class Mark implements Disposable {
 
   get conflicts(): Uint32Array {
     return this.#words.subarray(CONFLICTS);
+  }
+
+  get log(): Uint8Array {
+    return arrayOver(Uint8Array, this.#structure.buffer).subarray(BYTES);
   }
 
   get state(): LoadState {
@@ -164,7 +169,7 @@ export function stateOf(store: Store, path: string): LoadState {
 }
 
 /** The `Conflicts.totals` of the complete loads from one saved store, and whether the last was of this very file. */
-type Outcome = { loss: number; names: number; isSameFile: boolean };
+type Outcome = { loss: number; hash: number; isSameFile: boolean };
 
 export function outcomeOf(store: Store, header: StoreHeader): Outcome | undefined {
   return structuresOf(store).peek(StructureKind.snapshot, outcomeName(header), buffer => {
@@ -172,7 +177,7 @@ export function outcomeOf(store: Store, header: StoreHeader): Outcome | undefine
     const id = Atomics.load(words, COMPLETED);
     return id === 0
       ? undefined
-      : { loss: words[CONFLICTS]!, names: words[CONFLICTS + 1]!, isSameFile: id === idOf(header) };
+      : { loss: words[CONFLICTS]!, hash: words[CONFLICTS + 1]!, isSameFile: id === idOf(header) };
   });
 }
 

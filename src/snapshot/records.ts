@@ -1,6 +1,7 @@
 // The records of counters and channels in a saved file. docs/internals/format.md describes them.
 
 import { isCount, isIntegerIn } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import { type ChannelOptions, MAX_CAPACITY, wordsOf } from "../channel/options.ts";
 import { bytesOfStructure, StructureKind } from "../store/structure-name.ts";
 import { SaveFileError } from "./format/save-format.ts";
@@ -56,21 +57,17 @@ export function checkRecord(fields: Record<string, unknown>): void {
   const record = fields as unknown as CounterRecord | ChannelRecord;
   if (record.type !== "counter" && record.type !== "channel")
     throw new SaveFileError("a record has an unknown type: a newer version may have written it");
-  if (!isValid(record)) throw new SaveFileError(`the record of a ${record.type} is damaged`);
+  if (!attempt(() => isValid(record))) throw new SaveFileError(`the record of a ${record.type} is damaged`);
 }
 
 function isValid(record: CounterRecord | ChannelRecord): boolean {
-  try {
-    bytesOfStructure(StructureKind[record.type], record.name);
-    if (!isIntegerIn(record.save, 1, Number.MAX_SAFE_INTEGER)) return false;
-    if (record.type === "counter") return String(BigInt.asIntN(64, BigInt(record.value))) === record.value;
-    const { options, at, dropped, first, total, messages } = record;
-    wordsOf(options);
-    const isNumbered = isIntegerIn(total, 0, MAX_CAPACITY) && isIntegerIn(first, 1, total + 1 - messages.length);
-    return isNumbered && isCount(at) && isCount(dropped) && messages.every(isMessage);
-  } catch {
-    return false;
-  }
+  bytesOfStructure(StructureKind[record.type], record.name);
+  if (!isIntegerIn(record.save, 1, Number.MAX_SAFE_INTEGER)) return false;
+  if (record.type === "counter") return String(BigInt.asIntN(64, BigInt(record.value))) === record.value;
+  const { options, at, dropped, first, total, messages } = record;
+  wordsOf(options);
+  const isNumbered = isIntegerIn(total, 0, MAX_CAPACITY) && isIntegerIn(first, 1, total + 1 - messages.length);
+  return isNumbered && isCount(at) && isCount(dropped) && messages.every(isMessage);
 }
 
 function isMessage({ value, sent, attempts = 0, delay = 0, failure }: SavedMessage): boolean {

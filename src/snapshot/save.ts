@@ -15,7 +15,7 @@ import { canonicalPath, replaceFile } from "./format/replace-file.ts";
 import { SaveFileError, type StoreHeader } from "./format/save-format.ts";
 import { LoadState, Mark, outcomeOf, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
-import { Loss, lossOf } from "./objects/conflicts.ts";
+import { isLarger } from "./objects/conflicts.ts";
 import { type SaveResult, saveStore } from "./objects/save-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { STRUCTURES } from "./structures.ts";
@@ -48,11 +48,8 @@ export async function save<T>(
   options?: SnapshotOptions,
 ): Promise<SaveResult> {
   const { store, path } = checkArguments(source as Store, file, options, SAVE_OPTION_NAMES);
-  const saved = await saveFile(store, path, {
-    signal: options?.signal,
-    onProgress: options?.onProgress,
-    isPrivate: true,
-  });
+  const { signal, onProgress } = options ?? {};
+  const saved = await saveFile(store, path, { signal, onProgress, isPrivate: true });
   if (saved.missing !== undefined) warnOnce(missingText(store, saved.missing));
   return saved;
 }
@@ -157,7 +154,7 @@ function unloadedOf(store: Store, header: StoreHeader | undefined): number | und
   if (header.origin === inspectorOf(store).id) return header.unloaded;
   const outcome = outcomeOf(store, header);
   if (outcome === undefined) return header.store === store.name ? EVERYTHING : undefined;
-  return outcome.loss === Loss.NONE ? undefined : outcome.names || EVERYTHING;
+  return outcome.loss ? outcome.hash || EVERYTHING : undefined;
 }
 
 /** A file from an earlier life is kept unless a mark proves that it was loaded, however a load may have ended. */
@@ -166,11 +163,11 @@ function hasUnloaded(store: Store, file: SnapshotFile, newBytes: number): Reason
   const unloaded = unloadedOf(store, header);
   if (header === undefined || header.origin === inspectorOf(store).id) return undefined;
   const outcome = outcomeOf(store, header);
-  const loss = outcome?.loss || lossOf(file.bytes, newBytes);
+  const hasMore = !outcome?.loss && isLarger(file.bytes, newBytes);
   // The store loaded another file of that life. This one is a backup of the same data, unless it has much more.
-  if (unloaded === undefined && (outcome?.isSameFile !== false || loss !== Loss.LARGER)) return undefined;
-  // The previous start left out the same names, and kept the file before this one for good.
-  const isRepublished = loss === Loss.DIFFERENT && header.unloaded === unloaded;
+  if (unloaded === undefined && (outcome?.isSameFile !== false || !hasMore)) return undefined;
+  // The previous start left out the same names and records, and kept the file before this one for good.
+  const isRepublished = !hasMore && header.unloaded === unloaded;
   const id = isRepublished ? BigInt(unloaded!) : xxHash64(header.origin ?? `${file.fingerprint()}`);
   const repeat = isRepublished ? ", nor at the one before. If that happens again, the copy is replaced" : "";
   return { id, text: `the store "${store.name}" did not load all of it at its start${repeat}`, replaces: true };

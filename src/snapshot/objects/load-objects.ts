@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import { warnOnce } from "../../base/arguments.ts";
 import { NameTakenError } from "../../base/errors.ts";
 import { isPart } from "../../codec/wire/envelope.ts";
@@ -12,7 +11,7 @@ import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../../store/write/drafts.ts";
-import { type Pace, PIECE_BYTES } from "../format/pace.ts";
+import type { Pace } from "../format/pace.ts";
 import { isPinned } from "../format/pinned-records.ts";
 import type { RecordReader } from "../format/read-records.ts";
 import { deadRefIn, messageBytes, type ObjectHeader, type StructureHeader } from "../format/save-format.ts";
@@ -158,16 +157,19 @@ export class ObjectLoader implements Disposable {
     const conflicts = isPinned(header) ? this.#settings.conflicts : undefined;
     if (conflicts === undefined || header.isContained) {
       await this.recall(header, number);
-      const copy = this.#shared.get(number);
-      return conflicts?.add(header.name!, copy ? [copy] : undefined);
+      return conflicts?.add(header.name!, this.#shared.get(number));
     }
-    const message = { bytes: messageBytes(header), sum: 0 };
-    for (let left = message.bytes; left > 0; left -= PIECE_BYTES) {
-      message.sum = crc32(await this.#records.readBytes(Math.min(left, PIECE_BYTES), this.#pace), message.sum);
-      if (this.#pace.isDue()) await this.#pace.pause();
-    }
+    const inband = await this.#records.readBytes(header.inband, this.#pace);
+    const [buffers, references] = [await this.#readBuffers(header), this.referencesOf(header)];
+    conflicts.add(header.name!, references && { inband, buffers, references });
+  }
+
+  /** Reads the rest of a record into private memory. */
+  async #readBuffers(header: ObjectHeader): Promise<Uint8Array[]> {
+    const buffers: Uint8Array[] = [];
+    for (const length of header.buffers) buffers.push(await this.#records.readBytes(length, this.#pace));
     await this.#records.end();
-    conflicts.add(header.name!, this.referencesOf(header), message);
+    return buffers;
   }
 
   async #findInJournal(header: ObjectHeader, number: number): Promise<boolean> {
@@ -207,11 +209,7 @@ export class ObjectLoader implements Disposable {
     const bytes = header.buffers.reduce((end, length) => bufferStart(end) + length, 0);
     // An object that is too large for one view is read into private memory first.
     const inPlace = bytes > 0 && bytes <= MAX_VIEW_BYTES;
-    const buffers: Uint8Array[] = [];
-    if (!inPlace) {
-      for (const length of header.buffers) buffers.push(await records.readBytes(length, this.#pace));
-      await records.end();
-    }
+    const buffers = inPlace ? [] : await this.#readBuffers(header);
     const dead = header.isContained && header.name === undefined && !inPlace ? deadRefIn(inband) : undefined;
     if (dead !== undefined) return dead;
     // A part must be freed with the last object that contains it.
