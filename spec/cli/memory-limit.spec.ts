@@ -11,6 +11,7 @@ import { node, output, run } from "./plasmid.ts";
 cleanUpAfterEach();
 
 const LIMIT = "needs more memory than the limit of 24 times its decompressed size";
+const STRICT = ["--max-expansion", "24"];
 const refused = { code: 1, out: "", err: expect.stringContaining(LIMIT) };
 
 /** A MessagePack array of empty maps, each of which takes 70 times its size. */
@@ -21,9 +22,9 @@ function emptyMaps(count: number): Uint8Array {
   return message;
 }
 
-test("put refuses input at the memory limit, which --max-expansion raises", async () => {
+test("put refuses input at the limit that --max-expansion sets", async () => {
   const store = freshStore({ capacity: "16MiB" });
-  const put = ["put", "a", "--store", store.name];
+  const put = ["put", "a", "--store", store.name, ...STRICT];
   const record = `[[${Array(100_000).fill('{"\\u003999":0}')}]]`;
   expect(await run([...put, "--encoded"], Bun.gzipSync(emptyMaps(4_000_000) as Uint8Array<ArrayBuffer>))).toEqual(
     refused,
@@ -32,6 +33,16 @@ test("put refuses input at the memory limit, which --max-expansion raises", asyn
   if (!node) expect(await run([...put, "--as", "list"], record)).toEqual(refused);
   expect(store.find("a")).toBeUndefined();
   await output([...put, "--encoded", "--max-expansion", "1000"], emptyMaps(2_000_000));
+});
+
+test("by default, put accepts word counts, which take 35 times their size, and short lines", async () => {
+  const store = freshStore({ capacity: "16MiB" });
+  const put = ["put", "a", "--replace", "--store", store.name];
+  const countsOf = (i: number) =>
+    Array.from({ length: 20 }, (_, j) => `"w${((i + j * 2477) % 50_000).toString(36)}":1`);
+  await output([...put, "--json"], `[${Array.from({ length: 30_000 }, (_, i) => `{${countsOf(i)}}`)}]`);
+  await output([...put, "--json-lines"], '{"id":"s1","n":1,"t":["a"]}\n'.repeat(200_000));
+  expect(store.peek("a")).toHaveLength(200_000);
 });
 
 test("the keys of an object that becomes a map raise the limit", async () => {
@@ -47,5 +58,5 @@ test("load refuses a file or pipe whose header exceeds the memory limit", async 
   const save = Buffer.concat([START, wordOf(header.length), header]);
   const file = join(folder.path, "main.save");
   writeFileSync(file, save);
-  expect([await run(["load", file]), await run(["load", "-"], save)]).toEqual([refused, refused]);
+  expect([await run(["load", file, ...STRICT]), await run(["load", "-", ...STRICT], save)]).toEqual([refused, refused]);
 });

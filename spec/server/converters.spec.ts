@@ -22,7 +22,7 @@ const JSON_LINES = "application/x-ndjson";
 const MESSAGE = "application/x-plasmid";
 
 const folder = new TestFolder();
-const server = await ServeProcess.start(folder.path, ["--capacity", "128MiB"]);
+const server = await ServeProcess.start(folder.path, ["--capacity", "128MiB", "--max-expansion", "24"]);
 const store = Store.open("main", { directory: folder.path });
 
 store.put(Array(1000).fill(Array(100).fill(0)), { name: "repeated", pin: true });
@@ -191,22 +191,22 @@ test.each<[string, string, string, string | Uint8Array]>([
   expect(store.find("refused")).toBeUndefined();
 });
 
-test("--max-expansion raises the limit", async () => {
+test("the default limit admits a body that takes 70 times its size", async () => {
   using own = new TestFolder();
-  await using generous = await ServeProcess.start(own.path, ["--max-expansion", "1000"]);
+  await using generous = await ServeProcess.start(own.path);
   const init = { method: "PUT", headers: { "content-type": MESSAGE }, body: messageOf(0x80, 2_000_000) };
   expect((await generous.fetch(`${OBJECTS}/a`, init)).status).toBe(201);
 });
 
 const nested = "[".repeat(99_000) + "]".repeat(99_000);
 
-test("JSON that is nearly all brackets is refused before it is parsed, unless it is small", async () => {
+test("JSON that is nearly all nested brackets is refused before it is parsed, unless it is small", async () => {
   const limit = "one per 3.5 characters";
   const refused = await refusalOf(await put("refused", JSON_LINES, Bun.gzipSync(`${nested}\n`.repeat(11))));
   expect(refused).toEqual([400, "ERR_PLASMID_BODY", expect.stringContaining(limit)]);
-  expect(() => parseJson(Buffer.from(arrayOf("{}", 1_000_000)))).toThrow(limit);
-  expect(() => parseJsonLines(Buffer.from("[]\n".repeat(1_000_001)))).toThrow(limit);
-  expect(parseJson(Buffer.from(arrayOf("[0]", 1_000_001)))).toHaveLength(1_000_001);
+  expect(() => parseJson(Buffer.from(arrayOf("[ [[[{}]]]]", 250_001)))).toThrow(limit);
+  expect(() => parseJsonLines(Buffer.from("[[[[[]]]]]\n".repeat(250_001)))).toThrow(limit);
+  expect(parseJson(Buffer.from(arrayOf("[]", 1_000_001)))).toHaveLength(1_000_001);
   expect(parseJson(Buffer.from(`"${"[".repeat(1_000_001)}"`))).toHaveLength(1_000_001);
   expect((await put("nested", JSON_TYPE, nested)).status).toBe(201);
   expect((await put("indexes", JSON_TYPE, arrayOf('{"999":0}', 50_000))).status).toBe(201);

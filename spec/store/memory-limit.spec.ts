@@ -2,21 +2,21 @@ import { expect, test } from "bun:test";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { availableMemoryGauge, memoryLimit } from "../../src/base/system/memory.ts";
 import { defaultCapacity } from "../../src/store/admin/directory.ts";
-import { memoryLimit } from "../../src/store/admin/memory-limit.ts";
 import { startProcess } from "./process.ts";
 
 const MIB = 2 ** 20;
 
 /** Returns the memory limit of a system with these files. */
-function limitOf(files: Record<string, string>): number {
+function limitOf(files: Record<string, string>, measure = memoryLimit): number {
   const system = mkdtempSync(join(tmpdir(), "plasmid-spec-system-"));
   try {
     for (const [path, text] of Object.entries(files)) {
       mkdirSync(dirname(join(system, path)), { recursive: true });
       writeFileSync(join(system, path), text);
     }
-    return memoryLimit(system);
+    return measure(system);
   } finally {
     rmSync(system, { recursive: true });
   }
@@ -79,4 +79,21 @@ test("a capacity beyond the memory limit causes one warning, which names both si
   expect(warnings.length).toBe(1);
   expect(warnings[0]).toContain('"large" can grow to 1.0 GiB');
   expect(warnings[0]).toContain("200.0 MiB");
+});
+
+test("the available memory is the least that the machine or a cgroup has left, without the page cache", () => {
+  const available = (files: Record<string, string>) => limitOf(files, system => availableMemoryGauge(system)());
+  const machine = {
+    "proc/meminfo": "MemTotal: 9000 kB\nMemAvailable: 1000 kB\nSwapFree: 24 kB\n",
+    "proc/self/cgroup": "4:memory:/app\n0::/app\n",
+  };
+  const v2 = {
+    "sys/fs/cgroup/memory.max": "1000\n",
+    "sys/fs/cgroup/memory.stat": "anon 100\nfile 900\nshmem 200\nanon_thp 50\nactive_anon 300\n",
+  };
+  const v1 = {
+    "sys/fs/cgroup/memory/app/memory.limit_in_bytes": "1000\n",
+    "sys/fs/cgroup/memory/app/memory.stat": "rss 1\nshmem 1\ntotal_cache 900\ntotal_rss 100\ntotal_shmem 300\n",
+  };
+  expect([{}, machine, { ...machine, ...v2 }, { ...machine, ...v1 }].map(available)).toEqual([Infinity, MIB, 700, 600]);
 });

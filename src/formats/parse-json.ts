@@ -10,7 +10,7 @@ const LINES = /[^\r\n]+/g;
  */
 const INDEX_KEY = /"([5-9]\d|[1-9]\d\d)"\s*:/g;
 
-/** Input with more arrays and objects than this must average `MIN_CHARACTERS_PER_CONTAINER` each (`[0],` has 4). */
+/** Input with more arrays and objects that start an array must average `MIN_CHARACTERS_PER_CONTAINER` for each. */
 const MAX_DENSE_CONTAINERS = 1_000_000;
 const MIN_CHARACTERS_PER_CONTAINER = 3.5;
 
@@ -71,8 +71,8 @@ export function parseText(json: string, positionOf: (offset: number) => string):
 }
 
 /**
- * Rejects JSON that consists almost entirely of brackets, because parsing it would take many seconds or reach a memory
- * limit. `total` accumulates the counts across the records of a stream.
+ * Rejects JSON that consists almost entirely of nested brackets, because parsing it would take many seconds. Siblings
+ * don't count, since `[],[],[1]` is real data. `total` accumulates the counts across the records of a stream.
  * @throws SyntaxError
  */
 export function checkDensity(json: string, total?: { characters: number; containers: number }): void {
@@ -80,13 +80,14 @@ export function checkDensity(json: string, total?: { characters: number; contain
   total ??= { characters: 0, containers: 0 };
   total.characters += json.length;
   const limit = Math.max(MAX_DENSE_CONTAINERS, total.characters / MIN_CHARACTERS_PER_CONTAINER);
-  for (let at = 0; at < json.length; at++) {
+  for (let at = 0, previous = 0; at < json.length; at++) {
     const code = json.charCodeAt(at);
     if (code === QUOTE) at = stringEnd(json, at);
-    else if ((code === 0x5b || code === 0x7b) && ++total.containers > limit)
+    else if ((code === 0x5b || code === 0x7b) && previous === 0x5b && ++total.containers > limit)
       throw new SyntaxError(
-        `it has more than ${MAX_DENSE_CONTAINERS} arrays and objects, and more than the limit of one per ${MIN_CHARACTERS_PER_CONTAINER} characters: split it`,
+        `it has more than ${MAX_DENSE_CONTAINERS} directly nested arrays and objects, and more than the limit of one per ${MIN_CHARACTERS_PER_CONTAINER} characters: split it`,
       );
+    if (code > 0x20) previous = code;
   }
 }
 

@@ -1,19 +1,19 @@
 import { closeSync, fstatSync, openSync, statSync } from "node:fs";
 import { printable } from "../../base/text/printable.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
-import { DEFAULT_MAX_EXPANSION, expansionProblem, MemoryLimit } from "../../server/memory-limit.ts";
+import { expansionProblem, MemoryLimit } from "../../server/memory-limit.ts";
 import { ByteReader, ByteWriter } from "../../snapshot/format/bytes.ts";
 import { replaceFile } from "../../snapshot/format/replace-file.ts";
 import { count, Failure } from "./command.ts";
 
 export const MAX_EXPANSION_OPTION = [
   "--max-expansion <FACTOR>",
-  `memory that decoding may take, as a multiple of the decompressed size (default: ${DEFAULT_MAX_EXPANSION})`,
+  "memory that decoding may take, as a multiple of the decompressed size (default: most of the available memory)",
   count("--max-expansion"),
 ] as const;
 
-/** Fails the command if it uses far more memory than its input's size, which the caller reports through `count`. */
-export function limitMemory(file: string, maxExpansion = DEFAULT_MAX_EXPANSION): MemoryLimit {
+/** Fails the command before memory runs out, or at `maxExpansion` times the input's size, as reported to `count`. */
+export function limitMemory(file: string, maxExpansion = Number.POSITIVE_INFINITY): MemoryLimit {
   const limit = new MemoryLimit(1, `plasmid: ${expansionProblem(printable(inputName(file)), maxExpansion)}\n`);
   limit.begin(maxExpansion);
   return limit;

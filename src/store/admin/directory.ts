@@ -12,11 +12,11 @@ import { dirname, join } from "node:path";
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
+import { memoryLimit } from "../../base/system/memory.ts";
 import { nearestExisting } from "../../base/system/nearest-existing.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { inProcessDirectory, inProcessFiles } from "./in-process.ts";
-import { memoryLimit } from "./memory-limit.ts";
 
 const TMPFS_MAGIC = 0x01021994;
 const RAMFS_MAGIC = 0x858458f6;
