@@ -4,10 +4,13 @@ import { join } from "node:path";
 import manifest from "../package.json" with { type: "json" };
 import { root } from "../scripts/paths.ts";
 import { hostTarget, packagedName } from "../src/native/platform.ts";
+import { cleanUpAfterEach, directory, freshStore } from "./store/fresh.ts";
 import { pack } from "./support/package.ts";
 import { temporaryFolder } from "./support/program.ts";
 import { runExample } from "./support/sandbox.ts";
 import { tour } from "./support/snippets.ts";
+
+cleanUpAfterEach();
 
 /** Returns the environment of a program that must use the library in the tarball. */
 function packedEnvironment(): Record<string, string | undefined> {
@@ -43,6 +46,11 @@ test("the packed tarball runs the README's tour in an empty project without inst
   );
 
   await runExample(tour(), { project, env: packedEnvironment() });
+
+  // The pre-bundled code must find the CSV parser, which is a dependency.
+  await Bun.write(join(project, "ids.csv"), "id\n007\n");
+  const put = ["put", "ids", "ids.csv", "--key", "id", "--store", freshStore().name, "--directory", directory];
+  await bun([join(installed, manifest.bin.plasmid), ...put], project);
 }, 120_000);
 
 test("a program that imports the package by its old name runs with the alias of the upgrade notes", async () => {

@@ -2,7 +2,6 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { tableFromArrays } from "@uwdata/flechette";
-import { findPython } from "../../scripts/tools/python.ts";
 import { decode, encode, OpaqueName, OpaqueValue } from "../../src/codec/index.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { loadArrow } from "../../src/formats/arrow.ts";
@@ -14,8 +13,6 @@ import { output, precompileProgram, run } from "./plasmid.ts";
 
 cleanUpAfterEach();
 precompileProgram();
-
-const python = findPython();
 
 describe("put --key", () => {
   test("builds a SharedMap from JSON Lines or a JSON array, in a file or a pipe", async () => {
@@ -60,26 +57,44 @@ describe("put --key", () => {
     expect(store.peek<number[]>("array")).toEqual([1, 2]);
   });
 
-  test.skipIf(python === undefined)(
-    "suggests a shell command for CSV input that builds the map when pasted as is",
-    async () => {
-      using folder = temporaryFolder("csv");
-      const store = freshStore();
-      const file = join(folder.path, "it's $& FILE.csv");
-      writeFileSync(file, '\ufeff"sku";"name"\r\n007;"Kettle; é"\r\n18;Toaster\r\n;\r\n');
-      const { code, err } = await run(["put", "my map", file, "--key", "sku", "--pin-name", "--store", store.name]);
-      expect(code).toBe(1);
-      // The functions stand in for the two programs, and the second one prints its arguments.
-      const script = `python3() { "${python}" "$@"; }; plasmid() { printf '%s\\0' "$@"; }; ${err.split("put the result: ")[1]}`;
-      const printed = await Bun.$`sh -c ${script}`.cwd(folder.path).text();
-      await output(printed.split("\0").slice(0, -1).with(2, `${file}.jsonl`));
-      expect(printed).toContain("\0it's $& FILE.csv.jsonl\0");
-      expect([...store.peek<SharedMap>("my map")!]).toEqual([
-        ["007", { sku: "007", name: "Kettle; é" }],
-        ["18", { sku: "18", name: "Toaster" }],
-      ]);
-    },
-  );
+  test("reads CSV by its extension or with --csv, and otherwise stores its bytes", async () => {
+    using folder = temporaryFolder("csv");
+    const store = freshStore();
+    const file = join(folder.path, "PRICES.CSV");
+    writeFileSync(file, "sku;price\r\n007;2,5\r\n");
+    const put = ["put", "--store", store.name];
+    const keyed = [...put, "map", "--key", "sku", "--columns", "price:number"];
+    await output([...keyed, file]);
+    await output([...keyed, "--csv", "--merge"], "sku,price\n8,\n");
+    expect((await run([...keyed, "--csv", "--merge"], "sku,price\n9,1\n10,x\n")).err).toContain(
+      'line 3, column "price"',
+    );
+    expect([...store.peek<SharedMap>("map")!.values()]).toEqual([
+      { sku: "007", price: 2.5 },
+      { sku: "8", price: null },
+    ]);
+    await output([...put, "array", file, "--csv"]);
+    expect(store.peek<unknown>("array")).toEqual([{ sku: "007", price: "2,5" }]);
+    await output([...put, "bytes", file]);
+    expect(store.peek<unknown>("bytes")).toEqual(new Uint8Array(readFileSync(file)));
+    await output([...put, "set", "--lines", "--as", "set"], "a.com\r\n007\r\n");
+    expect([...store.peek<SharedSet>("set")!]).toEqual(["a.com", "007"]);
+    for (const flags of ["--columns a:number", "--csv --columns a:date", "--lines --key a"])
+      expect((await run([...put, "refused", file, ...flags.split(" ")])).code).toBe(2);
+  });
+
+  test("suggests a shell command for Parquet that can be pasted as is", async () => {
+    using folder = temporaryFolder("parquet");
+    const { name } = freshStore();
+    const file = join(folder.path, "it's $& FILE.pq");
+    writeFileSync(file, "PAR1\x15\x04\0PAR1");
+    const { err } = await run(["put", "my map", file, "--key", "sku", "--store", name]);
+    // The functions stand in for the two programs, and print their arguments.
+    const script = `plasmid() { printf '%s\\n' "$@"; }; python() { plasmid "$3" "$4"; }; ${err.split("put the result: ")[1]}`;
+    const printed = (await Bun.$`sh -c ${script}`.text()).split("\n");
+    const table = "it's $& FILE.pq.arrow";
+    expect(printed).toEqual([file, table, "put", "my map", table, "--key", "sku", "--store", name, ""]);
+  });
 
   test.each([
     ["a missing key", '{"k":1}\n\n{"K":2,"v":3}', 'line 3: the record has no field "k"; it has "K", "v"'],

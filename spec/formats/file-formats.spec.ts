@@ -28,7 +28,7 @@ test.each([
   ["a .npy file: use npy", toNpy(new Tensor(Float64Array.of(1), [1]))],
   ["a saved store: use save", latin1("plasmid save 1\n\x20\0\0\0")],
   ["probably UTF-16 without a byte-order mark", Buffer.from('{"a":1}', "utf16le")],
-  ["probably CSV. Convert", Buffer.from('ORCID,name\r\n1,"Doe,\nJane"\r\n2,Roe\r\n')],
+  ["probably CSV: use csv", Buffer.from('ORCID,name\r\n1,"Doe,\nJane"\r\n2,Roe\r\n')],
   ["probably CSV with semicolons", Buffer.from("Report\n\nid;price\n1;2,5\n2;3,5\n")],
   ["probably tab-separated", Buffer.from("\ufeffid\tname\n1\té\n", "utf16le")],
 ])("a file is recognised as %s", (name, bytes) => {
@@ -93,17 +93,15 @@ describe("over HTTP", () => {
 
 const python = findPython("pyarrow");
 
-test.skipIf(python === undefined)("the suggested commands convert Parquet and CSV", async () => {
+test.skipIf(python === undefined)("the suggested command converts Parquet", async () => {
   await loadArrow();
   using folder = temporaryFolder("convert");
   const table = 'pyarrow.table({"id": [1234567890123456789], "name": ["a;b"]})';
   const write = `import pyarrow, pyarrow.parquet; pyarrow.parquet.write_table(${table}, "t")`;
-  const { stdout: parquet } = await Bun.$`${python} -c ${write} && cat t`.cwd(folder.path).quiet();
-  for (const bytes of [parquet, Buffer.from('\ufeffid;name\n1234567890123456789;"a;b"\n', "utf16le")]) {
-    await Bun.write(join(folder.path, "FILE"), bytes);
-    const command = explain(bytes, "arrow")!.split("use arrow: python")[1];
-    await Bun.$`sh -c ${`"$0"${command}`} ${python}`.cwd(folder.path).quiet();
-    const rows = fromArrow(readFileSync(join(folder.path, "OUT.arrow"))).toArray();
-    expect(rows).toEqual([{ id: 1234567890123456789n, name: "a;b" }]);
-  }
+  const { stdout: bytes } = await Bun.$`${python} -c ${write} && cat t`.cwd(folder.path).quiet();
+  await Bun.write(join(folder.path, "FILE"), bytes);
+  const command = explain(bytes, "arrow")!.split("use arrow: python")[1];
+  await Bun.$`sh -c ${`"$0"${command}`} ${python}`.cwd(folder.path).quiet();
+  const rows = fromArrow(readFileSync(join(folder.path, "OUT.arrow"))).toArray();
+  expect(rows).toEqual([{ id: 1234567890123456789n, name: "a;b" }]);
 });

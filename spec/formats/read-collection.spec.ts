@@ -1,16 +1,11 @@
 import { expect, test } from "bun:test";
-import { join } from "node:path";
 import * as arrow from "@uwdata/flechette";
-import { findPython } from "../../scripts/tools/python.ts";
 import { type Key, SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { loadArrow, toArrow } from "../../src/formats/arrow.ts";
 import { chunksIn, openInput } from "../../src/formats/chunks.ts";
 import { type CollectionRequest, pathOf, readCollection } from "../../src/formats/read-collection.ts";
 import { collectionLines } from "../../src/formats/to-json.ts";
 import fc from "../support/fast-check.ts";
-import { temporaryFolder } from "../support/program.ts";
-
-const python = findPython();
 
 async function read(input: string | Uint8Array, request: Partial<CollectionRequest> = { key: "k" }) {
   const { value, ...rest } = await readCollection(await openInput(chunksIn(Buffer.from(input))), {
@@ -22,7 +17,7 @@ async function read(input: string | Uint8Array, request: Partial<CollectionReque
     source: "input",
     option: (name, value = "") => `--${name} ${value}`,
     howToRead: format => `use ${format}`,
-    howToConvert: (_, output) => `convert to ${output}`,
+    howToConvert: () => "convert to OUT.arrow",
     ...request,
   });
   return { members: [...(value as Iterable<unknown>)], ...rest };
@@ -136,33 +131,15 @@ test("the rows of a table become records, with exact values", async () => {
 test.each<[string | Uint8Array, string]>([
   ['{"a":{"rows":[{"k":1}]}}', "add --path a.rows"],
   ['["a",1]', "use --as map instead of --key"],
-  ['"k","v"\n1,2\n', "probably CSV. convert to OUT.jsonl"],
-  [gzip("k,v\n1,2\n"), "probably CSV, compressed with gzip. convert to OUT.jsonl"],
+  ['"k","v"\n1,2\n', "probably CSV: use csv"],
+  [gzip("k,v\n1,2\n"), "probably CSV: use csv"],
   [gzip("PAR1\x15\x04\0PAR1"), "a Parquet file, compressed with gzip. Unpack it first"],
-  ['"k"\n"a"\n', "probably CSV. convert to OUT.jsonl"],
-  ["k\n1\n2\n", "probably CSV. convert to OUT.jsonl"],
-  ["v;k\n[draft] a;1\n", "probably CSV with semicolons. convert to OUT.jsonl"],
+  ['"k"\n"a"\n', "probably CSV: use csv"],
+  ["k\n1\n2\n", "probably CSV: use csv"],
+  ["v;k\n[draft] a;1\n", "probably CSV with semicolons: use csv"],
   ["PAR1\x15\x04\0PAR1", "a Parquet file. convert to OUT.arrow"],
 ])("input in the wrong shape or format fails with advice (%#)", async (input, advice) => {
   await expect(read(input)).rejects.toThrow(advice);
-});
-
-test.skipIf(python === undefined)("the command for CSV keeps every value in its field, or fails", async () => {
-  using folder = temporaryFolder("csv");
-  async function convert(input: string | Uint8Array) {
-    await Bun.write(join(folder.path, "FILE"), input);
-    const { message } = await read(input, { key: "k", howToConvert: command => command }).catch(error => error);
-    const script = `"${python}" ${/python3 (.*) > OUT/.exec(message)![1]}`;
-    const { exitCode, stdout, stderr } = await Bun.$`sh -c ${script}`.cwd(folder.path).nothrow().quiet();
-    return exitCode === 0 ? (await read(stdout, { as: "list" })).members : String(stderr);
-  }
-  expect(await convert(gzip('k, v\n1, "é, \ufffd",\n  \n2\n'))).toEqual([
-    { k: "1", v: "é, \ufffd" },
-    { k: "2", v: "" },
-  ]);
-  expect(await convert(Buffer.from("k\né\n", "latin1"))).toEqual([{ k: "é" }]);
-  expect(await convert("k,v\n1,a\n2,b,c\n")).toBe("line 3 has too many fields\n");
-  expect(await convert('k,v\n1,"a\n2,b\n')).toContain("unexpected end of data");
 });
 
 test("a single record that looks like a wrapper around the real records causes a warning", async () => {

@@ -36,6 +36,9 @@ test("without Bun, the commands work on a local store", async () => {
   const records = Array.from({ length: 1000 }, (_, id) => JSON.stringify({ id, name: `item ${id}` }));
   writeFileSync(join(project.path, "items.jsonl"), records.join("\n"));
   await output("put items items.jsonl --key id --create --pin");
+  writeFileSync(join(project.path, "items.csv"), "id;price\n18;2,5\n");
+  await output("put items items.csv --key id --merge --columns price:number");
+  expect(await output("get items --key 18 --json")).toBe('{"id":"18","price":2.5}\n');
   await output("save main.save");
   await output("destroy main");
   await output("load main.save");

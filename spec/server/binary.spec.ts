@@ -28,7 +28,8 @@ afterAll(() => {
 test("the binary serves a store without the package, and its commands use the store", async () => {
   const directory = join(stores.path, "objects");
   const env = { PLASMID_DIRECTORY: directory, XDG_CACHE_HOME: join(folder.path, "cache") };
-  await using server = await ServeProcess.startProgram([binary], directory, ["--capacity", "16MiB"], env);
+  const flags = ["--capacity", "16MiB", "--max-expansion", "24"];
+  await using server = await ServeProcess.startProgram([binary], directory, flags, env);
   expect(await (await server.fetch("/healthz")).json()).toMatchObject({ status: "ok", pid: server.child.pid });
   const plasmid = (args: string[]) =>
     Bun.spawnSync([binary, ...args], { cwd: "/", env, stdin: Buffer.from('"hello"') });
@@ -42,6 +43,8 @@ test("the binary serves a store without the package, and its commands use the st
   const body = `[${Array(100_000).fill('{"\\u003999":0}')}]`;
   const hostile = { method: "PUT", headers: { "content-type": "application/json" }, body };
   expect((await server.fetch("/v1/stores/main/objects/large", hostile)).status).toBe(413);
+  const csv = { method: "PUT", headers: { "content-type": "text/csv" }, body: "id\n007\n" };
+  expect((await server.fetch("/v1/stores/main/objects/ids?as=set", csv)).status).toBe(201);
   // Messages contain names of classes, which the compiler could shorten.
   using store = Store.open("main", { directory });
   store.put([store.put(1)], { name: "containing", pin: true });

@@ -104,6 +104,8 @@ describe("a PUT of records", () => {
       [ENTRIES, "key=id&path=features", `{"features":[${LINES.replace("\n", ",")}]}`, "application/geo+json"],
       [ENTRIES, "key=id", table, "application/vnd.apache.arrow.stream"],
       [["a", 1], "as=set", '"a"\n1'],
+      [ENTRIES, "key=id&columns=id:number", "id\n1279631239892172800\n1\n", "text/csv"],
+      [["€"], "as=set", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=windows-1252"],
       [RECORDS, "", LINES],
     ] as [unknown[], ...Parameters<typeof send>][]) {
       expect((await send(...request)).status).toBe(201);
@@ -121,8 +123,11 @@ describe("a PUT of records", () => {
       [400, "add ?allow-empty", "", " \n"],
       [400, "line 3, column 7", "key=id", `${LINES}{"id":`],
       [400, "gzip: it is cut off", "key=id", Bun.gzipSync(LINES).subarray(0, -1)],
-      [400, "send OUT.jsonl as application/x-ndjson", "key=id", "id,a\n1,2\n"],
+      [400, "send it as text/csv", "key=id", "id,a\n1,2\n"],
       [400, "cannot change one entry", "key=id", '{"id":1}', "application/json"],
+      [400, "line 3, column", "key=id&columns=id:number", "id\n1\nx\n", "text/csv"],
+      [400, "add ?allow-empty", "key=id", "", "text/csv"],
+      [415, "?as=list", "", "id,a\n1,2\n", "text/csv"],
       [400, "expected map, set, list", "as=tree", LINES],
       [413, "expands to more than 2.0 MiB", "key=id", Bun.gzipSync(" ".repeat(2 ** 22))],
     ] as [number, string, ...Parameters<typeof send>][]) {

@@ -5,7 +5,7 @@ import type { DataFormat } from "./data-formats.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
 
 /** The formats that `plasmid put` and `plasmid load` read. */
-export type OwnFormat = Exclude<DataFormat["name"], "raw"> | "jsonLines" | "save";
+export type OwnFormat = Exclude<DataFormat["name"], "raw"> | "jsonLines" | "csv" | "lines" | "save";
 
 /** A file format, and how to import it into a store. */
 interface FileFormat {
@@ -15,8 +15,6 @@ interface FileFormat {
   readonly readAs?: OwnFormat;
   /** A shell command that converts or unpacks the file. Words in capitals are placeholders. */
   readonly command?: string;
-  /** Returns a command that converts the file to JSON Lines, if that needs fewer packages than `command`. */
-  toJsonLines?(isGzip: boolean): string;
 }
 
 /** The number of leading bytes that identify a format. */
@@ -118,8 +116,8 @@ export interface RecordAdvice {
   readonly key: string | undefined;
   /** Returns the instruction to read a format as a value. */
   howToRead(format: OwnFormat): string;
-  /** Returns the instruction to run a command that converts FILE to `output`, and to read the records from that. */
-  howToConvert(command: string, output: "OUT.jsonl" | "OUT.arrow"): string;
+  /** Returns the instruction to run a command that converts FILE to OUT.arrow, and to read the records from that. */
+  howToConvert(command: string): string;
 }
 
 /** Like `explainFormat`, for the start of a file from which a collection was to be built. */
@@ -127,12 +125,10 @@ export function explainRecords(head: Uint8Array, wasCompressed: boolean, advice:
   const found = formatOf(head, "jsonLines");
   const format = found === undefined || found === JSON_LINES ? csvWithColumn(head, advice.key) : found;
   if (format === undefined || format.readAs === "json") return undefined;
-  const { readAs, command, toJsonLines } = format;
+  const { readAs, command } = format;
   const name = wasCompressed ? `${format.name}, ${GZIP.name}` : format.name;
-  if (toJsonLines !== undefined)
-    return `it is ${name}. ${advice.howToConvert(toJsonLines(wasCompressed), "OUT.jsonl")}`;
   if (wasCompressed && command !== undefined) return `it is ${name}. Unpack it first: ${GZIP.command}`;
-  if (readAs === "arrow" && command !== undefined) return `it is ${name}. ${advice.howToConvert(command, "OUT.arrow")}`;
+  if (readAs === "arrow" && command !== undefined) return `it is ${name}. ${advice.howToConvert(command)}`;
   return adviceFor(format, "jsonLines", advice.howToRead);
 }
 
@@ -162,17 +158,16 @@ export function reasonOf(error: unknown, explanation: string | undefined): strin
 }
 
 function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat | undefined {
-  const head = bytes.subarray(0, SNIFF_BYTES);
-  const text = startOfText(head);
+  const text = startOfText(bytes);
   // Test for text before binary signatures, because a CSV file that starts with "ORCID" would match ORC.
   // biome-ignore lint/suspicious/noControlCharactersInRegex: text has none of these
   const isText = /\S/.test(text) && !/[\0-\x08\x0e-\x19]/.test(text);
-  return isText ? textFormatOf(bytes, text, given) : binaryFormatOf(head);
+  return isText ? textFormatOf(bytes, text, given) : binaryFormatOf(bytes.subarray(0, SNIFF_BYTES));
 }
 
-function startOfText(head: Uint8Array, fatal = false): string {
+export function startOfText(bytes: Uint8Array): string {
   // Streaming mode, so that a truncated last character is not treated as invalid.
-  return new TextDecoder(encodingOf(head), { fatal }).decode(head, { stream: true });
+  return new TextDecoder(encodingOf(bytes)).decode(bytes.subarray(0, SNIFF_BYTES), { stream: true });
 }
 
 function binaryFormatOf(head: Uint8Array): FileFormat | undefined {
@@ -193,13 +188,11 @@ function textFormatOf(bytes: Uint8Array, head: string, given: OwnFormat | undefi
   if (isJsonGiven && /^[ \t]*[[{]/m.test(head)) return undefined;
   if (/^\s*[[{]/.test(head)) return { name: "JSON", readAs: "json" };
   const isOtherText = !isJsonGiven && !head.includes("\ufffd");
-  return (
-    csvFormatOf(head, bytes.subarray(0, SNIFF_BYTES)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined)
-  );
+  return csvFormat(delimiterOf(head)) ?? (isOtherText ? { name: "text", readAs: "text" } : undefined);
 }
 
 /** CSV delimiters; the earlier one wins a tie. The comma is last because it also appears in numbers such as 1,5. */
-const DELIMITERS: Record<string, string> = {
+export const DELIMITERS: Record<string, string> = {
   "\t": "tab-separated CSV (TSV)",
   ";": "CSV with semicolons",
   "|": "CSV with bars",
@@ -207,7 +200,7 @@ const DELIMITERS: Record<string, string> = {
 };
 
 /** Detects CSV: one delimiter must split at least half of the lines (and at least two) into equally many fields. */
-function csvFormatOf(text: string, head: Uint8Array): FileFormat | undefined {
+export function delimiterOf(text: string): string | undefined {
   const lines = text.replace(/"[^"]*"/g, "_").match(/[^\r\n]+/g) ?? [];
   const candidates = Object.keys(DELIMITERS).flatMap(delimiter => {
     const byFields = Map.groupBy(lines, line => line.split(delimiter).length);
@@ -215,8 +208,7 @@ function csvFormatOf(text: string, head: Uint8Array): FileFormat | undefined {
     return [...byFields.values()].map(rows => ({ delimiter, rows: rows.length }));
   });
   const [best] = candidates.sort((a, b) => b.rows - a.rows);
-  if (best === undefined || best.rows < Math.max(2, lines.length / 2)) return undefined;
-  return csvFormat(best.delimiter, head);
+  return best !== undefined && best.rows >= Math.max(2, lines.length / 2) ? best.delimiter : undefined;
 }
 
 /** Detects CSV by a header that names `column`. This also works for one column, or for rows that start like JSON. */
@@ -224,35 +216,9 @@ function csvWithColumn(head: Uint8Array, column: string | undefined): FileFormat
   const header = /^(?!\s*[[{])[^\r\n\0]+/.exec(startOfText(head))?.[0];
   const hasColumn = (delimiter: string) =>
     header?.split(delimiter).some(name => name.replace(/^ *"?|"$/g, "") === column);
-  const delimiter = Object.keys(DELIMITERS).findLast(hasColumn);
-  return delimiter === undefined ? undefined : csvFormat(delimiter, head);
+  return csvFormat(Object.keys(DELIMITERS).findLast(hasColumn));
 }
 
-function csvFormat(delimiter: string, head: Uint8Array): FileFormat {
-  const codec = pythonCodecOf(head);
-  const readOptions = codec === "utf-16" ? 'm.ReadOptions(encoding="utf-16"), ' : "";
-  const parseOptions = `m.ParseOptions(delimiter=${JSON.stringify(delimiter)}, newlines_in_values=True)`;
-  const read = `m.read_csv(sys.argv[1], ${readOptions}parse_options=${parseOptions})`;
-  const [header] = startOfText(head).split(/[\r\n]/, 1) as [string];
-  const spaces = header.includes(`${delimiter} `) ? ", skipinitialspace=True" : "";
-  // Every field stays a string, because guessing types would turn the key 007 into 7. A stray quote or delimiter stops
-  // the conversion, because it would silently move values to other fields.
-  const toJsonLines = (isGzip: boolean) => {
-    const file = `${isGzip ? "gzip." : ""}open(sys.argv[1], "rt", encoding="${codec}", newline="")`;
-    const rows = `csv.DictReader(${file}, delimiter=${JSON.stringify(delimiter)}${spaces}, restval="", strict=True)`;
-    const check = 'any(r.pop(None, ())) and sys.exit(f"line {rows.line_num} has too many fields")';
-    const print = `[print(json.dumps(r)) for r in rows if (${check}) or "".join(r.values()).strip()]`;
-    return `python3 -c 'import sys, csv, json${isGzip ? ", gzip" : ""}; rows = ${rows}; ${print}' FILE > OUT.jsonl`;
-  };
-  return { name: `probably ${DELIMITERS[delimiter]}`, ...viaArrow("pyarrow.csv", read), toJsonLines };
-}
-
-function pythonCodecOf(head: Uint8Array): string {
-  if (encodingOf(head) !== "utf-8") return "utf-16";
-  try {
-    startOfText(head, true);
-    return "utf-8-sig";
-  } catch {
-    return "cp1252";
-  }
+function csvFormat(delimiter: string | undefined): FileFormat | undefined {
+  return delimiter === undefined ? undefined : { name: `probably ${DELIMITERS[delimiter]}`, readAs: "csv" };
 }

@@ -22,7 +22,7 @@ export interface Place {
   /** The line on which it starts. Undefined for the row of a table. */
   readonly line: number | undefined;
   /** Its index, if it is in an array or a table. */
-  readonly index: number | undefined;
+  readonly index?: number | undefined;
 }
 
 export interface InputRecord extends Place {

@@ -1,7 +1,7 @@
 import { isPlainObject, showValue } from "../base/arguments.ts";
 import { identityOf, isKey, isSameKey, type Key } from "../collections/keys.ts";
 import { keyFromJson } from "./json-keys.ts";
-import { type InputRecord, listFields, placeOf, RecordError } from "./json-records.ts";
+import { type InputRecord, listFields, type Place, placeOf, RecordError } from "./json-records.ts";
 
 /** Only this many keys stay in the heap, to name an example of a duplicate. */
 const MAX_REMEMBERED_KEYS = 10_000;
@@ -110,7 +110,7 @@ function isPair(value: unknown): value is [unknown, unknown] {
   return Array.isArray(value) && value.length === 2;
 }
 
-function fail(record: InputRecord, problem: string): never {
+export function fail(record: Place, problem: string): never {
   throw new RecordError(`${placeOf(record)}: ${problem}`);
 }
 

@@ -8,19 +8,28 @@ import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
-import { explainRecords, isArrow, type RecordAdvice, reasonOf } from "./file-formats.ts";
+import { COLUMN_TYPES } from "./csv-columns.ts";
+import { explainRecords, isArrow, type RecordAdvice, reasonOf, startOfText } from "./file-formats.ts";
 import { setOwn } from "./json-parser.ts";
 import { type InputRecord, JsonRecordReader, MAX_RECORD_LENGTH, RecordError } from "./json-records.ts";
-import { type MemberOptions, Members } from "./members.ts";
+import { Members } from "./members.ts";
 import { parseText } from "./parse-json.ts";
 import { Scalar } from "./scalars.ts";
+import { type CsvOptions, readCsv, readLines } from "./text-records.ts";
 
 export const COLLECTION_KINDS = ["map", "set", "list"] as const;
+const FORMAT_NAMES = { json: "JSON", jsonLines: "JSON", arrow: "Arrow", csv: "CSV", lines: "text" };
+/** Matches an object, an array, or a number on its own line. A CSV header is none of these. */
+const JSON_START = /^\s*(?:\{\s*["}]|\[\s*[[\]{"\d-]|-?[\d.]+(?:[\r\n]|$))/;
 
-export interface CollectionRequest extends MemberOptions, RecordAdvice {
+export interface CollectionRequest extends CsvOptions, RecordAdvice {
   readonly sorted: boolean;
   /** The declared format of the input, from an option, an extension or a media type. Arrow is also detected. */
-  readonly format: "json" | "jsonLines" | "arrow" | undefined;
+  readonly format: keyof typeof FORMAT_NAMES | undefined;
+  /** Without a `format`, the input is then CSV, unless it starts as JSON. */
+  readonly hasCsvExtension?: boolean;
+  /** Builds an array instead of a SharedList. */
+  readonly isArray?: boolean;
   /** Names the input in messages. */
   readonly source: string;
   /** Called with the size of each part of a table as it is expanded. Throws to set a limit. */
@@ -40,9 +49,13 @@ export interface ReadValue {
 
 /** Returns what is wrong with a combination of options, if anything. */
 export function requestProblem(
-  { as, key, sorted, option }: CollectionRequest,
+  { as, key, sorted, format, columns = new Map(), option }: CollectionRequest,
   { merge, replace }: { merge?: boolean; replace?: boolean },
 ): string | undefined {
+  for (const [name, type] of columns)
+    if (!COLUMN_TYPES.includes(type))
+      return `${option("columns")} needs NAME:TYPE for ${JSON.stringify(name)}, with one of ${COLUMN_TYPES.join(", ")}`;
+  if (format === "lines" && as === "map") return `lines have no keys: use ${option("as", "set")}, or a list`;
   if (merge && replace)
     return `${option("merge")} keeps the other entries, so it does not go with ${option("replace")}`;
   if (merge && as === "list") return `${option("merge")} needs a map or a set: a list has no keys`;
@@ -64,38 +77,52 @@ export function pathOf(steps: readonly string[]): string | undefined {
 /** @throws RecordError with a complete message if the input is invalid; any error of the input's chunks */
 export async function readCollection(input: Input, request: CollectionRequest): Promise<ReadValue> {
   const { as, path, sorted, source } = request;
-  const isTable = request.format === "arrow" || isArrow(input.head);
+  const head = startOfText(input.head);
+  const isCsv = request.hasCsvExtension && !JSON_START.test(head);
+  const format = isArrow(input.head) ? "arrow" : (request.format ?? (isCsv ? "csv" : "json"));
+  const isJson = format === "json" || format === "jsonLines";
+  const isText = format === "csv" || format === "lines";
+  const isBinary = head.includes("\0");
+  const warnings: string[] = [];
   const allowsObject = as === "map" && request.key === undefined;
   const reader = new JsonRecordReader({ path, allowsObject, holdsRecords: first => holdsRecords(request, first) });
   const members = new Members(request);
   let isWholeTable = false;
   async function* readTable(): AsyncGenerator<Iterable<InputRecord>> {
-    if (path !== undefined) throw new RecordError(`an Arrow table needs no path: omit ${request.option("path")}`);
     const bytes = await readAll(input.chunks);
     isWholeTable = hasArrowEnd(bytes);
     yield await rowsIn(bytes, request);
   }
-  async function* stream<Member>(): AsyncGenerator<Member> {
+  function batches(): AsyncIterable<Iterable<InputRecord>> {
     const json = readJson(input, reader);
-    const mayBeObject = allowsObject && request.format !== "jsonLines";
+    if (isJson) return allowsObject && format === "json" ? spreadObject(json, request) : json;
+    if (path !== undefined) throw new RecordError(`only JSON needs a path: omit ${request.option("path")}`);
+    if (!isText) return readTable();
+    if (isBinary) throw new SyntaxError("it has zero bytes, so it is not in UTF-8");
+    if (format === "lines") return readLines(input);
+    if (JSON_START.test(head)) throw new SyntaxError("it starts with a JSON value instead of a header");
+    return readCsv(input, request, warnings);
+  }
+  async function* stream<Member>(): AsyncGenerator<Member> {
     try {
-      for await (const records of isTable ? readTable() : mayBeObject ? spreadObject(json, request) : json) {
+      for await (const records of batches()) {
         for (const record of records) yield members.of(record) as Member;
       }
     } catch (error) {
       const isSyntax = error instanceof SyntaxError || error instanceof TypeError;
       if (!isSyntax && !(error instanceof RecordError)) throw error;
       // The first cell of a CSV file can be valid JSON.
-      const explanation =
-        isArrow(input.head) || members.count > 1 ? undefined : explainRecords(input.head, input.isCompressed, request);
-      const problem = isSyntax || explanation !== undefined ? ` is not valid ${isTable ? "Arrow" : "JSON"}:` : ",";
+      const isKnown = isArrow(input.head) || members.count > 1 || (isText && !isBinary);
+      const advice = isText ? { ...request, key: undefined } : request;
+      const explanation = isKnown ? undefined : explainRecords(input.head, input.isCompressed, advice);
+      const problem = isSyntax || explanation !== undefined ? ` is not valid ${FORMAT_NAMES[format]}:` : ",";
       throw new RecordError(`${source}${problem} ${reasonOf(error, explanation)}`, { cause: error });
     }
   }
   const build = {
     map: () => SharedMap.fromAsync(stream<[Key, unknown]>(), { sorted }),
     set: () => SharedSet.fromAsync(stream<Key>(), { sorted }),
-    list: () => SharedList.fromAsync(stream()),
+    list: () => (request.isArray ? Array.fromAsync(stream()) : SharedList.fromAsync(stream())),
   };
   const collection = await build[as]();
   if (as === "list" && path === undefined && reader.arrays > 0 && reader.values > 1)
@@ -110,9 +137,9 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     : members.warning(collection instanceof SharedMap ? collection.size : members.count);
   return {
     value: collection,
-    isBlank: isTable ? members.count === 0 && !isWholeTable : reader.values === 0,
+    isBlank: isJson ? reader.values === 0 : members.count === 0 && !isWholeTable,
     isOneValue: reader.values === 1 && reader.arrays === 0,
-    warning: members.count === 0 ? `${source} has no records` : warning,
+    warning: members.count === 0 ? `${source} has no records` : warnings.concat(warning ?? []).join("; ") || undefined,
   };
 }
 

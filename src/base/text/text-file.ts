@@ -69,7 +69,7 @@ export function invalidText(bytes: Uint8Array, encoding: Encoding, firstLine = 1
   );
 }
 
-function countLineBreaks(text: string): number {
+export function countLineBreaks(text: string): number {
   let count = 0;
   for (const end of ["\n", "\r"]) for (let at = text.indexOf(end); at >= 0; at = text.indexOf(end, at + 1)) count++;
   return count;

@@ -37,6 +37,8 @@ import { openStore, type StoreOptions, storeNameOf, updateName } from "../shared
 const KINDS = {
   json: "the file is JSON: put its value",
   jsonLines: "the file is JSON Lines: put an array of its values",
+  csv: "the file is CSV or TSV with a header: put an array of its records",
+  lines: "the file has a string on each line: put an array of them",
   text: "the file is text: put a string",
   npy: "the file is a NumPy array: put a Tensor",
   arrow: "the file is an Arrow table (IPC stream or file): put a table",
@@ -61,8 +63,8 @@ export const put = command("put", {
     "--pin, the object may be evicted when the store needs space, and is evicted immediately if it is larger " +
     `than the store. JSON may be nested ${MAX_JSON_DEPTH} levels deep. Integers beyond 2^53 - 1 become BigInts of ` +
     `up to ${MAX_JSON_DIGITS} digits. A value or collection may be compressed with gzip. For other formats, such as ` +
-    "Parquet or CSV, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
-    "concatenated JSON values, a JSON array or an Arrow table, and its records are streamed into a collection. With " +
+    "Parquet, the error message suggests a conversion command. With --key or --as, the input is JSON Lines, " +
+    "concatenated JSON values, a JSON array, CSV or an Arrow table, and its records are streamed into a collection. With " +
     "--key, each record needs a string, a number or an array of those in the field; of records with the same key, " +
     "the last is kept. If no field has exactly that name, a.b means the field b of a. Input without a single JSON " +
     "value, as from a program that failed, replaces nothing. With --merge, the records are set in the existing map " +
@@ -71,6 +73,7 @@ export const put = command("put", {
     "plasmid put photo photo.jpg --store main --create --pin",
     "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
     "plasmid put catalog changes.jsonl --key sku --merge --store main",
+    "plasmid put prices prices.csv --key sku --columns price:number,active:boolean --store main",
     "plasmid put places places.geojson --path features --key id --store main",
     "plasmid put copy catalog.jsonl --as map --store main",
     "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
@@ -89,6 +92,7 @@ put
     ),
   )
   .option("--path <PATH>", "with --key or --as: the records are in this array, such as data or result.items", collect)
+  .option("--columns <TYPES>", "convert these CSV columns from strings, as in price:number,active:boolean", collect)
   .option("--sorted", "order the map or set by key, for range and prefix queries")
   .option("--merge", "with --key or --as: keep the other entries of the name's map or set, if it has one")
   .option("--replace", "rebind the name if it is already taken")
@@ -107,7 +111,7 @@ put
       name,
       replace: options.replace,
       pin: options.pinName ? "name" : options.pin,
-      identity: kind !== "json" && kind !== "jsonLines",
+      identity: kind !== "json" && kind !== "jsonLines" && !request?.isArray,
     };
     let warning: string | undefined;
     const putting = interruptible(signal =>
@@ -239,7 +243,7 @@ async function parse(kind: Kind, bytes: Uint8Array, file: string, limit: MemoryL
     const explanation = explainFormat(bytes, kind, format =>
       format === "save" ? useCommandFor(format) : `use ${optionOf(format)}`,
     );
-    const what = {
+    const what: Partial<Record<Kind, string>> = {
       json: "valid JSON",
       jsonLines: "valid JSON Lines",
       text: "valid text",

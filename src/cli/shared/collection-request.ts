@@ -1,5 +1,6 @@
 /** The options with which `plasmid put` builds a collection. */
 import { basename } from "node:path";
+import { columnTypesOf } from "../../formats/csv-columns.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
 import { type CollectionRequest, pathOf, requestProblem } from "../../formats/read-collection.ts";
 import { UsageError } from "./command.ts";
@@ -10,6 +11,7 @@ export interface CollectionFlags {
   key?: string[];
   as?: CollectionRequest["as"];
   path?: string[];
+  columns?: string[];
   sorted?: true;
   merge?: true;
   replace?: true;
@@ -18,26 +20,32 @@ export interface CollectionFlags {
 /** The flags that a suggested command repeats, by their names in Commander. */
 const REPEATED = ["key", "as", "sorted", "merge", "store", "directory", "create", "replace", "pin", "pinName"];
 
-/** Returns undefined if the flags ask for no collection. @throws UsageError if they don't go together */
+/** Returns undefined if the flags ask for no collection, CSV or lines. @throws UsageError if they don't go together */
 export function collectionRequestOf(
   name: string,
   file: string,
   kind: Exclude<OwnFormat, "save"> | undefined,
   flags: CollectionFlags,
 ): CollectionRequest | undefined {
-  const { key: keys = [], as = "map", path = [], sorted = false } = flags;
+  const { key: keys = [], columns = [], path = [], sorted = false } = flags;
   const key = keys.at(-1);
-  if (key === undefined && flags.as === undefined) {
+  const isArray = key === undefined && flags.as === undefined;
+  const hasCsvExtension = !isArray && kind === undefined && /\.[ct]sv(?:\.gz)?$/i.test(file);
+  if (columns.length > 0 && kind !== "csv" && !hasCsvExtension) throw new UsageError("--columns needs --csv");
+  if (isArray) {
     const stray = (["sorted", "path", "merge"] as const).find(name => flags[name] !== undefined);
     if (stray !== undefined) throw new UsageError(`--${stray} needs --key FIELD or --as KIND`);
-    return undefined;
+    if (kind !== "csv" && kind !== "lines") return undefined;
   }
   if (kind === "text" || kind === "npy" || kind === "encoded")
-    throw new UsageError(`--key and --as read JSON or Arrow, so they cannot be combined with ${optionOf(kind)}`);
+    throw new UsageError(`--key and --as read records, so they cannot be combined with ${optionOf(kind)}`);
   if (keys.length > 1)
     report(`warning: only the last --key is used; for a nested field, use --key ${quoted(keys.join("."))}`);
   const request: CollectionRequest = {
-    as,
+    as: flags.as ?? (isArray ? "list" : "map"),
+    isArray,
+    hasCsvExtension,
+    columns: columnTypesOf(columns),
     key,
     path: pathOf(path),
     sorted,
@@ -45,10 +53,11 @@ export function collectionRequestOf(
     source: inputName(file),
     option: (name, value) => (value === undefined ? `--${name}` : `--${name} ${quoted(value)}`),
     howToRead: format =>
-      format === "jsonLines" ? "add --json-lines" : `${useCommandFor(format)}, without --key or --as`,
-    howToConvert(command, placeholder) {
-      const [input, output] =
-        file === "-" ? ["FILE", placeholder] : [file, placeholder.replace("OUT", () => basename(file))].map(quotedFile);
+      format === "jsonLines" || format === "csv"
+        ? `add ${optionOf(format)}`
+        : `${useCommandFor(format)}, without --key or --as`,
+    howToConvert(command) {
+      const [input, output] = file === "-" ? ["FILE", "OUT.arrow"] : [file, `${basename(file)}.arrow`].map(quotedFile);
       const convert = command.replace(/ FILE\b(.*) OUT\.\w+$/, (_, between) => ` ${input}${between} ${output}`);
       const put = ["plasmid put", quoted(name), output, ...repeatedFlags({ ...flags, key })].join(" ");
       return `${file === "-" ? "Save it as FILE, convert" : "Convert"} it and put the result: ${convert} && ${put}`;

@@ -82,7 +82,7 @@ export function acceptedFormat(header: string | undefined): 1 | 2 | 3 {
 const LATIN_1 = /^(?:iso[-_]?8859-?1(?::1987)?|latin-?1|l1)$/;
 const ASCII = /^(?:(?:us-)?ascii|ansi_x3\.4-1968)$/;
 
-function charsetOf(contentType: string): string {
+export function charsetOf(contentType = ""): string {
   const charset = parametersOf(contentType).get("charset");
   // Treat "ASCII" as UTF-8, because some clients label UTF-8 that way. Invalid UTF-8 is still rejected.
   return !charset || ASCII.test(charset) ? "utf-8" : charset;

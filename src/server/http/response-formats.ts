@@ -13,6 +13,7 @@ import type { RequestHead } from "./message.ts";
 export const OCTETS = "application/octet-stream";
 export const JSON_TYPE = "application/json";
 export const JSON_LINES = "application/x-ndjson";
+export const CSV = "text/csv";
 export const NPY = "application/x-npy";
 export const ARROW = "application/vnd.apache.arrow.stream";
 export const ARROW_FILE = "application/vnd.apache.arrow.file";
@@ -74,6 +75,7 @@ export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
 }
 
 export function formatOfType(type: string): OwnFormat | undefined {
+  if (type === CSV || type === "text/tab-separated-values") return "csv";
   if (type === JSON_LINES) return "jsonLines";
   return type === ARROW_FILE ? "arrow" : (DATA_FORMATS.find(form => form.type === type)?.name as OwnFormat | undefined);
 }
@@ -81,6 +83,7 @@ export function formatOfType(type: string): OwnFormat | undefined {
 export function howToSend(format: OwnFormat): string {
   if (format === "save") return "use plasmid load on the server's machine";
   if (format === "jsonLines") return `send it as ${JSON_LINES}`;
+  if (format === "csv") return `send it as ${CSV}, with ?key-field=FIELD or ?as=list`;
   return `send it as ${DATA_FORMATS.find(({ name }) => name === format)!.type}`;
 }
 

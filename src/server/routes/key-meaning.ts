@@ -29,7 +29,7 @@ export function keyOf({ query }: JobCall): string | undefined {
 function declaresRecords({ request, query }: JobCall): boolean {
   const format = formatOfType(typeOf(request));
   const hasOption = query.has("as") || query.has("path") || flag(query, "sorted") || flag(query, "merge");
-  return hasOption || format === "jsonLines" || format === "arrow";
+  return hasOption || format === "jsonLines" || format === "arrow" || format === "csv";
 }
 
 /** Whether a PUT sets one entry, unless its body makes `?key` ambiguous. @throws HttpError */
@@ -41,7 +41,7 @@ export function setsEntry(call: JobCall): boolean {
   if (query.has("entry")) {
     if (!isRecords && !isEncoded) return true;
     throw badRequest(
-      "?entry sets one entry, so it does not go with ?as, ?path, ?sorted, ?merge, JSON Lines, Arrow or Content-Encoding: for records, use ?key-field=FIELD",
+      "?entry sets one entry, so it does not go with ?as, ?path, ?sorted, ?merge, JSON Lines, CSV, Arrow or Content-Encoding: for records, use ?key-field=FIELD",
     );
   }
   if (!query.has("key") || isRecords) return false;
@@ -93,6 +93,6 @@ async function unpackedHead(body: Uint8Array): Promise<Uint8Array> {
 export function ambiguousKey(call: JobCall): HttpError {
   const key = encodeURIComponent(keyOf(call)!);
   return badRequest(
-    `?key=${key} could mean an entry or a field of the body's records, so nothing was changed. To set one entry, use ?entry=${key}. To build a map, use ?key-field=${key} with ?merge or ?replace, and send JSON, Arrow or ${JSON_LINES} with its Content-Type`,
+    `?key=${key} could mean an entry or a field of the body's records, so nothing was changed. To set one entry, use ?entry=${key}. To build a map, use ?key-field=${key} with ?merge or ?replace, and send JSON, CSV, Arrow or ${JSON_LINES} with its Content-Type`,
   );
 }

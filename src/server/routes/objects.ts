@@ -9,7 +9,7 @@ import { checkContent } from "../http/message.ts";
 import { mayNameEntry } from "../http/misspelt.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { entryKeys, flag, seconds } from "../http/query.ts";
-import { BODY_TYPES, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
+import { BODY_TYPES, CSV, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { KEY_ALIAS, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
@@ -184,10 +184,10 @@ const ENTRY = {
 const PUT = {
   method: "PUT",
   about:
-    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key-field` or `as`, the records of JSON Lines, JSON or Arrow become a collection, or with `merge` are set in the existing one. With `entry`, one entry of a map or set is set.",
+    "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key-field` or `as`, the records of JSON Lines, JSON, CSV or Arrow become a collection, or with `merge` are set in the existing one. With `entry`, one entry of a map or set is set.",
   access: "write",
   headers: CONDITIONS,
-  accepts: BODY_TYPES,
+  accepts: [...BODY_TYPES, CSV],
   answers: {
     201: "created; Location holds the object's path",
     409: "the name is taken",
@@ -213,6 +213,7 @@ const FLAGS = [
   { name: "merge", about: "with key-field or as: keep the other entries of the name's map or set", type: "boolean" },
   { name: "as", about: "map: build a SharedMap of [key, value] pairs; set: a SharedSet; list: a SharedList" },
   { name: "path", about: "with key-field or as: the records are in this array, such as data or result.items" },
+  { name: "columns", about: "convert these CSV columns from strings, as in price:number,active:boolean" },
   { name: "sorted", about: "order the map or set by key", type: "boolean" },
   { name: "allow-empty", about: "replace an object even if the body has no JSON value", type: "boolean" },
 ] as const;

@@ -41,7 +41,11 @@ export async function putBody(call: ServerCall, job: JobCall, options: Condition
     if (!old.isLong) checkRecordsQuery(job);
     const isOldSlow = old.isLong || (query.has("merge") && old.bytes > SMALL_COLLECTION_BYTES);
     // The size of gzip data or of a table does not predict the size of its records.
-    return await putBuffered(call, job, body => isOldSlow || isGzip(body) || isArrow(body));
+    return await putBuffered(
+      call,
+      job,
+      body => isOldSlow || formatOfType(type) === "csv" || isGzip(body) || isArrow(body),
+    );
   }
   if (type === OCTETS && length > 0) return released(job, await putOctets(call, store, length, options));
   if (type === NPY && length > 0) return released(job, await putNpy(call, store, length, options));

@@ -4,6 +4,7 @@ import type { SharedMap, SharedSet } from "../../collections/index.ts";
 import { type ArrowInput, openArrow } from "../../formats/arrow.ts";
 import { merged } from "../../formats/change-collection.ts";
 import { chunksIn, GzipError, type Input, limited, openInput, readAll } from "../../formats/chunks.ts";
+import { columnTypesOf } from "../../formats/csv-columns.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import {
@@ -24,11 +25,13 @@ import {
   stillBoundTo,
 } from "../../store/write/put-condition.ts";
 import { badBody, badRequest, type HttpError } from "../http/http-error.ts";
+import { charsetOf, decodeExactly } from "../http/media-types.ts";
 import { isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
 import {
   ARROW_FILE,
   asBodyOf,
+  CSV,
   formatOfType,
   howToSend,
   JSON_LINES,
@@ -146,8 +149,14 @@ async function readRecords(
   try {
     const opened = await openInput(chunksIn(body), call.countInput);
     const input: Input = { ...opened, chunks: limited(opened.chunks, maxBody, () => tooLarge(maxBody)) };
-    if (request !== undefined) return await readCollection(input, request);
+    const type = call.request.headers["content-type"];
+    const isRecoded = request?.format === "csv" && charsetOf(type) !== "utf-8";
+    if (request !== undefined && !isRecoded) return await readCollection(input, request);
     const bytes = input.isCompressed ? await readAll(input.chunks) : body;
+    if (isRecoded) {
+      const text = asBodyOf(CSV, bytes, () => decodeExactly(bytes, type));
+      return await readCollection(await openInput(chunksIn(Buffer.from(text))), request);
+    }
     const value = asBodyOf(JSON_LINES, bytes, () => parseJsonLines(bytes));
     return { value, isBlank: value.length === 0 };
   } catch (error) {
@@ -170,7 +179,7 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
   const as = COLLECTION_KINDS.find(kind => kind === (query.get("as") ?? "map"));
   if (as === undefined) throw badRequest(`as is ${query.get("as")}: expected ${COLLECTION_KINDS.join(", ")}`);
   const format = formatOfType(typeOf(call.request));
-  if (format !== "json" && format !== "jsonLines" && format !== "arrow") throw notOneEntry();
+  if (format !== "json" && format !== "jsonLines" && format !== "arrow" && format !== "csv") throw notOneEntry();
   const maxExpanded = MAX_TABLE_EXPANSION * call.maxBody;
   let expanded = 0;
   const request: CollectionRequest = {
@@ -179,13 +188,15 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
     path: pathOf(query.getAll("path")),
     sorted,
     format,
+    columns: format === "csv" ? columnTypesOf(query.getAll("columns")) : undefined,
     source: "the body",
     option: (name, value) =>
       `?${name === "key" ? "key-field" : name}${value === undefined ? "" : `=${encodeURIComponent(value)}`}`,
     howToRead: format =>
-      format === "jsonLines" ? howToSend(format) : `${howToSend(format)}, without ?key-field or ?as`,
-    howToConvert: (command, output) =>
-      `Convert it, then send ${output} as ${output === "OUT.arrow" ? ARROW_FILE : JSON_LINES}: ${command}`,
+      format === "jsonLines" || format === "csv"
+        ? howToSend(format)
+        : `${howToSend(format)}, without ?key-field or ?as`,
+    howToConvert: command => `Convert it, then send OUT.arrow as ${ARROW_FILE}: ${command}`,
     onExpand(bytes) {
       expanded += bytes;
       if (expanded > maxExpanded) throw tooLarge(maxExpanded);
@@ -198,7 +209,7 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
 }
 
 function notOneEntry(warning?: string): HttpError {
-  const needed = `a JSON array, Arrow, or JSON Lines sent as ${JSON_LINES}`;
+  const needed = `a JSON array, Arrow, ${CSV}, or JSON Lines sent as ${JSON_LINES}`;
   return badRequest(
     `this PUT cannot change one entry: that needs an existing map or set, and ?entry=KEY. Records must be ${needed}${warning === undefined ? "" : `; ${warning}`}`,
   );
