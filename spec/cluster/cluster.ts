@@ -4,7 +4,7 @@ import { DEFAULT_TIMEOUTS, type Timeouts } from "../../src/base/timeouts.ts";
 import { connect, type NodeConnection } from "../../src/cluster/index.ts";
 import { DIRECTORY_RETRY_MS } from "../../src/cluster/timeouts.ts";
 import { ObjectRef } from "../../src/object/ref.ts";
-import type { HostReport } from "../../src/tasks/host/task-host.ts";
+import type { HostReport } from "../../src/tasks/host/report.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { DirectoryServer } from "../support/directory.ts";
 import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { idText, type ObjectRef } from "../../src/object/ref.ts";
 import type { Demand } from "../../src/server/tasks/demand.ts";
-import type { HostReport } from "../../src/tasks/host/task-host.ts";
+import type { HostReport } from "../../src/tasks/host/report.ts";
 import { ActorDiedError, type ConnectedPool, Pool, TaskCancelledError } from "../../src/tasks/index.ts";
 import { run } from "../cli/plasmid.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { InvalidArgumentError, NodeUnavailableError, ObjectLostError } from "../../src/base/errors.ts";
 import { Store } from "../../src/index.ts";
-import type { HostReport } from "../../src/tasks/host/task-host.ts";
+import type { HostReport } from "../../src/tasks/host/report.ts";
 import { ActorDiedError, type ConnectOptions, Pool, TaskCancelledError, task } from "../../src/tasks/index.ts";
 import { reportOf, TestCluster } from "../cluster/cluster.ts";
 import { patiently, StuckLock } from "../paused/injector.ts";

@@ -5,7 +5,7 @@ import { root } from "../../scripts/paths.ts";
 import { InvalidArgumentError, NodeUnavailableError } from "../../src/base/errors.ts";
 import { capture } from "../../src/codec/index.ts";
 import { Connection } from "../../src/rpc/connection.ts";
-import type { HostReport } from "../../src/tasks/host/task-host.ts";
+import type { HostReport } from "../../src/tasks/host/report.ts";
 import {
   type ActorProxy,
   type ConnectedPool,

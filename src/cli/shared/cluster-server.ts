@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { NodeUnavailableError, PlasmidError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { LocalServer, type NodeInfo } from "../../store/cluster-client/local-server.ts";
-import type { HostReport } from "../../tasks/host/task-host.ts";
+import type { HostReport } from "../../tasks/host/report.ts";
 import {
   type CommonOptions,
   command,

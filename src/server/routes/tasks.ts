@@ -1,3 +1,4 @@
+import { hostReportOf } from "../../tasks/host/report.ts";
 import { MAX_RECENT_FAILURES, MAX_RECENT_TASKS, type TaskRecord } from "../../tasks/scheduler/task-journal.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
 import { notFound } from "../http/http-error.ts";
@@ -39,7 +40,7 @@ export const TASK_ROUTES: readonly ServerRoute[] = [
     handle({ context, path, query, response }) {
       const host = context.tasks.of(path.store!);
       const limit = wholeNumber(query, "limit", LISTED.usual, LISTED.max, 0);
-      sendJson(response, 200, { ...host.report(limit), ...demandOf(host.scheduler) });
+      sendJson(response, 200, { ...hostReportOf(host, limit), ...demandOf(host.scheduler) });
     },
   },
   {

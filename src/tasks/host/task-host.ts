@@ -7,7 +7,7 @@ import type { JobQueue } from "../state-machine/job-queue.ts";
 import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { watchBlockedJobs } from "./blocked-jobs.ts";
 import "../client/names.ts";
-import { idText, ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
+import { ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
@@ -33,8 +33,7 @@ import {
 import type { ActorCommand, MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
-import { isCancelled } from "../state-machine/cancel.ts";
-import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
+import { isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import type { ActorHost, ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
@@ -64,32 +63,6 @@ export interface HostOptions extends SchedulerOptions {
   /** Whether arguments and results may contain serialized functions. Default: false. */
   readonly code?: boolean | undefined;
   readonly log?: ActorServices["log"];
-}
-
-/** The status of an unfinished task. */
-export interface TaskReport {
-  /** The object ID of the task's result, which is the same on all nodes. */
-  readonly id: string;
-  readonly task: string;
-  readonly state: "queued" | "running" | "away" | "cancelled";
-  /** The worker's process ID, or 0 while the task is queued. */
-  readonly pid: number;
-  /** The time since it was queued, or null while it waits for other results. */
-  readonly ageMs: number | null;
-  /** The name of the remote node that the task was granted to, if any. */
-  readonly node?: string;
-  /** A description of what the task is waiting for. Absent once it is assigned to a worker or another node. */
-  readonly waitsFor?: string | undefined;
-}
-
-/** A snapshot of a host's tasks, workers and actors. */
-export interface HostReport extends Progress {
-  /** This node's name, in a cluster. */
-  readonly node?: string | undefined;
-  readonly workers: readonly { pid: number; tasks: number; finished: number; rss: number }[];
-  /** The unfinished tasks, starting with those that are assigned to a worker or another node. */
-  readonly tasks: readonly TaskReport[];
-  readonly actors: readonly ActorReport[];
 }
 
 /** Routes task and actor calls to the nodes of a cluster. */
@@ -273,43 +246,6 @@ export class TaskHost {
   /** See `Actor.list`. */
   listActors(): ActorInfo[] {
     return this.actors.map(({ id: _id, isDetached: _isDetached, state: _state, note: _note, ...info }) => info);
-  }
-
-  /** `limit` is the maximum number of tasks to list. */
-  report(limit: number): HostReport {
-    const { scheduler, progress, placement } = this;
-    const unplaced = [...scheduler.state.actorJobs].filter(job => job.state !== "hosting" && job.node === undefined);
-    return {
-      ...progress,
-      waiting: progress.waiting + unplaced.length,
-      node: placement?.nameOf(placement.node),
-      workers: [...scheduler.state.workers.values()].map(({ id, jobs, finishedCount: finished, rss }) => ({
-        pid: scheduler.pidOf(id),
-        tasks: jobs.size,
-        finished,
-        rss,
-      })),
-      tasks: [...this.#taskReports().take(limit)],
-      actors: this.actors,
-    };
-  }
-
-  *#taskReports(): Generator<TaskReport> {
-    const { scheduler } = this;
-    const time = now();
-    const reportOf = (job: Job): TaskReport => ({
-      id: idText(job.call.results[0]!),
-      task: job.call.task,
-      state: reportedStateOf(job),
-      pid: scheduler.pidOf(job.worker),
-      ageMs: job.queuedAt === undefined ? null : Math.round(time - job.queuedAt),
-      ...(job.node !== undefined && { node: this.placement!.nameOf(job.node) }),
-    });
-    const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
-    // An actor's job is listed only while it is waiting to be scheduled.
-    for (const job of scheduler.jobs.values()) if (isAssigned(job) && job.call.actor === undefined) yield reportOf(job);
-    for (const job of scheduler.allJobs())
-      if (!isAssigned(job) && job.state !== "hosting") yield { ...reportOf(job), waitsFor: this.awaitedBy(job) };
   }
 
   /** The jobs that are next in their queues, but must wait for an actor to stop. */
@@ -655,9 +591,4 @@ export class TaskHost {
     this.clients.ended(job);
     if (this.#ownsResults && isOwnTask) for (const result of job.call.results) this.release(result);
   }
-}
-
-function reportedStateOf(job: Job): TaskReport["state"] {
-  if (isAway(job.state)) return "away";
-  return isCancelled(job) ? "cancelled" : isOnWorker(job.state) ? "running" : "queued";
 }
