@@ -1063,6 +1063,11 @@ test(`${ACTOR_SCHEDULES} schedules with actors from seed ${FIRST_SEED} on pass a
   for (let i = 0; i < ACTOR_SCHEDULES; i++) simulate(FIRST_SEED + i, { hasActors: true, seen: covered });
 });
 
+test("a paused node may start a generator whose retry has already run elsewhere", () => {
+  const { runs } = simulate(5002, { hasActors: true }).tasks.get("task3")!;
+  expect(runs.map(({ node }) => node.id)).toEqual(["A", "B"]);
+});
+
 const EXPECTED_OF_ACTORS = [
   ...["started", "moved", "died", "lost", "left"].map(event => `actor ${event}`),
   ...["value", "cancelled", "gone", "waits at home", "waits away"].map(event => `call ${event}`),

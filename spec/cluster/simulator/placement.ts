@@ -96,6 +96,7 @@ function unusedSlotsOf({ state, queue, node, now }: Server): number {
 export function checkGrant(server: Server, call: ServerCall): void {
   const { task, job, runner } = call;
   check(!(task.actor && runner!.setup.isOld), () => `misplaced: ${runner!.id} would run ${task.actor!.name} as a task`);
+  check(!task.isRead, () => `started again: ${task.name} is granted after it has yielded`);
   if (!task.isUndisturbed) return;
   for (const other of server.state.jobs.values()) {
     const rival = server.callOf(other);

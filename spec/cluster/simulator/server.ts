@@ -360,7 +360,10 @@ export class Server extends Pool<ServerCall> {
     this.log(() => `runs ${call.task.name}`);
     call.hasStarted = true;
     this.starts++;
-    call.task.checkStart(this.node, call.version);
+    const owner = call.task.home.server;
+    const isAwaited = (job: Job) => job.node === this.node.id && owner.callOf(job).task === call.task;
+    const isGivenUp = call.guest !== undefined && !owner.state.jobs.values().some(isAwaited);
+    call.task.checkStart(this.node, call.version, isGivenUp);
     checkPlace(this, call);
     // A generator yields at once, unless it is about to throw.
     call.isSpent = call.program.isStream && call.thrown >= call.program.throws;

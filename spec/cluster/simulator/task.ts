@@ -130,10 +130,11 @@ export class Task {
     return hasCode && defect === undefined && this.home.setup.defect === undefined && !this.parent?.job.call.file;
   }
 
-  checkStart(node: Node, version: number): void {
+  /** `isGivenUp`: the owner has written this attempt off, which a paused or isolated node learns only later. */
+  checkStart(node: Node, version: number, isGivenUp = false): void {
     this.runs.push({ node, at: node.cluster.clock.now });
     const repeats = this.program.options.idempotent ? this.#lostAttempts + this.resubmissions : 0;
-    check(this.runs.length <= 1 + this.thrown + repeats && !this.isRead, () => `started again: ${this.name}`);
+    check(this.runs.length <= 1 + this.thrown + repeats && (isGivenUp || !this.isRead), () => `started again: ${this.name}`);
     const maxRuns = 1 + this.program.options.retries;
     check(
       this.runs.length <= maxRuns || !this.isUndisturbed || this.resubmissions > 0,
