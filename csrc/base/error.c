@@ -6,6 +6,7 @@
 #include <string.h>
 
 static _Thread_local char detail[512];
+static _Thread_local int32_t cause;
 _Thread_local bool pm_timeout_unread;
 
 int32_t pm_fail(int32_t code, const char *format, ...) {
@@ -13,6 +14,11 @@ int32_t pm_fail(int32_t code, const char *format, ...) {
 	va_start(arguments, format);
 	vsnprintf(detail, sizeof detail, format, arguments);
 	va_end(arguments);
+	return pm_caused_by(0, code);
+}
+
+int32_t pm_caused_by(int32_t number, int32_t code) {
+	cause = number;
 	return code;
 }
 
@@ -23,7 +29,11 @@ int32_t pm_fail_errno(const char *what) {
 		code = PLASMID_E_NO_SPACE;
 	if (number == ENOMEM)
 		code = PLASMID_E_NO_MEMORY;
-	return pm_fail(code, "%s failed: %s (errno %d)", what, strerror(number), number);
+	return pm_caused_by(number, pm_fail(code, "%s failed: %s (errno %d)", what, strerror(number), number));
+}
+
+PLASMID_API int32_t plasmid_cause(void) {
+	return cause;
 }
 
 PLASMID_API const char *plasmid_detail(void) {

@@ -15,6 +15,9 @@ int32_t pm_fail(int32_t code, const char *format, ...) __attribute__((format(pri
  * to NO_SPACE, ENOMEM to NO_MEMORY, and everything else to SYSTEM. */
 int32_t pm_fail_errno(const char *what);
 
+/* Sets plasmid_cause, after pm_fail has cleared it. Returns `code`. */
+int32_t pm_caused_by(int32_t number, int32_t code);
+
 /* Set from a timeout of the store's lock until this thread calls plasmid_detail; see segment/lock/lock.h. */
 extern _Thread_local bool pm_timeout_unread;
 

@@ -217,6 +217,9 @@ PLASMID_API const char *plasmid_error_name(int32_t code);
 PLASMID_API const char *plasmid_error_message(int32_t code);
 /* Returns the cause of the last failure in this thread. */
 PLASMID_API const char *plasmid_detail(void);
+/* Returns the errno behind that failure, or 0. After NAME_TAKEN, it is PLASMID_CAUSE_DRAFT if a draft has the name. */
+PLASMID_API int32_t plasmid_cause(void);
+#define PLASMID_CAUSE_DRAFT (-1)
 
 /* ---- the exchange: memory for arguments and results that do not fit in registers ---------------- */
 

@@ -17,6 +17,7 @@
 	ROW(plasmid_sweep_spill, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_error_name, 1, cstring, (ARGUMENT(i32, 0))) \
 	ROW(plasmid_error_message, 1, cstring, (ARGUMENT(i32, 0))) \
+	ROW(plasmid_cause, 1, i32, ()) \
 	ROW(plasmid_detail, 1, cstring, ()) \
 	ROW(plasmid_exchange_of, 1, ptr, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_keep_exchange, 1, i32, (ARGUMENT(ptr, 0))) \

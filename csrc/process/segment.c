@@ -141,9 +141,10 @@ bool pm_segment_destroy_if_unused(pm_client *client) {
 int32_t pm_segment_abort_open(pm_client *client, int32_t error) {
 	char detail[512];
 	snprintf(detail, sizeof detail, "%s", plasmid_detail());
+	const int32_t cause = plasmid_cause();
 	pm_segment_destroy_if_unused(client);
 	pm_segment_close(client);
-	return pm_fail(error, "%s", detail);
+	return pm_caused_by(cause, pm_fail(error, "%s", detail));
 }
 
 /* Records the device and inode number of the store's file, which the caller has just opened or created. */

@@ -105,3 +105,8 @@ test.each(["a draft ", "made by a draft of mine", "x".repeat(512)])("advice depe
   put();
   expect(put).toThrow("replace: true");
 });
+
+test("a quoted name is not taken for a part of the message", () => {
+  const { message } = new NameTakenError('the name "in the store" is taken in the store', { store: "main" });
+  expect(message).toStartWith('The name "in the store" is taken in store "main".');
+});

@@ -98,11 +98,11 @@ function withCode<Code extends string>(code: Code, defaultAdvice?: string): Code
   };
 }
 
-/** Adds the store and object to a message. The phrase "the store" is replaced with the store's name. */
+/** Adds the store and object to a message. Outside quotes, "the store" is a placeholder for the store's name. */
 function withLocation(what: string, { store, object }: FailureContext): string {
   if (object !== undefined) return `${what} (object ${object}${store === undefined ? "" : ` in store "${store}"`})`;
   if (store === undefined) return what;
-  const named = what.replace(/\bthe store\b(?!')/, () => `store "${store}"`);
+  const named = what.replace(/\bthe store\b(?!')(?<=^[^"]*(?:"[^"]*"[^"]*)*)/, () => `store "${store}"`);
   return named === what ? `${what} (store "${store}")` : named;
 }
 

@@ -36,16 +36,12 @@ const WITHOUT_DETAIL = new Set<number>([
   Code.DRAFT_BUSY,
 ]);
 
-/** Advice for causes that share an error code. The core distinguishes them only in its detail message. */
-const ADVICE: readonly [code: number, detail: RegExp, advice: string][] = [
-  [Code.NAME_TAKEN, /^a draft /, "Seal or abort the draft, or wait until its process has exited."],
-  [
-    Code.SYSTEM,
-    /\(errno 24\)/,
-    "Each store uses five file descriptors: close some, or raise the limit with ulimit -n.",
-  ],
-  [Code.SYSTEM, /\(errno 27\)/, "Raise the file size limit with ulimit -f, or reduce the store's capacity."],
-  [Code.SYSTEM, /\(errno 30\)/, "Set the directory option or PLASMID_DIRECTORY to a writable directory."],
+/** Advice for failures that share an error code, by `plasmid_cause`: PLASMID_CAUSE_DRAFT, EMFILE, EFBIG and EROFS. */
+const ADVICE: readonly [code: number, cause: number, advice: string][] = [
+  [Code.NAME_TAKEN, -1, "Seal or abort the draft, or wait until its process has exited."],
+  [Code.SYSTEM, 24, "Each store uses five file descriptors: close some, or raise the limit with ulimit -n."],
+  [Code.SYSTEM, 27, "Raise the file size limit with ulimit -f, or reduce the store's capacity."],
+  [Code.SYSTEM, 30, "Set the directory option or PLASMID_DIRECTORY to a writable directory."],
 ];
 
 /**
@@ -61,7 +57,7 @@ export function failure(
   const core = symbols();
   const detail = detailed ? String(core.plasmid_detail()) : "";
   const Class = classOf(String(core.plasmid_error_name(code)));
-  const advice = ADVICE.find(([known, pattern]) => known === code && pattern.test(detail))?.[2];
+  const advice = ADVICE.find(([known, cause]) => detailed && known === code && cause === core.plasmid_cause())?.[2];
   const error = new Class(detail === "" ? String(core.plasmid_error_message(code)) : detail, context, advice);
   if (code === Code.CONFLICT) conflicts.add(error);
   return error;

@@ -29,6 +29,7 @@ export const SIGNATURES = {
   plasmid_sweep_spill: { args: ["ptr"], returns: "i32" },
   plasmid_error_name: { args: ["i32"], returns: "cstring" },
   plasmid_error_message: { args: ["i32"], returns: "cstring" },
+  plasmid_cause: { args: [], returns: "i32" },
   plasmid_detail: { args: [], returns: "cstring" },
   plasmid_exchange_of: { args: ["ptr"], returns: "ptr" },
   plasmid_keep_exchange: { args: ["ptr"], returns: "i32" },

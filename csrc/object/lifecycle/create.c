@@ -178,11 +178,11 @@ static uint32_t name_owner(pm_client *client, const uint8_t *name, uint32_t byte
 
 static int32_t name_taken(const pm_client *client, uint32_t owner, const uint8_t *name, uint32_t bytes) {
 	uint64_t word = pm_load(&pm_entry_at(client, owner)->word);
-	/* src/native/failure.ts recognizes this case by the message's first words. */
 	if (pm_word_state(word) == PLASMID_CREATED) {
 		const plasmid_process creator = pm_process_of(client, pm_creator_of(client, word));
-		return pm_fail(PLASMID_E_NAME_TAKEN, "a draft of process %u%s has reserved the name \"%.*s\" until it is sealed",
-		               creator.pid, pm_pid_suffix(creator), (int)bytes, (const char *)name);
+		pm_fail(PLASMID_E_NAME_TAKEN, "a draft of process %u%s has reserved the name \"%.*s\" until it is sealed",
+		        creator.pid, pm_pid_suffix(creator), (int)bytes, (const char *)name);
+		return pm_caused_by(PLASMID_CAUSE_DRAFT, PLASMID_E_NAME_TAKEN);
 	}
 	return pm_fail(PLASMID_E_NAME_TAKEN, "the name \"%.*s\" is taken", (int)bytes, (const char *)name);
 }
