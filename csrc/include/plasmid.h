@@ -879,6 +879,9 @@ PLASMID_API int32_t plasmid_queue(plasmid_store *store);
  * next waiter takes its place at the head of the queue. With ticket 0, a release. Errors: LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
 
+/* Returns 1 if any process waits in the queue, else 0. It takes no lock, so the answer is only a hint. */
+PLASMID_API int32_t plasmid_queue_busy(plasmid_store *store);
+
 /* Removes all waiters of this thread from the queue. A release. */
 PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store);
 

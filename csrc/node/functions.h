@@ -107,6 +107,7 @@
 	ROW(plasmid_group_of, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_request_collection, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue, 1, i32, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_queue_busy, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue_try, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_queue_leave, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_collection_due, 1, i32, (ARGUMENT(ptr, 0))) \

@@ -1,5 +1,5 @@
 /** Tasks with large arguments and results, and the ways to call them. */
-import { actor, Pool, task } from "../../src/tasks/index.ts";
+import { actor, Pool, task, taskContext } from "../../src/tasks/index.ts";
 
 function resized(frame: Uint8Array, bytes: number): Uint8Array {
   return new Uint8Array(bytes).fill(frame.at(-1)!);
@@ -15,6 +15,32 @@ async function meeting(frame: Uint8Array, count: number): Promise<number> {
 
 export const resize = task(import.meta, "resize", resized);
 export const meet = task(import.meta, "meet", meeting, { cpus: 0 });
+export const meetAfter = task(
+  import.meta,
+  "meetAfter",
+  (frame: Uint8Array, count: number, _input: unknown) => meeting(frame, count),
+  { cpus: 0 },
+);
+
+/** Like a call that waits for a lock, it looks as if it might be waiting for later calls. */
+async function doubledAtGate(frame: Uint8Array): Promise<Uint8Array> {
+  const { store } = Pool.current;
+  store.put(true, { name: `started/${frame[0]}`, pin: true });
+  await store.wait(["gate"]);
+  return resized(frame, 2 * frame.length);
+}
+
+export const gated = task(import.meta, "gated", doubledAtGate, { cpus: 0 });
+export const gatedIdempotent = task(import.meta, "gatedIdempotent", doubledAtGate, { cpus: 0, idempotent: true });
+export const meetAndRetry = task(
+  import.meta,
+  "meetAndRetry",
+  async (frame: Uint8Array, count: number) => {
+    if (taskContext()!.attempt === 1) throw new Error(`again: ${await meeting(frame, count)}`);
+    return frame[0]!;
+  },
+  { cpus: 0, retries: 1, retryDelay: 1, retryOn: () => true },
+);
 export const forward = task(import.meta, "forward", (frame: Uint8Array, bytes: number) =>
   Pool.current.run(resize, frame, bytes),
 );
@@ -37,6 +63,7 @@ export const Resizer = actor(
     async awaitGate(_frame?: Uint8Array): Promise<void> {
       await Pool.current.store.wait(["gate"]);
     }
+    gated = doubledAtGate;
     seen(): number[] {
       return this.#seen;
     }

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Cache } from "../../src/cache/index.ts";
@@ -9,6 +9,7 @@ import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../../src/store/timeouts.ts";
 import { Pool, type PoolOptions, TaskCancelledError, TaskQueueFullError } from "../../src/tasks/index.ts";
 import { requestedErrors } from "../../src/tasks/protocol/failure.ts";
+import { WIDEN_MS } from "../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
@@ -20,8 +21,12 @@ import {
   type Burst,
   burst,
   eachFrame,
+  gated,
+  gatedIdempotent,
   meet,
+  meetAfter,
   meetAll,
+  meetAndRetry,
   nestedBurst,
   Resizer,
   resize,
@@ -118,6 +123,44 @@ describe("calls that succeed one by one succeed all at once", () => {
   test("if they are small, but exceed the object table", async () => {
     await using pool = await open({ maxObjects: 256 });
     expect(await burst({ way: "run", count: 1000, argumentBytes: 1, resultBytes: 1 }, pool)).toEqual(indexes(1000));
+  });
+});
+
+describe("calls that wait", () => {
+  const widenMs = { ...WIDEN_MS };
+  beforeAll(() => void Object.assign(WIDEN_MS, { started: 10, queued: Infinity }));
+  afterAll(() => void Object.assign(WIDEN_MS, widenMs));
+
+  test("for each other all start and can be retried, although an actor has queued calls", async () => {
+    await using pool = await open();
+    await using resizer = await Resizer.create();
+    const queued = [resizer.awaitGate(), resizer.awaitGate()];
+    expect(await Promise.all(eachFrame(6, MIB, frame => pool.run(meetAndRetry, frame, 6)))).toEqual(indexes(6));
+    pool.store.put(true, { name: "gate", pin: true });
+    await Promise.all(queued);
+  });
+
+  test("for each other all start behind calls whose arguments are pending", async () => {
+    await using pool = await open();
+    await using resizer = await Resizer.create();
+    const [gate, input] = [resizer.call.awaitGate(), resize.submit(Uint8Array.of(1), 1)];
+    const call = meetAfter.with({ timeout: TIMEOUT_MS });
+    const behindGate = eachFrame(8, MIB / 4, frame => pool.run(call, frame, 0, gate));
+    expect(await Promise.all(eachFrame(4, MIB, frame => pool.run(call, frame, 4, input)))).toEqual(indexes(4));
+    pool.store.put(true, { name: "gate", pin: true });
+    await Promise.all(behindGate);
+  });
+
+  test.each(["task", "inline task", "idempotent task", "actor"])("leave room for their results: %s", async way => {
+    using _ = workerTimeouts({ keptArgumentsMs: 50 });
+    await using pool = await open({ workers: way === "inline task" ? 0 : 1 });
+    await using resizer = way === "actor" ? await Resizer.create({ concurrency: 100 }) : undefined;
+    const task = way === "idempotent task" ? gatedIdempotent : gated;
+    const results = eachFrame(20, MIB / 2, async frame => (await (resizer?.gated(frame) ?? pool.run(task, frame)))[0]);
+    // Only 15 fit. Calls that may be retried keep their arguments for as long as possible.
+    await pool.store.wait([task === gated ? "started/19" : "started/14"]);
+    pool.store.put(true, { name: "gate", pin: true });
+    expect(await Promise.all(results)).toEqual(indexes(20));
   });
 });
 

@@ -119,6 +119,7 @@ export const SIGNATURES = {
   plasmid_group_of: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_request_collection: { args: ["ptr"], returns: "i32" },
   plasmid_queue: { args: ["ptr"], returns: "i32" },
+  plasmid_queue_busy: { args: ["ptr"], returns: "i32" },
   plasmid_queue_try: { args: ["ptr", "i32"], returns: "i32" },
   plasmid_queue_leave: { args: ["ptr"], returns: "i32" },
   plasmid_collection_due: { args: ["ptr"], returns: "i32" },

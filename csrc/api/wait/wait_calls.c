@@ -502,6 +502,11 @@ PLASMID_API int32_t plasmid_queue(plasmid_store *store) {
 	return r != 0 ? r : (int32_t)pm_queue_ticket(store->client);
 }
 
+PLASMID_API int32_t plasmid_queue_busy(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	return r != 0 ? r : pm_load(&store->client->super->queued) != 0;
+}
+
 static int32_t end_attempt(pm_client *client, const void *thread) {
 	pm_queue_end_attempt(client, *(const pm_thread *)thread);
 	return 0;

@@ -66,7 +66,7 @@ interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   readonly priority?: number;
   /** Keeps the actor alive. */
   readonly actor?: ActorId;
-  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef): void };
+  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, window: ByteWindow): void };
   readonly needs?: ObjectRef[] | undefined;
   /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
@@ -173,30 +173,36 @@ export class CallSender {
     lane.concurrency = workers || 1;
     const { list, kind } = request;
     const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, !lane.held.length, kind);
-    const add = (call: TaskCall) => {
-      this.#pool.add(call);
-      lane.window.add(call.results[0]!, bytes);
-    };
-    return isRef(args) ? request.start(args, add) : this.#holdTask(lane, request, { args, bytes }, add);
+    if (!isRef(args)) return this.#holdTask(lane, request, { args, bytes });
+    return request.start(args, bytes === 0 ? this.#pool.add : this.#adder(lane.window, bytes));
   }
 
-  #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments, add: (call: TaskCall) => void): T | Promise<T> {
+  #adder(window: ByteWindow, bytes: number): (call: TaskCall) => void {
+    return call => {
+      this.#pool.add(window.isSurplus ? { ...call, options: { ...call.options, isSurplus: true } } : call);
+      window.add(call.args, call.results[0]!, bytes);
+    };
+  }
+
+  #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
     const { name: method, kind, signal, priority } = request;
     const { store, capacity } = lane.window;
-    const hold = (result: HeldCall["result"], results: readonly ObjectRef[], send: (args: ObjectRef) => void) => {
+    const hold = (result: HeldCall["result"], results: readonly ObjectRef[], send: TaskRequest<void>["start"]) => {
       // The context names the parent task.
-      const bound = AsyncLocalStorage.bind((args: ObjectRef) => {
+      const bound = AsyncLocalStorage.bind((args: ObjectRef, window: ByteWindow) => {
         if (currentContext()?.signal.aborted) throw cancelled(method);
-        send(args);
+        send(args, this.#adder(window, list.bytes));
       });
       this.heldTaskCount++;
       return this.#hold(store, lane, { ...list, method, priority, result, task: { results, send: bound } });
     };
     // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
     if (kind === "submit" || (kind === "submitAsync" && lane.heldBytes < capacity && !(list.args instanceof Promise)))
-      return request.start(undefined, call => hold(call.results[0]!, call.results, args => add({ ...call, args })));
+      return request.start(undefined, call =>
+        hold(call.results[0]!, call.results, (args, add) => add({ ...call, args: args! })),
+      );
     const result = Promise.withResolvers<unknown>();
-    const call = hold(result, [], args => result.resolve(request.start(args, add)));
+    const call = hold(result, [], (args, add) => result.resolve(request.start(args, add)));
     const cancel = () => this.#cancel(lane, call, cancelled(method));
     if (signal?.aborted) cancel();
     return result.promise.finally(signal && whenAborted(signal, cancel)) as Promise<T>;
@@ -333,26 +339,26 @@ export class CallSender {
     if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, "actor refs");
   }
 
-  #submit(lane: Lane, { method, args, needs, bytes, actorCall }: StoredCall, result: ObjectRef): ObjectRef {
-    this.#pool.send(lane.address, { method, args, needs, result, actorCall, caller: lane.caller });
-    lane.window.add(result, bytes);
+  #send({ address, caller, window }: Lane, call: StoredCall, result: ObjectRef): void {
+    const { method, args, needs, bytes, actorCall } = call;
+    const isSurplus = window.isSurplus || undefined;
+    this.#pool.send(address, { method, args, needs, result, actorCall, caller, isSurplus });
+    window.add(args, result, bytes);
+  }
+
+  #submit(lane: Lane, call: StoredCall, result: ObjectRef): ObjectRef {
+    this.#send(lane, call, result);
     lane.refs.push(wordsOf(result));
     this.#add(lane, 1);
     return result;
   }
 
   // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
-  async #run(
-    store: Store,
-    lane: Lane,
-    { method, args, needs, bytes, actorCall }: StoredCall,
-    entry?: BareRef,
-  ): Promise<unknown> {
+  async #run(store: Store, lane: Lane, call: StoredCall, entry?: BareRef): Promise<unknown> {
     const result = entry ?? pendingOf(store).promiseBare();
     this.#add(lane, 1);
     try {
-      this.#pool.send(lane.address, { method, args, needs, result, actorCall, caller: lane.caller });
-      lane.window.add(result, bytes);
+      this.#send(lane, call, result);
       return await store.get(result);
     } finally {
       this.#add(lane, -1);
@@ -467,24 +473,22 @@ export class CallSender {
     const waiting = window.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
     await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
     if (window.prune() < results.length) return;
-    if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) this.#sendReady(lane);
     // The calls of a task that has returned may need its resources or its result in order to start.
-    if (deadline !== undefined) window.widen(true);
-    else if (next.task !== undefined)
-      window.widen((await race(this.#pool.runningCount(), { signal })) >= results.length);
-    else if (concurrency > results.length) window.widen(true);
+    let running = deadline === undefined ? concurrency - 1 : Infinity;
+    if (next.task !== undefined && deadline === undefined) running = await race(this.#pool.runningCount(), { signal });
+    if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) this.#sendReady(lane, running);
+    if (next.task !== undefined || running >= results.length) window.widen(running >= results.length, next.bytes);
   }
 
   // The sent calls may wait indefinitely for their arguments, so held calls whose own are ready don't wait for them.
-  #sendReady(lane: Lane): void {
+  #sendReady(lane: Lane, running: number): void {
     const { window, held } = lane;
     const isReady = ({ isDone, retained = [] }: HeldCall) =>
       !isDone && pendingRefs(window.store, retained).length === 0;
     const ready = gateOf(window.store).ifUnlocked(() => held.filter(isReady)) ?? [];
     if (lane.readyWindow?.store !== window.store) lane.readyWindow = new ByteWindow(window.store);
-    lane.window = lane.readyWindow;
-    const waiting = ready.find(call => !this.#trySend(lane, call, false));
-    lane.window = window;
+    const waiting = ready.find(call => !this.#trySend(lane, call, false, lane.readyWindow));
+    if (waiting !== undefined) lane.readyWindow.widen(running >= lane.readyWindow.sent.length, waiting.bytes);
     lane.held = held.filter(call => !call.isDone);
     // Only the first call's wait for space is awaited.
     if (waiting?.args instanceof Promise) lane.held = [...new Set([waiting, ...lane.held])];
@@ -503,18 +507,18 @@ export class CallSender {
   }
 
   // Returns false if the call must wait.
-  #trySend(lane: Lane, call: HeldCall, ignoresWindow: boolean): boolean {
+  #trySend(lane: Lane, call: HeldCall, ignoresWindow: boolean, window = lane.window): boolean {
     const store = this.#pool.store();
     try {
       if (!(isRef(call.args) || call.args instanceof Promise)) {
-        const fits = () => ignoresWindow || lane.window.admits(call.bytes, lane.concurrency);
+        const fits = () => ignoresWindow || window.admits(call.bytes, lane.concurrency);
         if (!call.isReleased && !(lane.count < this.#limitOf(lane) && fits())) return false;
         call.args = putArguments(store, call.args, lane.spaceWait.signal, call.task && this.#pool.isHost());
       }
       if (!isRef(call.args)) return false;
       const { method, args, needs, bytes, actorCall, result, task } = call;
       if (task !== undefined) {
-        task.send(args);
+        task.send(args, window);
       } else if ("promise" in result) {
         const entry = pendingOf(store).tryPromiseBare();
         if (entry === undefined) {

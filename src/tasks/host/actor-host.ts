@@ -466,11 +466,12 @@ export class ActorHost {
       return;
     }
     this.#process.child.send({
-      call: calls.map(({ number, request: { method, args, result } }) => ({
+      call: calls.map(({ number, request: { method, args, result, isSurplus } }) => ({
         job: number,
         method,
         args: wordsOf(args),
         result: wordsOf(result),
+        isSurplus,
       })),
     });
   }

@@ -121,8 +121,9 @@ export class Actors {
     }));
   }
 
-  get hasQueuedCalls(): boolean {
-    return this.#entries.values().some(({ host }) => host.callCount > host.settings.concurrency);
+  get queuedCalls(): IteratorObject<MethodCall> {
+    const queuedOf = ({ host }: Entry) => host.queue.state.calls.values().drop(host.settings.concurrency);
+    return this.#entries.values().flatMap(entry => queuedOf(entry).map(({ request }) => request));
   }
 
   get hasCalls(): boolean {

@@ -1,6 +1,6 @@
 import { coalesced } from "../../runtime/time/clock.ts";
 import { type ClientExecutable, isResubmittable, type JobOptions, type ToClient } from "../protocol/messages.ts";
-import { isOnWorker, type Job } from "../state-machine/job.ts";
+import { isAssigned, type Job } from "../state-machine/job.ts";
 import { RUNNING_REPORT_INTERVAL_MS } from "../timeouts.ts";
 
 /** An application, worker or other node that sends requests to the host. */
@@ -113,19 +113,14 @@ export class Clients {
 
   #reportRunning(): void {
     const counts = new Map<number, number>();
-    for (const { owner, parent, state, node } of this.#jobs().values())
-      if (parent === undefined && (isOnWorker(state) || node !== undefined))
-        counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    for (const { owner, parent } of this.#jobs().values().filter(isAssigned))
+      if (parent === undefined) counts.set(owner, (counts.get(owner) ?? 0) + 1);
     for (const [owner, entry] of this.#entries) {
       const running = counts.get(owner) ?? 0;
       if (running !== entry.running) entry.client.send({ running });
       entry.running = running;
     }
-    if (
-      this.#jobs()
-        .values()
-        .some(({ call }) => call.actor === undefined)
-    )
-      this.watch();
+    const jobs = this.#jobs().values();
+    if (jobs.some(({ call }) => call.actor === undefined)) this.watch();
   }
 }

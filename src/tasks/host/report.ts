@@ -2,7 +2,7 @@ import { idText } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { Progress } from "../client/progress.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
-import { isAway, isOnWorker, type Job } from "../state-machine/job.ts";
+import { isAssigned, isAway, isOnWorker, type Job } from "../state-machine/job.ts";
 import type { ActorReport } from "./actors.ts";
 import type { TaskHost } from "./task-host.ts";
 
@@ -62,7 +62,6 @@ function* taskReports(host: TaskHost): Generator<TaskReport> {
     ageMs: job.queuedAt === undefined ? null : Math.round(time - job.queuedAt),
     ...(job.node !== undefined && { node: host.placement!.nameOf(job.node) }),
   });
-  const isAssigned = ({ state, node }: Job) => isOnWorker(state) || node !== undefined;
   // An actor's job is listed only while it is waiting to be scheduled.
   for (const job of scheduler.jobs.values()) if (isAssigned(job) && job.call.actor === undefined) yield reportOf(job);
   for (const job of scheduler.allJobs())

@@ -16,7 +16,7 @@ import type { Progress } from "../client/progress.ts";
 import { resumeStream, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { OutputListener } from "../process/output-relay.ts";
-import { hasYielded } from "../protocol/arguments.ts";
+import { bytesHere, hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import {
   type ActorAddress,
@@ -33,7 +33,7 @@ import {
 import type { ActorCommand, MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { awaitedBy } from "../scheduler/explain.ts";
 import { Scheduler, type SchedulerOptions } from "../scheduler/scheduler.ts";
-import { isOnWorker, type Job } from "../state-machine/job.ts";
+import { isAssigned, isOnWorker, type Job } from "../state-machine/job.ts";
 import { fulfilWhenFits } from "../worker/fulfil.ts";
 import type { ActorHost, ActorServices } from "./actor-host.ts";
 import type { ActorProcesses } from "./actor-process.ts";
@@ -271,12 +271,16 @@ export class TaskHost {
 
   /**
    * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for held calls.
-   * Returns 0 while actor calls are queued: the tasks may wait for those, and more of them would only fill the store.
+   * Returns 0 if the calls that they have queued take an eighth of the store: more of them would only fill it.
    */
   countRunning(owner: number, parent: number): number {
-    if (this.actorRegistry.hasQueuedCalls) return 0;
+    const jobs = [...this.scheduler.jobs.values()].filter(({ call }) => call.actor === undefined);
     const isOwn = (job: Job) => (job.parent ?? 0) === parent && (parent !== 0 || job.owner === owner);
-    return [...this.scheduler.jobs.values()].filter(job => isOwn(job) && isOnWorker(job.state)).length;
+    const running = new Set<unknown>(jobs.filter(job => isOwn(job) && isAssigned(job)).map(job => job.number));
+    const subtasks = jobs.filter(job => running.has(job.parent) && !isAssigned(job)).map(job => job.call);
+    const queued = [...subtasks, ...this.actorRegistry.queuedCalls.filter(({ caller }) => running.has(caller))];
+    const bytes = queued.reduce((sum, { args }) => sum + bytesHere(this.#store, args), 0);
+    return bytes > (attachmentOf(this.#store).segment.capacityMiB * 2 ** 20) / 8 ? 0 : running.size;
   }
 
   /** Whether all tasks and actor calls have finished. */
@@ -385,14 +389,14 @@ export class TaskHost {
     cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
     gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
-      const { method } = sent;
+      const { method, isSurplus, actor: address } = sent;
       // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
       const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.#originOf(caller) : undefined);
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        this.callActor(sent.actor, { method, args, result: result!, caller, needs, isReceived: true, origin });
+        this.callActor(address, { method, args, result: result!, caller, needs, isReceived: true, origin, isSurplus });
       });
       client.send({ taken: 1 });
     },

@@ -136,10 +136,11 @@ export class LinkedPool extends PoolClient implements ActorPool {
   }
 
   /** @internal */
-  protected sendCall(actor: ActorAddress, { method, args, result, caller, needs, actorCall }: MethodCall): void {
-    const call = { caller: (caller as number) || undefined, needs: needs?.map(wordsOf) };
+  protected sendCall(actor: ActorAddress, call: MethodCall): void {
+    const { method, args, result, actorCall, isSurplus } = call;
+    const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOf)];
     const message = {
-      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), ...call, actorCall },
+      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), caller, needs, actorCall, isSurplus },
       isUnhurried: this.#hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });

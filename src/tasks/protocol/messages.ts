@@ -92,7 +92,7 @@ export interface NamedTask {
 export type Units = Readonly<Record<string, readonly number[]>>;
 
 /** The part of a `TaskContext` that the scheduler decides. */
-export interface Assignment {
+export interface Assignment extends Pick<JobOptions, "isSurplus"> {
   readonly attempt: number;
   readonly resources: Units;
   /** In an actor: its number, and that of the call. */
@@ -236,7 +236,7 @@ export interface ActorInfo {
 /** Stands for an actor's constructor among the numbers of its calls. */
 export const CONSTRUCTOR_CALL = 0;
 
-export interface CallMessage {
+export interface CallMessage extends Pick<JobOptions, "isSurplus"> {
   readonly job: number;
   readonly method: string;
   readonly args: RefWords;
@@ -323,6 +323,7 @@ export const isJobOptions = is.object<JobOptions>({
   beforeYield: is.optional(is.object({ idempotent: is.boolean, retries: is.count })),
   retryDelayMs: is.optional(is.count),
   hasSignal: is.optional(is.boolean),
+  isSurplus: is.optional(is.boolean),
   priority: is.optional(is.where(is.number, Number.isFinite)),
   cpus: is.optional(is.count),
   resources: is.optional(is.record(is.where(is.number, amount => amount > 0))),
@@ -419,6 +420,7 @@ const isActorCall = is.object({
   args: isRefWords,
   result: isRefWords,
   caller: is.optional(is.count),
+  isSurplus: is.optional(is.boolean),
   /** See `SubmitMessage`. */
   actorCall: is.optional(is.count),
   needs: is.optional(is.array(isRefWords)),
@@ -535,6 +537,8 @@ export interface JobOptions {
   readonly timeoutMs?: number;
   /** The caller may cancel the call through a signal, which stops it by force if necessary. */
   readonly hasSignal?: boolean;
+  /** Sent only because earlier calls may be waiting for it. It copies its arguments, so that it can free their space. */
+  readonly isSurplus?: boolean | undefined;
   /** Default: that of the submitting task, or 0. */
   readonly priority?: number;
   /** The number of workers to reserve. Default: 1. */

@@ -142,7 +142,7 @@ export class InlineWorker implements Executor {
     };
     const mayRetry = job.hasRetriesLeft;
     const assignment = sharedUnits
-      ? { attempt: job.attempt, resources: { ...sharedUnits, ...job.units } }
+      ? { ...job.assignment, attempt: job.attempt, resources: { ...sharedUnits, ...job.units } }
       : job.assignment;
     try {
       return await runCall(

@@ -150,10 +150,11 @@ class TaskJob {
     return (this.call.usedRetries ?? 0) + this.retries + 1;
   }
 
-  /** Undefined for a first attempt without resources. */
+  /** Undefined for an ordinary first attempt without resources. */
   get assignment(): Assignment | undefined {
     const { attempt, units } = this;
-    return attempt === 1 && units === undefined ? undefined : { attempt, resources: units ?? {} };
+    const { isSurplus } = this.call.options;
+    return attempt === 1 && !units && !isSurplus ? undefined : { attempt, resources: units ?? {}, isSurplus };
   }
 
   get retriesLeft(): number {
@@ -167,6 +168,9 @@ class TaskJob {
 
 // With the same name as the public class `Job`, one of the two would be renamed in the bundle.
 export { TaskJob as Job };
+
+/** Whether a worker or another node has the job. */
+export const isAssigned = ({ state, node }: TaskJob): boolean => isOnWorker(state) || node !== undefined;
 
 export function isFinal(state: JobState): boolean {
   return state === "done" || state === "failed" || state === "cancelled";

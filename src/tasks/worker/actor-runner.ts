@@ -155,9 +155,9 @@ export class ActorRunner {
     }
   }
 
-  #assignmentOf(call: number): Assignment {
+  #assignmentOf(call: number, isSurplus?: boolean): Assignment {
     const { number: actor, assignment: { attempt = 1, resources = {} } = {} } = this.#message;
-    return { attempt, resources, actor, call };
+    return { attempt, resources, actor, call, isSurplus };
   }
 
   #next(): void {
@@ -182,7 +182,7 @@ export class ActorRunner {
 
   readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
-  async #call(object: Instance, { job, method, args, copiedArgs, result }: QueuedCall): Promise<void> {
+  async #call(object: Instance, { job, method, args, copiedArgs, result, isSurplus }: QueuedCall): Promise<void> {
     const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
@@ -198,7 +198,7 @@ export class ActorRunner {
       makeRoom: this.#moveQueuedArguments,
       results: [refsOf(this.#store).borrowAt(result)],
       mayRetry: false,
-      assignment: this.#assignmentOf(job),
+      assignment: this.#assignmentOf(job, isSurplus),
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
       mayStart: () => pendingOf(this.#store).isPending(refAt(result)),
     };

@@ -1,11 +1,12 @@
+import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
-import { inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
+import { attachmentOf, inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { withSpaceTimeout } from "../../store/wait/wait-options.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
-import { freeArguments } from "../protocol/arguments.ts";
+import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -32,6 +33,8 @@ export interface PendingResults {
 
 /** Measuring smaller results would cost more than an overestimate. */
 const MIN_MEASURED_BYTES = 65_536;
+
+const PRESSURE_POLLS = 10;
 
 let waiting = 0;
 let unstored = 0;
@@ -65,6 +68,16 @@ async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments
     lastResort?.cancel();
     if (isLong && --waiting === 0) onChange(false);
   }
+}
+
+/** Frees arguments that only a retry needs, if writers wait for space for `keptArgumentsMs` while `result` is pending. */
+export function freeUnderPressure(store: Store, args: ObjectRef, result: ObjectRef, polls = 0): void {
+  if (!attempt(() => isPending(store, result))) return;
+  const { core, at } = attachmentOf(store).segment;
+  const count = core.plasmid_queue_busy(at) === 1 ? polls + 1 : 0;
+  const pollMs = timeouts.keptArgumentsMs / PRESSURE_POLLS;
+  if (count > PRESSURE_POLLS) freeArguments(store, args);
+  else startTimeout(() => freeUnderPressure(store, args, result, count), pollMs).unref();
 }
 
 /** Stores a generator's value. Returns undefined if aborted. @throws (rejects) StoreFullError, EncodeError */

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -10,12 +11,12 @@ import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
-import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
+import { awaitArguments, freeArguments, isPending, isStored, resolveArguments } from "../protocol/arguments.ts";
 import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
-import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
+import { freeUnderPressure, fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
 import { sendStream } from "./send-stream.ts";
 
 /** A call that a worker, an actor or the host itself runs. */
@@ -75,8 +76,9 @@ export async function runCall(
     // If the task was cancelled or recalled, assume that this caused the error.
     if (cancellation.isAborted || call.mayFail?.() === false) return "cancelled";
     let reason = error;
+    const hasArguments = !call.assignment?.isSurplus || isStored(store, call.args);
     try {
-      if (mayRetry && !each && options?.retryOn?.(error) === true) return "retry";
+      if (mayRetry && !each && options?.retryOn?.(error) === true && hasArguments) return "retry";
     } catch (retryOnError) {
       reason = retryOnError; // `retryOn` is user code and can throw too.
     }
@@ -110,7 +112,8 @@ async function callFunction(
 ): Promise<Delivery | undefined> {
   const { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
   const { mayRetry, isOnNode, makeRoom } = runnable;
-  const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
+  const copy = runnable.assignment?.isSurplus ? attempt(() => valuesOf(store).resolver.copyOf(args)) : undefined;
+  const stored = (await (runnable.copiedArgs ?? copy ?? store.get(args))) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as SentCode));
   if (defined === undefined) onSent(found);
@@ -126,6 +129,8 @@ async function callFunction(
     await held;
   }
   if (cancellation.isAborted || mayStart?.() === false) return undefined;
+  if (copy !== undefined && (mayRetry || retriesOf(options) > 0)) freeUnderPressure(store, args, results[0]!);
+  else if (copy !== undefined) freeArguments(store, args);
   const isList = results.length > 1 || (!each && options.returns === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
@@ -226,13 +231,8 @@ function storeResults(
     const waiting = isList
       ? fulfilAll(store, results, listOf(value, results.length), used)
       : fulfilWhenFits(store, results[0]!, value, used);
-    return waiting === undefined
-      ? "done"
-      : outcomeOf(
-          store,
-          pending,
-          waiting.then(() => "done"),
-        );
+    const outcome = waiting?.then((): Outcome => "done");
+    return outcome === undefined ? "done" : outcomeOf(store, pending, outcome);
   } catch (error) {
     return fail(store, pending, error);
   }
