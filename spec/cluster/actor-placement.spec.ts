@@ -16,7 +16,7 @@ import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { linesOf } from "../tasks/actor-classes.ts";
-import { flaky, gated, gradient, Model, step, train } from "../tasks/actor-programs.ts";
+import { flaky, gated, gradient, Model, step, train, trainGiven } from "../tasks/actor-programs.ts";
 import { FAST_DEATH, failureOf, reportOf, TestCluster, type TestNode } from "./cluster.ts";
 import { drainRequest, drainResult } from "./drain.ts";
 
@@ -137,7 +137,8 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     await untilGone();
     const model = await Model.create({ args: [newFile()], ...GPU, restarts: 5 });
     const node = cluster.nodes[Number((await model.place()).node!.slice(1))]!;
-    const { id } = (await reportOf(node)).actors[0]!;
+    const { id } = (await reportOf(cluster.nodes[0]!)).actors[0]!;
+    expect((await reportOf(node)).actors).toMatchObject([{ id }]);
     await node.server.fetch(`/v1/stores/main/actors/${id}`, { method: "DELETE" });
     await untilGone();
     expect((await errorOf(model.get())).message).toContain("stopped by an operator");
@@ -148,6 +149,19 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     await (await Model.create({ args: [newFile()], ...GPU })).get();
     await errorOf(pool.run(train, newFile(), newFile(), "crash"));
     expect(await pool.run(flaky.with(GPU))).toBe((await held.place()).node === "n1" ? "n2" : "n1");
+  }, 60_000);
+
+  test("stops when its caller on another node dies, unless that has passed on the result", async () => {
+    const [shared, dropped, gate] = [newFile(), newFile(), newFile()];
+    for (const log of [shared, dropped])
+      await errorOf(pool.run(trainGiven.with(GPU), await Model.create({ args: [log] }), log, gate, log === shared));
+    await until(() => {
+      Bun.gc(true);
+      return linesOf(dropped).join().includes("disposed");
+    });
+    expect(linesOf(shared).join()).not.toContain("disposed");
+    writeFileSync(gate, "");
+    await untilGone();
   }, 60_000);
 
   test("moves off a draining node only if `restarts` allows it, and the move fails no call", async () => {
@@ -285,6 +299,8 @@ test.skipIf(withoutDirectory)(
     await using model = await Model.create({ args: [newFile()], ...GPU, restarts: 3, name: "big" });
     await until(async () => (await home.connection.nodes())[1]!.resources!.gpu!.used === 1);
     expect((await home.connection.nodes())[1]!.workers).toEqual({ used: 0, total: 1 });
+
+    expect((await reportOf(first)).actors).toMatchObject([{ name: "big" }]);
 
     await first.kill();
     await until(async () => (await reportOf(home)).tasks.length > 0);

@@ -117,7 +117,18 @@ const STORE_APP = `
   const { store } = node;
   for await (const line of console) console.log(JSON.stringify(await eval(line)));`;
 
-const PROGRAMS = { "cluster.js": CLUSTER_APP, "refs.js": REFS_APP, "tasks.js": TASKS_APP, "store.js": STORE_APP };
+/** Places an actor on the node that has an object. */
+const ACTOR_APP = `
+  import { actor, Pool } from "plasmid-store/tasks";
+  const Mover = actor(import.meta, "Mover", class {});
+  if (import.meta.main) {
+    const pool = await Pool.connect("main", { directory: process.argv[2] });
+    await Mover.create({ name: "mover", near: pool.store.parse(JSON.parse(process.argv[3])), restarts: 1 });
+    console.log("placed");
+    await Bun.stdin.text();
+  }`;
+
+const PROGRAMS = { "actor.js": ACTOR_APP, "cluster.js": CLUSTER_APP, "refs.js": REFS_APP, "tasks.js": TASKS_APP, "store.js": STORE_APP };
 
 interface Node {
   /** The name of the resource that only this node has. */
@@ -277,6 +288,20 @@ for (const release of LATER_RELEASES) {
           },
           60_000,
         );
+
+        if (release.isAtLeast("0.5") && !release.isAtLeast("0.6"))
+          longOnly(test)("do not call a drain safe if an actor's owner cannot say where it has gone", async () => {
+            const [old, current] = pairs[0]!;
+            const writer = new Child(current.app.command("store.js", current.directory), env);
+            writer.send("String(store.put(1, { pin: true }))");
+            await new Child(old.app.command("actor.js", old.directory, await writer.line()), env).line();
+            const drain = async (method: string) =>
+              (await (await current.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
+            await drain("POST");
+            await until(async () => (await drain("GET")).state !== "draining");
+            expect((await drain("GET")).actors).toMatchObject([{ type: "Mover", state: "unconfirmed" }]);
+            await drain("DELETE");
+          }, 60_000);
       } else {
         longOnly(test)(
           "run their own tasks with each other's objects, and call each other's actors",

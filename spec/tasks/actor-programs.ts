@@ -182,6 +182,18 @@ async function trainOwn(log: string, gate: string, how: "await" | "race" | "cras
 
 export const train = task(import.meta, "train", trainOwn);
 
+/** Trains a model that the caller has created. */
+export const trainGiven = task(
+  import.meta,
+  "trainGiven",
+  async (model: Awaited<ReturnType<typeof Model.create>>, log: string, gate: string, shares: boolean) => {
+    const ref = model.call.infer("train", 1, gate);
+    if (shares) Pool.current.store.put({ ref }, { name: "training", pin: "name" });
+    await untilExists(log);
+    process.exit(1);
+  },
+);
+
 export const Trainer = actor(
   import.meta,
   "Trainer",

@@ -96,3 +96,14 @@ describe.each(["a pool", "a server"])("an actor's GPU in %s", kind => {
     await waiting;
   }, 60_000);
 });
+
+test("a cancelled task releases its actor's GPU in a pool without workers", async () => {
+  using folder = new TestFolder();
+  await using pool = await Pool.open("main", { directory: folder.path, capacity: "16MiB", workers: 0, ...GPU });
+  const log = join(folder.path, "log");
+  const ref = train.submit(log, join(folder.path, "gate"), "await");
+  await until(() => linesOf(log).length > 0);
+  pool.cancel(ref);
+  await pool.run(units.with(GPU));
+  expect(linesOf(log).at(-1)).toStartWith("disposed");
+}, 60_000);

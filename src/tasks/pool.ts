@@ -16,7 +16,7 @@ import { Store } from "../store/store.ts";
 import type { ActorPool, FoundActor, NewActor } from "./client/actor.ts";
 import { putArguments } from "./client/call-sender.ts";
 import { PoolClient } from "./client/client.ts";
-import { currentContext } from "./client/context.ts";
+import { currentCaller, currentContext } from "./client/context.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar } from "./client/progress.ts";
 import type { CloseOptions } from "./client/shutdown.ts";
@@ -321,7 +321,11 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
 
   /** @internal */
   protected sendCall(actor: ActorAddress, call: MethodCall): void {
-    this.#host.callActor(actor, call);
+    const host = this.#host;
+    // Without workers, the caller may be a task or an actor in this process.
+    const job = call.caller !== 0 && call.caller === currentCaller() ? host.scheduler.inline?.caller : undefined;
+    const origin = job ? host.originOf(job.number) : host.actorRegistry.get(+call.caller)?.originOf(call.actorCall);
+    host.callActor(actor, origin === undefined ? call : { ...call, origin });
   }
 
   /** @internal */

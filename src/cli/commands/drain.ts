@@ -2,7 +2,8 @@ import { pause } from "../../base/async/race.ts";
 import { printable } from "../../base/text/printable.ts";
 import { ProgressLine } from "../../base/text/progress-line.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
-import type { DrainStatus, EndingActor } from "../../cluster/drain/drain.ts";
+import type { DrainStatus } from "../../cluster/drain/drain.ts";
+import type { EndingActor } from "../../tasks/host/actors.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { LocalServer } from "../../store/cluster-client/local-server.ts";
 import { type ClusterOptions, clusterCommand, serverOf } from "../shared/cluster-server.ts";
@@ -98,6 +99,7 @@ function verdictOf({ actors, localObjects, localStructures = 0 }: Partial<DrainS
 }
 
 function describeActor({ id, type, name, isDetached, state }: EndingActor): string {
-  const note = state === "waiting" ? ", which has stopped here and waits for a node with room" : "";
+  const fate = state === "waiting" ? "waits for a node with room" : "may not have restarted: ask its owner node";
+  const note = state === undefined ? "" : `, which has stopped here and ${fate}`;
   return `${isDetached ? "detached " : ""}actor ${type}${name === undefined ? "" : ` ${JSON.stringify(name)}`} (ID ${id})${note}`;
 }

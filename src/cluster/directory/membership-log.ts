@@ -17,6 +17,8 @@ const DEAD_NODE_TTL_MS = 3_600_000;
 /** `diedAt` is when this node learned of the death, in milliseconds since the Unix epoch. */
 export type DeadNode = Pick<ClusterNode, "id" | "name" | "address"> & { readonly diedAt: number };
 
+const startOf = ({ tasks }: ClusterNode): number => (tasks as { since?: number } | undefined)?.since ?? 0;
+
 /** Logs what happens to the other nodes, and to this node's contact with the directory. */
 export class MembershipLog {
   readonly #write: EventLog;
@@ -30,8 +32,11 @@ export class MembershipLog {
   }
 
   /** The nodes that have died recently and not returned, the latest first. */
-  get deadNodes(): DeadNode[] {
-    return this.#dead.filter(({ diedAt }) => Date.now() - diedAt < DEAD_NODE_TTL_MS);
+  deadNodes(live: readonly ClusterNode[], timeoutMs: number): DeadNode[] {
+    // After a quick reboot, a node is back before its death is noticed. Nodes on one machine may share a name.
+    const isBack = ({ name, address, diedAt }: DeadNode) =>
+      live.some(node => node.address === address || (node.name === name && startOf(node) > diedAt - timeoutMs));
+    return this.#dead.filter(dead => Date.now() - dead.diedAt < DEAD_NODE_TTL_MS && !isBack(dead));
   }
 
   membership(event: MembershipEvent): void {

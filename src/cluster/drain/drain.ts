@@ -1,5 +1,6 @@
 import { pause, race } from "../../base/async/race.ts";
 import { now } from "../../runtime/time/clock.ts";
+import type { EndingActor } from "../../tasks/host/actors.ts";
 import type { EventLog } from "../directory/membership-log.ts";
 import { ACTOR_PLACEMENT_MS, DRAIN_POLL_MS } from "../timeouts.ts";
 import { Adoption } from "./adoption.ts";
@@ -9,16 +10,6 @@ import { DrainFailure } from "./placement.ts";
 
 /** The log names at most this many actors. */
 const MAX_LOGGED_ACTORS = 100;
-
-/** An actor that ends with its node, unless it moves during the drain. */
-export interface EndingActor {
-  readonly id: string;
-  readonly type: string;
-  readonly name: string | undefined;
-  readonly isDetached: boolean;
-  /** "waiting" if it has left this node, and no other has taken it. */
-  readonly state?: string;
-}
 
 /** The tasks of a draining node. */
 export interface DrainedTasks {
@@ -122,7 +113,7 @@ export class Drain {
         if (outstanding === undefined) {
           // Something else may have taken the room that an actor has left for.
           const displaced = await this.#tasks.displaced();
-          this.#unplaced = displaced.filter(({ state }) => state === "waiting");
+          this.#unplaced = displaced.filter(({ state }) => state === "waiting" || state === "unconfirmed");
           placedBy ??= now() + ACTOR_PLACEMENT_MS;
           if (displaced.length > 0 && now() < placedBy) outstanding = "actors to start on other nodes";
         }

@@ -9,12 +9,9 @@ import type { TaskDeps } from "./deps.ts";
 import { collectResults } from "./results.ts";
 import { type CallsOf, checkStates, type DoneCall, type SentActorCall, TaskPath } from "./task-messages.ts";
 
-interface Call {
+interface Call extends Pick<MethodCall, "method" | "args" | "result" | "origin"> {
   readonly number: number;
   readonly node: string;
-  readonly method: string;
-  readonly args: ObjectRef;
-  readonly result: ObjectRef;
   readonly end: PromiseWithResolvers<void>;
   isSent: boolean;
   /** Number of times the call was cancelled. */
@@ -38,7 +35,7 @@ export class ActorCalls {
     this.#deps = deps;
   }
 
-  call(address: ActorAddress, { method, args, result, caller, needs }: MethodCall): void {
+  call(address: ActorAddress, { method, args, result, caller, needs, origin }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
     // Format the refs before changing any state: this can time out on the store's lock, and the host then retries.
     const sent = {
@@ -50,7 +47,7 @@ export class ActorCalls {
       caller: String(caller),
       needs: needs?.map(String),
     };
-    const call = { number, node, method, args, result, end, isSent: false, cancels: 0, isCancelDue: false };
+    const call = { number, node, method, args, result, origin, end, isSent: false, cancels: 0, isCancelDue: false };
     this.#calls.set(number, call);
     this.#byResult.set(refKey(result), call);
     if (!this.#unsent.has(node)) queueMicrotask(() => void this.#send(node));
@@ -88,7 +85,9 @@ export class ActorCalls {
       this.#sendCancel(call);
     }
     const poll = async ([node, parts]: [string, number[]]) => {
-      const states = checkStates(await this.#deps.peers.send(node, TaskPath.STATES, { epoch: this.#epoch, parts }));
+      const unread = gateOf(this.#deps.store).ifUnlocked(store => parts.filter(call => this.#isUnread(store, call)));
+      const request = { epoch: this.#epoch, parts, unread };
+      const states = checkStates(await this.#deps.peers.send(node, TaskPath.STATES, request));
       for (const [i, state] of states.entries()) {
         if (state === "unknown") this.#lose(parts[i]!, "was restarted or cut off");
         else if (state !== "running") gateOf(this.#deps.store).unlessStuck(store => this.#finish(store, node, state));
@@ -96,6 +95,11 @@ export class ActorCalls {
     };
     // If a peer does not reply, or the lock is stuck, the next poll finds the same states.
     await Promise.allSettled([...numbers].map(poll));
+  }
+
+  #isUnread(store: Store, number: number): boolean {
+    const call = this.#calls.get(number);
+    return call?.origin?.isInterrupted() === true && !this.#deps.host.actorRegistry.hasReader(store, call);
   }
 
   // Sends one message at a time, to keep the calls in order.

@@ -31,6 +31,7 @@ interface Caller {
   lastCall: Promise<void>;
   /** Until this time, the node is not considered gone: it may have just joined and not be listed yet. */
   newUntil: number;
+  unread?: ReadonlySet<number>;
 }
 
 /** Passes the calls of other nodes to this node's actors. */
@@ -55,8 +56,9 @@ export class ActorService {
     for (const call of parts) if (!caller.calls.has(call.number)) this.#add(caller, call);
   }
 
-  states(node: string, { epoch, parts }: CallsOf<number>): CallState[] {
+  states(node: string, { epoch, parts, unread }: CallsOf<number> & { unread?: number[] | undefined }): CallState[] {
     const caller = this.#callers.get(node);
+    if (caller?.epoch === epoch) caller.unread = new Set(unread);
     return parts.map(number => {
       const call = caller?.epoch === epoch ? caller.calls.get(number) : undefined;
       if (call === undefined) return "unknown";
@@ -111,10 +113,9 @@ export class ActorService {
       const own = await gateOf(store).retry(store => pendingOf(store).promise(promised));
       arrival.signal.throwIfAborted();
       entry.arrival = undefined;
-      this.#deps.host.callActor(
-        { number: actor },
-        { method, args: given, result: own, caller: `${caller.node} ${sent.caller}`, needs },
-      );
+      const origin = { isInterrupted: () => caller.unread?.has(number) === true };
+      const request = { method, args: given, result: own, caller: `${caller.node} ${sent.caller}`, needs, origin };
+      this.#deps.host.actorRegistry.call(actor, request);
     };
     const fail = (error: unknown) => {
       const failure = arrival.signal.aborted ? cancelledCall(method) : failureOf(error, { task: method, pid: 0 });

@@ -8,8 +8,9 @@ import type { Store } from "../../store/store.ts";
 import type { FoundActor } from "../../tasks/client/actor.ts";
 import { resumeStream } from "../../tasks/client/stream.ts";
 import { relativeHashOf } from "../../tasks/code/version.ts";
-import type { ActorReport } from "../../tasks/host/actors.ts";
+import type { EndingActor } from "../../tasks/host/actors.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
+import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, MethodCall, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
@@ -27,6 +28,7 @@ import { GuestCode } from "./guest-code.ts";
 import { bestNodeFor } from "./locality.ts";
 import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
+import type { Guest } from "./state-machine/events.ts";
 import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
 import {
   ASK_DETAILS,
@@ -113,10 +115,14 @@ export class ClusterTasks implements Placement {
   }
 
   /** See `DrainedTasks`. */
-  async displaced(): Promise<ActorReport[]> {
-    const owners = new Set(this.#queue.state.moves.keys().map(({ client }) => client.owner));
+  async displaced(): Promise<EndingActor[]> {
     const ask = async (node: string) => checkDisplaced(await this.#deps.peers.send(node, TaskPath.DISPLACED, null));
-    return (await Promise.all([...owners].map(node => ask(node).catch(() => [])))).flat() as ActorReport[];
+    const unconfirmed = ({ job }: Guest): EndingActor => {
+      const { id = "unknown", name, detached: isDetached } = job!.call.actor!.plan;
+      return { id, type: withoutFingerprints(job!.call.task), name, isDetached, state: "unconfirmed" };
+    };
+    const owners = [...Map.groupBy(this.#queue.state.moves.keys(), ({ client }) => client.owner)];
+    return (await Promise.all(owners.map(([node, guests]) => ask(node).catch(() => guests.map(unconfirmed))))).flat();
   }
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
@@ -263,10 +269,11 @@ export class ClusterTasks implements Placement {
     [TaskPath.END_ACTOR]: ids => Promise.all(ids.map(number => this.#deps.host.endActor({ number }))).then(() => null),
     [TaskPath.DISPLACED]: (_, peer) => {
       const { actors, actorRegistry } = this.#deps.host;
-      const wasThere = (id: string) => actorRegistry.get(Number(id))!.endedActor.node === this.nameOf(peer);
+      const wasThere = (id: string) => actorRegistry.withId(id)!.endedActor.node === this.nameOf(peer);
       return actors.filter(({ id, state }) => state !== "running" && wasThere(id));
     },
-    [TaskPath.KEEP]: (refs, _, store) => refs.some(ref => this.#deps.host.isInUse(store, ObjectRef.parse(ref))),
+    [TaskPath.KEEP]: (refs, _, store) =>
+      refs.some(ref => this.#deps.host.actorRegistry.isInUse(store, ObjectRef.parse(ref))),
   };
 
   async #bundleOf(module: string, version: string): Promise<BundleReply> {

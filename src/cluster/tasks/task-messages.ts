@@ -31,7 +31,7 @@ export const TaskPath = {
   CALL_ACTOR: "/v1/cluster/tasks/call-actor",
   /** Reports the result slots of actor calls. */
   DONE: "/v1/cluster/tasks/done",
-  /** Polls the states of actor calls, in case a message was lost or the receiver has restarted. */
+  /** Polls the states of actor calls, in case of a lost message or a restart. Nobody can read those in `unread`. */
   STATES: "/v1/cluster/tasks/states",
   /** Cancels actor calls. Each is listed once for each time it was cancelled, which makes the message safe to resend. */
   CANCEL: "/v1/cluster/tasks/cancel",
@@ -204,7 +204,7 @@ const REQUEST_SCHEMAS = {
   [TaskPath.FIND_ACTOR]: isStrings,
   [TaskPath.CALL_ACTOR]: isCallsOf(isActorCall),
   [TaskPath.DONE]: isCallsOf(isDoneCall),
-  [TaskPath.STATES]: isCallsOf(is.count),
+  [TaskPath.STATES]: is.object({ epoch: is.string, parts: isNumbers, unread: is.optional(isNumbers) }),
   [TaskPath.CANCEL]: isCallsOf(is.count),
   [TaskPath.END_ACTOR]: isNumbers,
   [TaskPath.KEEP]: isStrings,

@@ -90,16 +90,15 @@ async function stopActor(call: ServerCall): Promise<void> {
   const host = context.tasks.of(store);
   const by = operatorOf(call, host);
   const { actor, node } = await findActor(host, path.actor!);
-  await host.endActor({ number: Number(actor.id), ...(node !== undefined && { node }) }, `it was stopped by ${by}`);
+  const number = (node === undefined && host.actorRegistry.withId(actor.id)?.number) || Number(actor.id);
+  await host.endActor({ number, ...(node !== undefined && { node }) }, `it was stopped by ${by}`);
   context.log.write("actor stopped", { store, id: actor.id, actor: actor.name ?? actor.type, by });
   sendJson(response, 200, actor);
 }
 
-async function findActor(
-  { actors, placement }: TaskHost,
-  key: string,
-): Promise<{ actor: StoppedActor; node?: string }> {
-  const own = actors.find(({ id }) => id === key) ?? actors.find(({ name }) => name === key);
+async function findActor(host: TaskHost, key: string): Promise<{ actor: StoppedActor; node?: string }> {
+  const { actors, placement } = host;
+  const own = actors.find(({ id }) => id === key) ?? host.actorRegistry.named(key)?.report;
   if (own !== undefined) return { actor: { id: own.id, type: own.type, name: own.name } };
   const quoted = JSON.stringify(key);
   const onTimeout = () => {

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { hostname } from "node:os";
 import { VersionError } from "../../base/errors.ts";
 import { cacheNameOf } from "../../cache/entries.ts";
-import type { EndingActor } from "../../cluster/drain/drain.ts";
+import type { EndingActor } from "../../tasks/host/actors.ts";
 import { lineageFileOf } from "../../cluster/lineage/file.ts";
 import { Lineage } from "../../cluster/lineage/lineage.ts";
 import type { NodeService } from "../../cluster/node-service.ts";

@@ -8,7 +8,7 @@ import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
 import type { PoolClient } from "./client.ts";
-import { currentJob, taskContext } from "./context.ts";
+import { currentContext } from "./context.ts";
 import { findPool } from "./current.ts";
 import type { Submitted } from "./task.ts";
 
@@ -88,7 +88,8 @@ function rethrowLoss(task: string, error: unknown): never {
 
 /** Stops awaiting a call when the task `creator` is cancelled, so that it ends and drops its actor's resources. */
 function untilCancelled(call: Promise<unknown>, creator: number | undefined): Promise<unknown> {
-  const signal = creator !== undefined && creator === currentJob() ? taskContext()!.signal : undefined;
+  const context = currentContext();
+  const signal = creator && creator === context?.caller && context.actor === undefined ? context.signal : undefined;
   // Calls that the task makes to clean up are awaited as usual.
   if (signal?.aborted !== false) return call;
   const onAbort = (): never => {

@@ -21,7 +21,7 @@ import type { ActorPlacement } from "../protocol/task-call.ts";
 import { ACTOR_LOOKUP_BACKOFF_MS, ACTOR_NAME_TIMEOUT_MS } from "../timeouts.ts";
 import { type ActorProxy, createProxy } from "./actor-proxy.ts";
 import type { PoolClient } from "./client.ts";
-import { currentJob } from "./context.ts";
+import { currentCaller } from "./context.ts";
 import { currentPool } from "./current.ts";
 import { jobOptionsOf } from "./submit-options.ts";
 import type { SubmitOptions, Submitted } from "./task.ts";
@@ -269,7 +269,7 @@ export class Actor<C extends ActorType> {
   #proxyOf(pool: ActorPool, actor: ActorId): ActorProxy<InstanceType<C>> {
     // The host knows about `with` only once the actor is constructed, and not at all if it is of an earlier release.
     const id = this.type.prototype?.with === undefined ? actor : { ...actor, hasWith: true };
-    return createProxy(id, pool, undefined, currentJob()) as ActorProxy<InstanceType<C>>;
+    return createProxy(id, pool, undefined, currentCaller()) as ActorProxy<InstanceType<C>>;
   }
 }
 

@@ -81,6 +81,8 @@ export interface EndedActor extends Omit<ActorExit, "mayRestart"> {
 }
 
 export interface ActorCondition {
+  /** The actor's number on the node that has created it. */
+  readonly id: string;
   /** "waiting": for a node or for resources. */
   readonly state: "waiting" | "starting" | "running" | "restarting";
   /** What it waits for, and why its last instance has ended. */
@@ -90,6 +92,7 @@ export interface ActorCondition {
 /** Manages one actor: places it, starts and restarts its process, and passes its calls on. */
 export class ActorHost {
   readonly number: number;
+  readonly id: string;
   readonly settings: ActorSettings;
   /** The client that has created the actor, or 0 if it is detached. */
   readonly owner: number;
@@ -134,6 +137,7 @@ export class ActorHost {
   constructor(services: ActorServices, number: number, settings: ActorSettings, owner: number) {
     this.#services = services;
     this.number = number;
+    this.id = settings.id ?? String(number);
     this.settings = settings;
     this.owner = owner;
     this.#job = settings.guest?.job;
@@ -182,7 +186,7 @@ export class ActorHost {
     };
   }
 
-  get report(): Omit<ActorInfo, "name"> & ActorCondition {
+  get report(): ActorInfo & ActorCondition {
     const { type, isOutdated } = this.details;
     const job = this.#job;
     const node = job?.node && { node: this.#services.nameOf(job.node) };
@@ -191,8 +195,8 @@ export class ActorHost {
     const awaited = isWaiting && job && this.#services.awaitedBy(job);
     const note = [this.#lossReason, awaited && `waits for ${awaited}`].filter(Boolean).join("; ");
     const pid = state === "running" || this.#process !== undefined ? this.#pid : 0;
-    const { restarts } = this.#state;
-    return { type, pid, calls: this.callCount, restarts, isOutdated, state, ...node, ...(note && { note }) };
+    const counts = { calls: this.callCount, restarts: this.#state.restarts, isOutdated };
+    return { id: this.id, type, name: this.settings.name, pid, ...counts, state, ...node, ...(note && { note }) };
   }
 
   /** The origin of the calls that this actor makes during its own call `number`. */
@@ -406,7 +410,7 @@ export class ActorHost {
   #log(event: string, details?: object): void {
     const { type, name = withoutFingerprints(type) } = this.settings;
     const instance = { pid: this.#pid, ...(this.#node && { node: this.#node }), restarts: this.#state.restarts };
-    this.#services.log(event, { id: String(this.number), actor: name, ...instance, ...details });
+    this.#services.log(event, { id: this.id, actor: name, ...instance, ...details });
   }
 
   #noteLoss(event: string, why: string, willRestart: boolean): void {
@@ -487,7 +491,7 @@ export class ActorHost {
     const result = pendingOf(store).promise() as ObjectRef<ActorExit>;
     const ended = Promise.withResolvers<void>();
     const actor: ActorJob = {
-      plan: { restarts, concurrency, detached, name, usedRestarts, isRestart: !this.isStarting },
+      plan: { restarts, concurrency, detached, name, id: this.id, usedRestarts, isRestart: !this.isStarting },
       host: () => this.start(),
       evict: () => this.onEnd(),
       onStatus: ({ pid, restarts, hasWith }) => {

@@ -34,9 +34,14 @@ const MAX_ENDED = 1000;
 
 /** The status of a live actor, for operators. */
 export interface ActorReport extends ActorInfo, ActorCondition {
-  /** The actor's number on its host. */
-  readonly id: string;
   readonly isDetached: boolean;
+}
+
+/** An actor that ends with its node, unless it moves during a drain. */
+export interface EndingActor extends Pick<ActorReport, "id" | "type" | "isDetached"> {
+  readonly name?: string | undefined;
+  /** Set once it has left this node. "unconfirmed": its owner is unreachable, or too old to say where it is. */
+  readonly state?: ActorCondition["state"] | "unconfirmed";
 }
 
 interface EntryOptions {
@@ -112,13 +117,12 @@ export class Actors {
     return this.#entries.get(number)?.host;
   }
 
+  withId(id: string): ActorHost | undefined {
+    return this.#entries.values().find(({ host }) => host.id === id)?.host;
+  }
+
   get reports(): ActorReport[] {
-    return [...this.#entries].map(([number, { host, name, owner }]) => ({
-      id: String(number),
-      ...host.report,
-      name,
-      isDetached: owner === undefined,
-    }));
+    return [...this.#entries.values()].map(({ host, owner }) => ({ ...host.report, isDetached: owner === undefined }));
   }
 
   get queuedCalls(): IteratorObject<MethodCall> {
@@ -202,11 +206,11 @@ export class Actors {
   }
 
   #isUsed(name: string): boolean {
-    return this.#reservations.has(name) || this.#named(name) !== undefined;
+    return this.#reservations.has(name) || this.named(name) !== undefined;
   }
 
-  #named(name: string): [number, Entry] | undefined {
-    return this.#entries.entries().find(([, entry]) => entry.name === name);
+  named(name: string): ActorHost | undefined {
+    return this.#entries.values().find(entry => entry.name === name)?.host;
   }
 
   #endingOf(name: string): Promise<void> | undefined {
@@ -220,8 +224,8 @@ export class Actors {
   }
 
   find(name: string): FoundActor | undefined {
-    const [, entry] = this.#named(name) ?? [];
-    return entry && { ...idOf(entry.host), details: entry.host.details };
+    const host = this.named(name);
+    return host && { ...idOf(host), details: host.details };
   }
 
   call(actor: number, call: MethodCall): void {
@@ -314,24 +318,23 @@ export class Actors {
       if (token === undefined || isAwaited(entry.host) || this.#isRetained(store, entry.retainer)) continue;
       const needed: ObjectRef[] = [];
       entry.retainer = this.#findRetainer(store, token, needed);
-      if (entry.retainer !== undefined || this.#hasReader(store, entry.host)) entry.denials = 0;
+      const calls = entry.host.isAbandoned ? [] : [...entry.host.queue.state.calls.values()];
+      if (entry.retainer !== undefined || calls.some(({ request }) => this.hasReader(store, request))) entry.denials = 0;
       else if (needed.length === 0) void this.end(number);
       else if (!entry.isAsking) void this.#askOthers(number, entry, needed);
     }
   }
 
   /** Whether an interrupted caller has passed on the result of a call. The host has one ref of its own to each. */
-  #hasReader(store: Store, { queue, isAbandoned }: ActorHost): boolean {
-    for (const { request } of isAbandoned ? [] : queue.state.calls.values()) {
-      const { result, origin } = request;
-      const needed: ObjectRef[] = [];
-      const isReader = ({ kind, pid, count }: Holder) => {
-        if (kind === "containment") return this.#findContainer(store, result, needed, 0) || needed.length > 0;
-        return kind !== "draft" && pid !== origin?.pid && count > Number(pid === process.pid);
-      };
-      if (isPending(store, result) && attempt(() => store.holders(result).some(isReader)) !== false) return true;
-    }
-    return false;
+  hasReader(store: Store, { result, origin }: Pick<MethodCall, "result" | "origin">): boolean {
+    const needed: ObjectRef[] = [];
+    const isReader = ({ kind, pid, count }: Holder) => {
+      if (kind === "containment") return this.#findContainer(store, result, needed, 0) || needed.length > 0;
+      return kind !== "draft" && (pid === process.pid ? count > 1 : pid !== origin?.pid);
+    };
+    // Another node reports a call as interrupted only after this check.
+    if (origin?.pid === undefined) return false;
+    return isPending(store, result) && attempt(() => store.holders(result).some(isReader)) !== false;
   }
 
   async #askOthers(number: number, entry: Entry, needed: readonly ObjectRef[]): Promise<void> {

@@ -333,11 +333,6 @@ export class TaskHost {
     if (found !== undefined) void this.actorRegistry.end(found.number, why);
   }
 
-  /** See `Actors.isInUse`. */
-  isInUse(store: Store, ref: ObjectRef): boolean {
-    return this.actorRegistry.isInUse(store, ref);
-  }
-
   callActor(actor: ActorAddress, call: MethodCall): void {
     if (this.#isRemote(actor)) {
       this.observer?.onActorCall(call.method, call.result);
@@ -392,7 +387,7 @@ export class TaskHost {
       const { method, isSurplus, actor: address } = sent;
       // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
-      const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.#originOf(caller) : undefined);
+      const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.originOf(caller) : undefined);
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
@@ -414,7 +409,8 @@ export class TaskHost {
     endActor: ({ endActor, answer }, store) => this.#answer(store, answer, () => this.endActor(endActor)),
   });
 
-  #originOf(number: number): MethodCall["origin"] {
+  /** The origin of the actor calls of a job. */
+  originOf(number: number): MethodCall["origin"] {
     const job = this.scheduler.jobs.get(number);
     if (job === undefined) return undefined;
     const { crashes } = job;

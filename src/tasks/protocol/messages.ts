@@ -183,8 +183,9 @@ export const isActorPlan = is.object({
   concurrency: is.where(is.count, count => count > 0),
   detached: is.boolean,
   usedRestarts: is.count,
-  /** For messages. Release 0.5 neither sends nor reads it. */
+  /** For messages. Release 0.5 neither sends nor reads these. */
   name: is.optional(is.string),
+  id: is.optional(is.string),
   /** An earlier instance has been constructed. */
   isRestart: is.boolean,
 });

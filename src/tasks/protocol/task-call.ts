@@ -66,8 +66,8 @@ export interface MethodCall extends Pick<JobOptions, "isSurplus"> {
   readonly needs?: readonly ObjectRef[] | undefined;
   /** Whether the call came from another process, so that only the host holds these ref objects. */
   readonly isReceived?: boolean;
-  /** Set if a task or an actor of this host made the call. It is interrupted once it was cancelled, or has died. */
-  readonly origin?: { readonly pid: number; isInterrupted(): boolean } | undefined;
+  /** The calling task or actor, which is interrupted once it was cancelled or has died. No `pid` on another node. */
+  readonly origin?: { readonly pid?: number; isInterrupted(): boolean } | undefined;
   /** For a call from another node, runs instead of freeing its refs. `isReturned` means that the call never started. */
   readonly onEnd?: (isReturned: boolean) => void;
 }

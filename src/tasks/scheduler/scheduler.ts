@@ -78,7 +78,7 @@ export class Scheduler {
   readonly #executors = new WeakMap<Worker, Executor>();
   /** Why a worker has no executor. */
   readonly #spawnErrors = new WeakMap<Worker, Involved>();
-  #inline: InlineWorker | undefined;
+  inline: InlineWorker | undefined;
   #planner: Planner | undefined;
   /** The unfinished jobs by the slots of their results in the object table. */
   readonly #bySlot = new Map<number, Job>();
@@ -154,7 +154,7 @@ export class Scheduler {
    * @throws InvalidArgumentError if it can never be run
    */
   add(call: TaskCall, owner: number, parent?: number, isReceived = false): void {
-    if (this.#inline !== undefined) this.#addInline(call, owner, isReceived);
+    if (this.inline !== undefined) this.#addInline(call, owner, isReceived);
     else if (this.state.canRun(call.options)) this.submit(call, owner, parent);
     else {
       this.#dropArguments(call, false);
@@ -164,7 +164,7 @@ export class Scheduler {
 
   /** Assigns jobs before this thread blocks, then returns whether the job with this result still depends on it. */
   isWaiting(store: Store, result: ObjectRef): boolean {
-    if (this.#inline === undefined) {
+    if (this.inline === undefined) {
       this.#planner?.abandon();
       // Workers can wait for arguments themselves.
       for (const job of this.jobs.values())
@@ -176,7 +176,7 @@ export class Scheduler {
       queueMicrotask(() => this.#setHostBlocked(false));
     }
     const job = this.#jobOf(store, result);
-    return job !== undefined && (this.#inline !== undefined || !isOnWorker(job.state));
+    return job !== undefined && (this.inline !== undefined || !isOnWorker(job.state));
   }
 
   #setHostBlocked(isBlocked: boolean): void {
@@ -273,7 +273,7 @@ export class Scheduler {
       this.submit({ ...call, options: { ...options, cpus: 0 } }, owner, 0);
       return;
     }
-    const parent = isFromActor ? undefined : this.#inline!.caller;
+    const parent = isFromActor ? undefined : this.inline!.caller;
     const isNested = isFromActor || taskContext() !== undefined;
     this.submit(inlineCallOf(this.state, call, isNested, parent), owner, parent?.number);
   }
@@ -463,8 +463,8 @@ export class Scheduler {
     const onLargeResults = (job: Job, bytes: number) => this.planner.onLargeResults(job, bytes);
     const host: ProcessHost = { emit: this.emit, record: this.history.record, onRequest, onLargeResults, versions };
     if (this.state.config.isInline) {
-      this.#inline = new InlineWorker(inlineStore!, open.origin, worker, host);
-      this.#executors.set(worker, this.#inline);
+      this.inline = new InlineWorker(inlineStore!, open.origin, worker, host);
+      this.#executors.set(worker, this.inline);
       return;
     }
     const refusal = workerVersionError(program);
@@ -517,7 +517,7 @@ export class Scheduler {
     if (onNoCode !== undefined && typeof cause === "object" && cause.kind === "version") onNoCode(cause.message);
     else if (failure !== undefined && !isLeft) rejectResults(this.#store, results, failure);
     // A worker process aborts its tasks when it is stopped.
-    if (cause === "closed") this.#inline?.abort(job);
+    if (cause === "closed") this.inline?.abort(job);
     // Each node counts the tasks that it ran.
     if (job.call.actor === undefined && (cause !== undefined || !isAway(from))) this.history.count(job, failure);
     else this.history.journal?.forget(job);
