@@ -289,7 +289,7 @@ for (const release of LATER_RELEASES) {
           60_000,
         );
 
-        if (release.isAtLeast("0.5") && !release.isAtLeast("0.6"))
+        if (release.name === "0.5")
           longOnly(test)("do not call a drain safe if an actor's owner cannot say where it has gone", async () => {
             const [old, current] = pairs[0]!;
             const writer = new Child(current.app.command("store.js", current.directory), env);
