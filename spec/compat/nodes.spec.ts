@@ -128,7 +128,13 @@ const ACTOR_APP = `
     await Bun.stdin.text();
   }`;
 
-const PROGRAMS = { "actor.js": ACTOR_APP, "cluster.js": CLUSTER_APP, "refs.js": REFS_APP, "tasks.js": TASKS_APP, "store.js": STORE_APP };
+const PROGRAMS = {
+  "actor.js": ACTOR_APP,
+  "cluster.js": CLUSTER_APP,
+  "refs.js": REFS_APP,
+  "tasks.js": TASKS_APP,
+  "store.js": STORE_APP,
+};
 
 interface Node {
   /** The name of the resource that only this node has. */
@@ -290,18 +296,22 @@ for (const release of LATER_RELEASES) {
         );
 
         if (release.name === "0.5")
-          longOnly(test)("do not call a drain safe if an actor's owner cannot say where it has gone", async () => {
-            const [old, current] = pairs[0]!;
-            const writer = new Child(current.app.command("store.js", current.directory), env);
-            writer.send("String(store.put(1, { pin: true }))");
-            await new Child(old.app.command("actor.js", old.directory, await writer.line()), env).line();
-            const drain = async (method: string) =>
-              (await (await current.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
-            await drain("POST");
-            await until(async () => (await drain("GET")).state !== "draining");
-            expect((await drain("GET")).actors).toMatchObject([{ type: "Mover", state: "unconfirmed" }]);
-            await drain("DELETE");
-          }, 60_000);
+          longOnly(test)(
+            "do not call a drain safe if an actor's owner cannot say where it has gone",
+            async () => {
+              const [old, current] = pairs[0]!;
+              const writer = new Child(current.app.command("store.js", current.directory), env);
+              writer.send("String(store.put(1, { pin: true }))");
+              await new Child(old.app.command("actor.js", old.directory, await writer.line()), env).line();
+              const drain = async (method: string) =>
+                (await (await current.server.fetch("/v1/cluster/drain", { method })).json()) as DrainStatus;
+              await drain("POST");
+              await until(async () => (await drain("GET")).state !== "draining");
+              expect((await drain("GET")).actors).toMatchObject([{ type: "Mover", state: "unconfirmed" }]);
+              await drain("DELETE");
+            },
+            60_000,
+          );
       } else {
         longOnly(test)(
           "run their own tasks with each other's objects, and call each other's actors",

@@ -322,10 +322,11 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   /** @internal */
   protected sendCall(actor: ActorAddress, call: MethodCall): void {
     const host = this.#host;
+    if (call.caller === 0) return void host.callActor(actor, call);
     // Without workers, the caller may be a task or an actor in this process.
-    const job = call.caller !== 0 && call.caller === currentCaller() ? host.scheduler.inline?.caller : undefined;
+    const job = call.caller === currentCaller() ? host.scheduler.inline?.caller : undefined;
     const origin = job ? host.originOf(job.number) : host.actorRegistry.get(+call.caller)?.originOf(call.actorCall);
-    host.callActor(actor, origin === undefined ? call : { ...call, origin });
+    host.callActor(actor, { ...call, origin });
   }
 
   /** @internal */

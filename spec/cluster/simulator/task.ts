@@ -134,7 +134,10 @@ export class Task {
   checkStart(node: Node, version: number, isGivenUp = false): void {
     this.runs.push({ node, at: node.cluster.clock.now });
     const repeats = this.program.options.idempotent ? this.#lostAttempts + this.resubmissions : 0;
-    check(this.runs.length <= 1 + this.thrown + repeats && (isGivenUp || !this.isRead), () => `started again: ${this.name}`);
+    check(
+      this.runs.length <= 1 + this.thrown + repeats && (isGivenUp || !this.isRead),
+      () => `started again: ${this.name}`,
+    );
     const maxRuns = 1 + this.program.options.retries;
     check(
       this.runs.length <= maxRuns || !this.isUndisturbed || this.resubmissions > 0,

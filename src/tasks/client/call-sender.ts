@@ -8,7 +8,6 @@ import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { coalesced, nextTurn, now } from "../../runtime/time/clock.ts";
-import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { attachmentOf, gateOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { DeferredPut } from "../../store/write/writer.ts";
@@ -80,6 +79,16 @@ interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
 
 type StoredCall = Pick<MethodCall, "method" | "args" | "needs" | "actorCall"> & Pick<Arguments, "bytes">;
 
+/** The options of a lane's puts. They are shared, because creating them would slow down every small call. */
+class SpaceWait {
+  readonly controller = new AbortController();
+  readonly signal = this.controller.signal;
+  readonly timeoutMs = ARGUMENT_SPACE_TIMEOUT_MS;
+  blocks = false;
+
+  constructor(readonly isBare: boolean) {}
+}
+
 /** The calls from one caller to one actor, or its tasks with one key. */
 interface Lane {
   /** For tasks, the number is `TASKS` and the node is their key. */
@@ -98,7 +107,7 @@ interface Lane {
   /** Interrupts the wait of the first held call. */
   wake?: AbortController | undefined;
   /** Aborts the first held call's wait for store space. Otherwise the store would keep reserving space for it. */
-  spaceWait: AbortController;
+  spaceWait: SpaceWait;
   /** Resolves once no call is held. */
   pumped?: Promise<void> | undefined;
   /** Set if `DUE_SHARE` applies: the held calls fail at this time, unless the actor finishes a call first. */
@@ -148,14 +157,14 @@ export class CallSender {
     const store = this.#pool.store();
     if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
     if (this.#count >= MIN_SWEEP && this.#maxObjects === Infinity) this.#readTableSize();
-    const lane = this.#laneOf(actor, currentCaller());
+    const lane = this.#laneOf(actor.number, actor.node, actor.concurrency ?? 1);
     const list = withContext(values, captureContext());
     const pending = values.length === 0 ? values : pendingRefs(store, values);
     const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
     const isNext = lane.held.length === 0 && lane.count < this.#limitOf(lane);
     if (needsRef && !isNext) this.#checkRefs();
     const { args, bytes } = this.#put(lane, list, isNext);
-    const actorCall = currentContext()?.call;
+    const actorCall = lane.caller === 0 ? undefined : currentContext()!.call;
     if (isRef(args)) {
       const call = { method, args, needs, bytes, actorCall };
       return needsRef ? this.#submit(lane, call, pendingOf(store).promise()) : this.#run(store, lane, call);
@@ -169,7 +178,7 @@ export class CallSender {
   submit<T>(request: TaskRequest<T>, workers: number): T | Promise<T> {
     if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
     if (this.#maxObjects === Infinity) this.#readTableSize();
-    const lane = this.#laneOf({ number: TASKS, node: request.key }, currentCaller());
+    const lane = this.#laneOf(TASKS, request.key, 1);
     lane.concurrency = workers || 1;
     const { list, kind } = request;
     const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, !lane.held.length, kind);
@@ -209,23 +218,17 @@ export class CallSender {
   }
 
   // Stores the arguments of a new call if the window admits them, and otherwise copies them to private memory.
-  #put(
-    { window, concurrency, spaceWait }: Lane,
-    list: unknown,
-    isNext: boolean,
-    kind?: TaskRequest<0>["kind"],
-  ): Arguments {
-    const { store, capacity } = window;
-    const isBare = kind !== undefined && this.#pool.isHost();
-    const options = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal: spaceWait.signal, isBare, blocks: false };
+  #put(lane: Lane, list: unknown, isNext: boolean, kind?: TaskRequest<0>["kind"]): Arguments {
+    const { window, spaceWait } = lane;
     let bytes = 0;
-    const args = valuesOf(store).writer.putWhenFits(list, options, size => {
+    const args = valuesOf(window.store).writer.putWhenFits(list, spaceWait, size => {
+      const { store, capacity } = window;
       // Small calls run out of table entries first. Each takes two.
       if (kind === "run") bytes = Math.max(size, (2 * capacity) / this.#maxObjects);
       // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
       else if (size >= MIN_HELD_BYTES && !(kind === "submit" && attachmentOf(store).segment.spills)) bytes = size;
-      options.blocks = kind === "submit" && (bytes === 0 || bytes > capacity || this.#pool.isIdle());
-      return isNext && window.admits(bytes, concurrency);
+      spaceWait.blocks = kind === "submit" && (bytes === 0 || bytes > capacity || this.#pool.isIdle());
+      return isNext && (bytes === 0 || window.admits(bytes, lane.concurrency));
     });
     return { args, bytes };
   }
@@ -241,8 +244,8 @@ export class CallSender {
     this.#fail(lane, call, error);
     if (lane.held[0] !== call) return;
     lane.wake?.abort();
-    lane.spaceWait.abort();
-    lane.spaceWait = new AbortController();
+    lane.spaceWait.controller.abort();
+    lane.spaceWait = new SpaceWait(lane.spaceWait.isBare);
   }
 
   failTasks(errorOf: (task: string) => Error): void {
@@ -274,14 +277,19 @@ export class CallSender {
     return found && resultsOf(found.call).some(ref => result.equals(ref)) ? found : undefined;
   }
 
-  #laneOf({ number, node, concurrency = 1 }: ActorAddress & Pick<ActorId, "concurrency">, caller: number): Lane {
+  #laneOf(number: number, node: string | undefined, concurrency: number): Lane {
+    const caller = currentCaller();
     const last = this.#lastLane;
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
-    this.#lastLane = getOrInsertComputed(this.#lanes, `${number} ${node} ${caller}`, () => {
+    const key = `${number} ${node} ${caller}`;
+    if (!this.#lanes.has(key)) {
       const address = { number, ...(node !== undefined && { node }) };
-      const [window, spaceWait] = [new ByteWindow(this.#pool.store()), new AbortController()];
-      return { address, caller, concurrency, count: 0, refs: [], held: [], heldBytes: 0, window, spaceWait };
-    });
+      const window = new ByteWindow(this.#pool.store());
+      const spaceWait = new SpaceWait(number === TASKS && this.#pool.isHost());
+      const lane = { address, caller, concurrency, count: 0, refs: [], held: [], heldBytes: 0, window, spaceWait };
+      this.#lanes.set(key, lane);
+    }
+    this.#lastLane = this.#lanes.get(key)!;
     return this.#lastLane;
   }
 
@@ -513,7 +521,7 @@ export class CallSender {
       if (!(isRef(call.args) || call.args instanceof Promise)) {
         const fits = () => ignoresWindow || window.admits(call.bytes, lane.concurrency);
         if (!call.isReleased && !(lane.count < this.#limitOf(lane) && fits())) return false;
-        call.args = putArguments(store, call.args, lane.spaceWait.signal, call.task && this.#pool.isHost());
+        call.args = putArguments(store, call.args, lane.spaceWait);
       }
       if (!isRef(call.args)) return false;
       const { method, args, needs, bytes, actorCall, result, task } = call;
@@ -522,7 +530,7 @@ export class CallSender {
       } else if ("promise" in result) {
         const entry = pendingOf(store).tryPromiseBare();
         if (entry === undefined) {
-          call.args = awaitFreeEntry(store, lane.spaceWait.signal).then(() => args);
+          call.args = awaitFreeEntry(store, lane.spaceWait).then(() => args);
           return false;
         }
         // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
@@ -564,19 +572,15 @@ function cancelled(task: string, message = cancelledMessage(task, undefined)): E
 }
 
 /** Waits for a free table entry by storing a placeholder, so it triggers GCs and times out like any put. */
-async function awaitFreeEntry(store: Store, signal: AbortSignal): Promise<void> {
+async function awaitFreeEntry(store: Store, wait: SpaceWait): Promise<void> {
   await nextTurn();
-  const placeholder = await putArguments(store, [], signal);
+  const placeholder = await putArguments(store, [], wait);
   freeArguments(store, placeholder);
   refsOf(store).release([placeholder]);
 }
 
 /** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
-export function putArguments(
-  store: Store,
-  args: unknown,
-  signal?: AbortSignal,
-  isBare?: boolean,
-): ObjectRef | Promise<ObjectRef> {
+export function putArguments(store: Store, args: unknown, wait?: SpaceWait): ObjectRef | Promise<ObjectRef> {
+  const { signal, isBare } = wait ?? {};
   return valuesOf(store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare });
 }

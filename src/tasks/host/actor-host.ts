@@ -132,7 +132,8 @@ export class ActorHost {
   #isRunning = false;
   #isPaused = false;
   #isStopping = false;
-  #isAbandoned = false;
+  /** Whether the actor's creator has exited. Pending calls then don't keep it alive, as they may never finish. */
+  isAbandoned = false;
 
   constructor(services: ActorServices, number: number, settings: ActorSettings, owner: number) {
     this.#services = services;
@@ -244,13 +245,8 @@ export class ActorHost {
 
   /** The client that created the actor has exited. All tasks that the actor has submitted will end with it. */
   abandon(): void {
-    this.#isAbandoned = true;
+    this.isAbandoned = true;
     this.#command({ abandon: true });
-  }
-
-  /** Whether the actor's creator has exited. Pending calls then don't keep it alive, as they may never finish. */
-  get isAbandoned(): boolean {
-    return this.#isAbandoned;
   }
 
   /** Stops sending calls to the actor. Resolves when those already sent have finished, or after `timeoutMs`. */
@@ -298,7 +294,7 @@ export class ActorHost {
         if (guest === undefined) this.#fail(call, this.exitReason);
         else this.queue.remove(call, true);
       }
-      if (this.#isAbandoned) this.queue.cancelSubtasks();
+      if (this.isAbandoned) this.queue.cancelSubtasks();
       guest?.onExit(this.exitReason);
     });
     const { data } = actorGone(withoutFingerprints(type), this.endedActor);
@@ -501,7 +497,7 @@ export class ActorHost {
         this.#state.restarts = restarts;
         if (hasWith === undefined) return;
         this.#open("node", { hasWith });
-        if (this.#isAbandoned) this.abandon();
+        if (this.isAbandoned) this.abandon();
       },
       onUnsent: number => this.#state.markUnsent(number),
       onCalled: (number, collect) => {

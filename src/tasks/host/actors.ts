@@ -63,12 +63,6 @@ interface Entry extends EntryOptions {
   isAsking: boolean;
 }
 
-/** An actor whose constructor may still be running. */
-interface Started {
-  readonly host: ActorHost;
-  readonly token: ObjectRef | undefined;
-}
-
 /** What a request says about a new actor, besides its rules. */
 export type ActorCode = Pick<ActorSettings, "module" | "type" | "file" | "args" | "placement">;
 
@@ -152,17 +146,23 @@ export class Actors {
     const versionError = workerVersionError(this.#services.workers.program);
     if (versionError !== undefined) throw versionError;
     const creator = detached ? undefined : owner;
-    let started: Started;
+    let host: ActorHost;
+    let token: ObjectRef | undefined;
     try {
       // Reserve the name first, so the loser of a race never runs its constructor.
       if (name !== undefined) await this.#reserve(name, creator);
       const settings = { ...code, name, restarts, concurrency, detached, usedRestarts: 0, isRestart: false };
-      started = this.#start(store, settings, name, creator);
+      const number = ++this.#lastNumber;
+      // This can fail, so it comes before the actor's process is started.
+      if (name === undefined) token = store.put({ actor: number });
+      const withdrawName = name === undefined ? undefined : announceName(store, name);
+      // Use a non-owning ref, so the host can detect when the last proxy is gone.
+      const entry = { name, withdrawName, owner: creator, token: token && weakCopyOf(token) };
+      host = this.#add(number, settings, entry, creator ?? 0);
     } finally {
       if (name !== undefined) this.#reservations.delete(name);
       void this.#release(name);
     }
-    const { host, token } = started;
     try {
       await host.constructed;
     } catch (error) {
@@ -176,16 +176,6 @@ export class Actors {
   /** Starts an actor for another node, which decides when it stops. `owner` is the local client ID of its creator. */
   addGuest(settings: ActorSettings, owner: number): ActorHost {
     return this.#add(++this.#lastNumber, settings, { owner: settings.detached ? undefined : owner }, owner);
-  }
-
-  #start(store: Store, settings: ActorSettings, name: string | undefined, owner: number | undefined): Started {
-    const number = ++this.#lastNumber;
-    // This can fail, so it comes before the actor's process is started.
-    const token = name === undefined ? store.put({ actor: number }) : undefined;
-    const withdrawName = name === undefined ? undefined : announceName(store, name);
-    // Use a non-owning ref, so the host can detect when the last proxy is gone.
-    const entry = { name, withdrawName, owner, token: token && weakCopyOf(token) };
-    return { host: this.#add(number, settings, entry, owner ?? 0), token };
   }
 
   #add(number: number, settings: ActorSettings, entry: EntryOptions, client: number): ActorHost {
@@ -319,7 +309,8 @@ export class Actors {
       const needed: ObjectRef[] = [];
       entry.retainer = this.#findRetainer(store, token, needed);
       const calls = entry.host.isAbandoned ? [] : [...entry.host.queue.state.calls.values()];
-      if (entry.retainer !== undefined || calls.some(({ request }) => this.hasReader(store, request))) entry.denials = 0;
+      if (entry.retainer !== undefined || calls.some(({ request }) => this.hasReader(store, request)))
+        entry.denials = 0;
       else if (needed.length === 0) void this.end(number);
       else if (!entry.isAsking) void this.#askOthers(number, entry, needed);
     }
