@@ -63,6 +63,10 @@ export const Resizer = actor(
     async awaitGate(_frame?: Uint8Array): Promise<void> {
       await Pool.current.store.wait(["gate"]);
     }
+    meet(frame: Uint8Array, count: number): Promise<number> {
+      if (frame[0] === 0) Pool.current.store.free("last");
+      return meeting(frame, count);
+    }
     gated = doubledAtGate;
     seen(): number[] {
       return this.#seen;

@@ -137,7 +137,7 @@ export const CLUSTER_ROUTES: readonly ServerRoute[] = [
         node: node.number,
         isDirectoryAvailable: node.directory.isAvailable,
         nodes: node.nodes().map(infoOf),
-        deadNodes: node.membershipLog.deadNodes(node.directory.nodes(), node.directory.timeoutMs),
+        deadNodes: node.membershipLog.deadNodes(node.nodes(), node.directory.timeoutMs),
         fetches: node.fetcher.stats,
       });
     },

@@ -2,7 +2,7 @@ import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
-import { attachmentOf, inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
+import { inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { withSpaceTimeout } from "../../store/wait/wait-options.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
@@ -73,8 +73,7 @@ async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments
 /** Frees arguments that only a retry needs, if writers wait for space for `keptArgumentsMs` while `result` is pending. */
 export function freeUnderPressure(store: Store, args: ObjectRef, result: ObjectRef, polls = 0): void {
   if (!attempt(() => isPending(store, result))) return;
-  const { core, at } = attachmentOf(store).segment;
-  const count = core.plasmid_queue_busy(at) === 1 ? polls + 1 : 0;
+  const count = inspectorOf(store).isSpaceAwaited ? polls + 1 : 0;
   const pollMs = timeouts.keptArgumentsMs / PRESSURE_POLLS;
   if (count > PRESSURE_POLLS) freeArguments(store, args);
   else startTimeout(() => freeUnderPressure(store, args, result, count), pollMs).unref();
