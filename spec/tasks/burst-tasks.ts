@@ -1,5 +1,5 @@
 /** Tasks with large arguments and results, and the ways to call them. */
-import { actor, Pool, task, taskContext } from "../../src/tasks/index.ts";
+import { actor, Pool, task, taskContext } from "./package.ts";
 
 function resized(frame: Uint8Array, bytes: number): Uint8Array {
   return new Uint8Array(bytes).fill(frame.at(-1)!);
