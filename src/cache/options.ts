@@ -3,6 +3,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, parseDuration, tryParseDuration } from "../base/units/duration.ts";
 import type { Size } from "../base/units/size.ts";
+import { random } from "../runtime/values/random.ts";
 
 /** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
@@ -153,7 +154,7 @@ export function ttlOf({ ttl: option, jitter }: Durations, value: unknown, key: s
   const ttl = typeof option === "number" ? option : computedTtl(option(value as never, key));
   if (jitter === 0 || ttl === Infinity) return ttl;
   const maxJitter = typeof jitter === "number" ? ttl * jitter : parseDuration(jitter, "jitter");
-  return Math.max(0, ttl - Math.random() * maxJitter);
+  return Math.max(0, ttl - random() * maxJitter);
 }
 
 // A ttl that is computed from a deadline is negative once that has passed.

@@ -4,6 +4,7 @@ import { attempt } from "../base/attempt.ts";
 import { PlatformError } from "../base/errors.ts";
 import { bundledCore } from "../runtime/bundle.ts";
 import { sha256 } from "../runtime/values/hash.ts";
+import { randomUuid } from "../runtime/values/random.ts";
 import { coreInMemory } from "./memory-file.ts";
 
 /**
@@ -39,7 +40,7 @@ export function* embeddedLibraries(target: string): Generator<string, void> {
 function extract(library: string, bytes: Uint8Array): boolean {
   if (attempt(() => readFileSync(library))?.equals(bytes)) return true;
   try {
-    const temporary = `${library}.${process.pid}-${Math.random().toString(36).slice(2)}`;
+    const temporary = `${library}.${randomUuid()}`;
     writeFileSync(temporary, bytes, { mode: 0o700, flag: "wx" });
     renameSync(temporary, library);
     return true;

@@ -4,6 +4,7 @@ import { PlatformError } from "../base/errors.ts";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { isBundled } from "../runtime/bundle.ts";
 import { nativeCoreObstacle } from "../runtime/process/process.ts";
+import { randomUuid } from "../runtime/values/random.ts";
 import { embeddedLibraries } from "./embedded.ts";
 import { checkRuntime, hostTarget, packagedName, targetName } from "./platform.ts";
 
@@ -48,7 +49,7 @@ export function libraryPaths(
 }
 
 function copyCore(from: string, to: string): void {
-  const temporary = `${to}.${crypto.randomUUID()}`;
+  const temporary = `${to}.${randomUuid()}`;
   try {
     mkdirSync(dirname(to), { recursive: true });
     copyFileSync(from, temporary);

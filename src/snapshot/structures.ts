@@ -1,4 +1,5 @@
 import { arrayOver } from "../native/views.ts";
+import { fillRandom } from "../runtime/values/random.ts";
 import { inspectorOf, structuresOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { StructureKind } from "../store/structure-name.ts";
@@ -14,7 +15,7 @@ const LOCK_NAME = "plasmid load channels and counters";
 
 export const STRUCTURES: Structures = {
   records(store) {
-    const save = Number(crypto.getRandomValues(new BigUint64Array(1))[0]! >> 12n) + 1;
+    const save = Number(fillRandom(new BigUint64Array(1))[0]! >> 12n) + 1;
     // Channels are saved before objects, so the file has the inputs of every saved job, and the results of every job
     // that had finished. Counters are saved last, so they cover the ids of all objects and messages in the file.
     return { before: channelRecords(store, save), after: counterRecords(store, save) };

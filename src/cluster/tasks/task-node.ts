@@ -1,6 +1,7 @@
 import type { Handlers } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { random } from "../../runtime/values/random.ts";
 import { refsOf } from "../../store/access.ts";
 import type { NodeInfo } from "../../store/cluster-client/local-server.ts";
 import type { Store } from "../../store/store.ts";
@@ -173,7 +174,7 @@ export class TaskNode {
   async #addressProblem(): Promise<string | undefined> {
     const { number } = this.#node;
     const peers = this.#peers().filter(({ state, tasks }) => state === "active" && tasks.queue === this.queue);
-    const first = Math.floor(Math.random() * peers.length);
+    const first = Math.floor(random() * peers.length);
     const asked = [...peers.slice(first), ...peers.slice(0, first)].slice(0, MAX_PROBES);
     const replies: unknown[] = [];
     for (const { id } of asked) {

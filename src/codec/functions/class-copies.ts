@@ -1,6 +1,7 @@
 // A class that is sent by value gets a permanent id, as in cloudpickle. Unlike there, a message neither changes a class
 // nor inherits the state of an earlier one. It gets its own copy, and `instanceof` accepts all copies with that id.
 
+import { randomUuid } from "../../runtime/values/random.ts";
 import { isObject } from "../classes/intrinsics.ts";
 
 /** The copies of one class in this thread. */
@@ -23,7 +24,7 @@ export function familyOf(id: string): Family | undefined {
 
 /** Returns a class's id, assigning one on first use. */
 export function classId(type: Function): string {
-  return (byPrototype.get(type.prototype) ?? rememberClass(crypto.randomUUID(), type)).id;
+  return (byPrototype.get(type.prototype) ?? rememberClass(randomUuid(), type)).id;
 }
 
 export function rememberClass(id: string, type: Function, isOwn = true): Family {

@@ -1,3 +1,4 @@
+import { random } from "../../runtime/values/random.ts";
 import { MAX_KEYS } from "./code.ts";
 
 /** Objects are sampled to find common shapes. At most this many objects are skipped between two samples. */
@@ -113,7 +114,7 @@ export class ShapeProfiles<Code> {
   private isSampled(): boolean {
     if (this.skip-- > 0) return false;
     // Skip a random number of objects. A fixed interval could hit the same object in every message.
-    this.skip = Math.floor(Math.random() * (MAX_SKIPPED + 1));
+    this.skip = Math.floor(random() * (MAX_SKIPPED + 1));
     return true;
   }
 

@@ -1,3 +1,4 @@
+import { fillRandom } from "../../runtime/values/random.ts";
 import type { Area } from "../format.ts";
 import { CHUNK_MASK, firstSlot, MISMATCH_COST, PROBE_BUDGET, tagOf } from "../hash.ts";
 import { isSameKey, type Key } from "../keys.ts";
@@ -113,5 +114,5 @@ export function seedsFrom(seed: number): () => number {
 }
 
 function randomSeed(): number {
-  return crypto.getRandomValues(new Int32Array(1))[0]!;
+  return fillRandom(new Int32Array(1))[0]!;
 }

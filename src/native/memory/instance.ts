@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { PlatformError } from "../../base/errors.ts";
-import { sleepSync, uptimeMs } from "../../runtime/process/process.ts";
+import { sleepSync, unixMs, uptimeMs } from "../../runtime/process/process.ts";
 import { inNextTurn, MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import { unstoppable } from "../../runtime/time/real-clock.ts";
+import { fillRandom } from "../../runtime/values/random.ts";
 
 /** The exports of csrc/platform/wasm, and the functions of plasmid.h. */
 interface Exports {
@@ -76,9 +77,8 @@ export class Instance {
   #imports(): Record<string, (...args: never[]) => unknown> {
     return {
       host_monotonic_ms: unstoppable(uptimeMs),
-      host_unix_ms: () => Date.now(),
-      host_random: (at: number, count: number) =>
-        this.bytesAt(at, count).set(crypto.getRandomValues(new Uint8Array(count))),
+      host_unix_ms: unixMs,
+      host_random: (at: number, count: number) => this.bytesAt(at, count).set(fillRandom(new Uint8Array(count))),
       host_pid: () => process.pid,
       host_grow: (bytes: number) => this.#grow(bytes),
       host_say: (at: number, count: number) => void process.stderr.write(this.bytesAt(at, count).slice()),

@@ -6,6 +6,7 @@
 
 import { mainFile } from "../process/process.ts";
 import { inNextTurn, startInterval, type Timeout } from "../time/clock.ts";
+import { randomUuid } from "../values/random.ts";
 
 const { Module } = process.getBuiltinModule("node:module");
 // bun-ignore TS100096: a compiled program does not run under `--hot`, so it never loads this module.
@@ -25,7 +26,7 @@ export interface Resource {
 
 /** The state that all loads of the application share. */
 export class Reloads {
-  readonly #marker = `plasmid:load-${crypto.randomUUID()}`;
+  readonly #marker = `plasmid:load-${randomUuid()}`;
   readonly #current = new Set<Resource>();
   readonly #outdated = new Set<Resource>();
   /** For each key, the newest copy of the package that has started a loop. */

@@ -25,6 +25,7 @@ import { attempt } from "../../base/attempt.ts";
 import { ownPidNamespace } from "../../base/system/procfs.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { xxHash64 } from "../../runtime/values/hash.ts";
+import { randomUuid } from "../../runtime/values/random.ts";
 import { ByteWriter } from "./bytes.ts";
 
 /** A partial file that has not grown for this long is removed, even if its writer may be alive. */
@@ -79,7 +80,7 @@ async function tryReplace<T>(
   const prefix = `.${xxHash64(basename(target)).toString(16)}-`;
   const earlier = partialFiles(dirname(target), prefix);
   for (const path of earlier) if (isAbandoned(path)) remove(path);
-  const partial = join(dirname(target), `${prefix}${ownPidNamespace()}-${process.pid}-${crypto.randomUUID()}.partial`);
+  const partial = join(dirname(target), `${prefix}${ownPidNamespace()}-${process.pid}-${randomUuid()}.partial`);
   // The permission model of Node.js has no fsync, so there each write waits for the disk.
   const syncsWrites = isSynced && process.permission !== undefined;
   const { O_WRONLY, O_CREAT, O_EXCL, O_DSYNC } = constants;

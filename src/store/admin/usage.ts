@@ -1,5 +1,6 @@
 import type { ProcessId } from "../../base/system/process-id.ts";
 import type { Segment } from "../../native/segment.ts";
+import { unixMs } from "../../runtime/process/process.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { CallSites } from "./call-sites.ts";
 import type { HolderRowSummary, HoldSummary } from "./holders.ts";
@@ -25,7 +26,7 @@ const PROCESS_KINDS = ["lease", "handle", "draft"] as const;
 
 /** Returns one `Usage` row for each process and each way in which it holds objects. */
 export function usageOf(rows: readonly HolderRowSummary[]): Usage[] {
-  const now = Date.now();
+  const now = unixMs();
   const usage: Usage[] = [];
   for (const { leased, handled, draft, ...holder } of rows) {
     const kinds = holder.pid === 0 ? (["pin", "containment", "cache"] as const) : PROCESS_KINDS;
@@ -42,7 +43,7 @@ function rowOf(holder: ProcessId, kind: Usage["kind"], sum: HoldSummary, now: nu
 
 /** Returns this process's `Usage` rows, split by the source line that created the objects. */
 export function usageBySite(segment: Segment, sites: CallSites): Usage[] {
-  const now = Date.now();
+  const now = unixMs();
   const rows = new Map<string, Usage>();
   for (const info of objectsOf(segment, sites)) {
     for (const kind of kindsOf(info)) {

@@ -7,6 +7,7 @@ import { Send, type Upload } from "../../native/send.ts";
 import { type ObjectRef, type Origin, refAt } from "../../object/ref.ts";
 import { ptr } from "../../runtime/core/ffi.ts";
 import { MAX_TIMER_MS, startInterval } from "../../runtime/time/clock.ts";
+import { fillRandom } from "../../runtime/values/random.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import type { Refs } from "../refs.ts";
 import { nodeAt, packHome, type RemoteRef, RemoteRows, remoteRef, toRefList } from "../remote/remote-refs.ts";
@@ -397,7 +398,7 @@ export class NodeAccess {
 
   // Creates an empty entry with a random id, to stand in for a freed or lost object.
   #promiseStandIn(): RemoteRows {
-    const id = refAt(crypto.getRandomValues(new Uint32Array(REF_WORDS)));
+    const id = refAt(fillRandom(new Uint32Array(REF_WORDS)));
     const rows = new RemoteRows(1).set(0, remoteRef(id, { node: "1".padStart(16, "0"), slot: 0 }));
     this.#segment.check(this.#segment.core.plasmid_promise(this.#segment.at, rows.words, 1));
     return rows;

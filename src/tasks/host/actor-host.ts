@@ -4,6 +4,7 @@ import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, pendingOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { Child } from "../process/child.ts";
@@ -451,7 +452,7 @@ export class ActorHost {
       process.emitWarning(withoutFingerprints(what), "PlasmidWarning");
       this.#hasWarned = true;
     }
-    this.#restartTimer = startTimeout(() => this.start(), this.#state.restart(now(), Math.random()));
+    this.#restartTimer = startTimeout(() => this.start(), this.#state.restart(now(), random()));
     this.settings.guest?.onStatus({ pid: 0, restarts: this.#state.restarts });
   }
 

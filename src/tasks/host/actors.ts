@@ -3,6 +3,7 @@ import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, inspectorOf, maintenanceOf, refsOf } from "../../store/access.ts";
 import type { Holder } from "../../store/admin/holders.ts";
 import type { Store } from "../../store/store.ts";
@@ -96,7 +97,7 @@ export class Actors {
   /** By actor number. The store must stay open until these actors have stopped. */
   readonly #ending = new Map<number, Ending>();
   // Start at a random number, so a proxy from an earlier host cannot reach an unrelated actor.
-  #lastNumber = Math.floor(Math.random() * 2 ** 40);
+  #lastNumber = Math.floor(random() * 2 ** 40);
   #timer: Timeout | undefined;
   #isClosed = false;
   /** Undefined outside a cluster. */

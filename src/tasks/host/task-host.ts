@@ -9,6 +9,7 @@ import { watchBlockedJobs } from "./blocked-jobs.ts";
 import "../client/names.ts";
 import { ObjectRef, parsedOriginOf, refAt } from "../../object/ref.ts";
 import { dispatcher, ignore } from "../../rpc/dispatch.ts";
+import { unixMs } from "../../runtime/process/process.ts";
 import type { Store } from "../../store/store.ts";
 import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { FoundActor } from "../client/actor.ts";
@@ -153,7 +154,7 @@ export class TaskHost {
       open: {
         store: store.name,
         directory,
-        origin: Date.now(),
+        origin: unixMs(),
         parent: process.pid,
         code,
         gc: attachmentOf(store).gc.mode,

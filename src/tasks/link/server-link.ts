@@ -8,6 +8,7 @@ import { readJsonLines } from "../../rpc/json-lines.ts";
 import { LinkError } from "../../rpc/link-error.ts";
 import { isExecutable } from "../../runtime/process/process.ts";
 import { now, sleep, startTimeout } from "../../runtime/time/clock.ts";
+import { random } from "../../runtime/values/random.ts";
 import { attachmentOf } from "../../store/access.ts";
 import { ClusterNames } from "../../store/cluster-client/cluster-names.ts";
 import { LocalServer } from "../../store/cluster-client/local-server.ts";
@@ -94,7 +95,7 @@ export async function awaitServerLink(server: ServerAddress, options: WaitOption
 
 // Jitter spreads out the clients of a server, which all start or lose it at the same moment.
 function retryDelay(retries: number): number {
-  return backoffDelay(RECONNECT_BACKOFF_MS, retries) * (1 - Math.random() / 2);
+  return backoffDelay(RECONNECT_BACKOFF_MS, retries) * (1 - random() / 2);
 }
 
 /** Retries `openServerLink` with backoff until it succeeds or `signal` aborts. Does not keep the process alive. */

@@ -11,6 +11,7 @@ import { callSite } from "../../runtime/context/call-site.ts";
 import { isNodeExecutable } from "../../runtime/process/process.ts";
 import { wyhash } from "../../runtime/values/hash.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
+import { random } from "../../runtime/values/random.ts";
 
 /** Definitions retained per name. A factory can be called any number of times, so older ones are dropped. */
 const MAX_DEFINITIONS = 1000;
@@ -19,7 +20,7 @@ const MARK = "#variant-";
 const FINGERPRINT = new RegExp(`${MARK}[0-9a-f]{16,32}`, "g");
 
 /** Used as the call site of definitions created after their module has loaded. It is unique to this thread. */
-const THIS_THREAD = `${process.pid} ${Math.random()}`;
+const THIS_THREAD = `${process.pid} ${random()}`;
 
 /**
  * Globals that an application is unlikely to shadow. A function's source does not reveal whether `URL`, `Worker` or

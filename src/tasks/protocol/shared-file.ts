@@ -3,6 +3,7 @@ import { closeSync, constants, openSync, unlinkSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { symbols } from "../../native/symbols.ts";
 import { mapFile } from "../../runtime/core/ffi.ts";
+import { randomUuid } from "../../runtime/values/random.ts";
 
 /** The Linux `open` flag that creates an unnamed file. `fs.constants` does not define it. */
 const O_TMPFILE = constants.O_DIRECTORY | 0o20000000;
@@ -33,7 +34,7 @@ function openUnnamed(directory: string): number {
     return openSync(directory, O_TMPFILE | constants.O_RDWR, 0o600);
   } catch {
     // Not all file systems support O_TMPFILE.
-    const path = join(directory, `.worker-${process.pid}-${crypto.randomUUID()}`);
+    const path = join(directory, `.worker-${process.pid}-${randomUuid()}`);
     const file = openSync(path, "wx+", 0o600);
     unlinkSync(path);
     return file;

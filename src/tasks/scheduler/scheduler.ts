@@ -3,6 +3,7 @@ import { BareRef } from "../../object/bare-ref.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { MAX_TIMER_MS, now, startTimeout, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
+import { random } from "../../runtime/values/random.ts";
 import { type GatedStore, gateOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { taskContext } from "../client/context.ts";
@@ -117,7 +118,7 @@ export class Scheduler {
       packing: settings.open.isNode
         ? undefined
         : { threshold: PACK_THRESHOLD, create: leader => new PackedCalls(store, leader, this.#index) },
-      random: Math.random,
+      random,
     });
     this.#inputs = new Inputs(store, this, events.onFetchError);
     this.dispatch();

@@ -1,4 +1,5 @@
 import { Ring } from "../../base/arrays/ring.ts";
+import { unixMs } from "../../runtime/process/process.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { type ErrorText, errorTextOf, type Failure } from "../protocol/failure.ts";
@@ -86,7 +87,7 @@ export class TaskJournal {
     this.#open.delete(job);
     record.state = job.state as TaskRecord["state"];
     record.attempts = job.attempt;
-    record.endMs ??= Date.now();
+    record.endMs ??= unixMs();
     if (failure !== undefined) {
       record.pid ||= failure.data.pid;
       record.error = errorTextOf(failure);

@@ -4,6 +4,7 @@ import { attempt } from "../../base/attempt.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { random } from "../../runtime/values/random.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { type Cancellation, contextOf, type JobContext, runInContext } from "../client/context.ts";
@@ -201,7 +202,7 @@ async function runEach(
         errors?.push(error);
         return { outcome: "retry" };
       }
-      await pause(retryDelay(options, retries++, Math.random()), signal);
+      await pause(retryDelay(options, retries++, random()), signal);
       // Reload the item, since the failed attempt may have mutated it. The stored list ends with the items.
       items[results.length] = ((await store.get(args)) as unknown[]).at(results.length - items.length);
     }

@@ -4,6 +4,7 @@ import { timeouts } from "../../../base/timeouts.ts";
 import { isFull } from "../../../native/failure.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
 import { now, sleep } from "../../../runtime/time/clock.ts";
+import { random } from "../../../runtime/values/random.ts";
 import { gateOf, nodeAccessOf, pendingOf } from "../../../store/access.ts";
 import type { ArrivingObject } from "../../../store/cluster-node/arriving-object.ts";
 import type { Store } from "../../../store/store.ts";
@@ -153,7 +154,7 @@ export class Receiver {
     let from = 0;
     // A popular object soon has copies on other nodes, so pick a source at random.
     const sources = [source, ...(bytes >= SPREAD_BYTES ? await peers.holders(id) : [])];
-    let next = sources[Math.floor(Math.random() * sources.length)];
+    let next = sources[Math.floor(random() * sources.length)];
     for (;;) {
       const before = from;
       const tried = new Set<string>();
