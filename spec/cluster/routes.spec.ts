@@ -27,9 +27,21 @@ describe.skipIf(withoutDirectory)("the routes of a cluster", () => {
   }, 60_000);
   afterAll(() => cluster[Symbol.asyncDispose]());
 
-  test.each(["timeout=5ms", "timeout=5", "timeoutMs=5"])("a wait for a name times out with ?%s", async parameter => {
-    const response = await node.server.fetch(`/v1/cluster/names/missing?wait&${parameter}`);
+  test.each([
+    "wait=5ms",
+    "wait=0.005",
+    "wait&timeout=5ms",
+    "wait=true&timeout=5",
+    "wait=1&timeoutMs=5",
+    "wait=1h&timeout=5",
+  ])("a wait for a name times out with ?%s", async parameter => {
+    const response = await node.server.fetch(`/v1/cluster/names/missing?${parameter}`);
     expect(await response.json()).toMatchObject({ error: { code: "ERR_PLASMID_TIMED_OUT" } });
+  });
+
+  test.each(["false", "0", "0s"])("?wait=%s does not wait for a name", async wait => {
+    const response = await node.server.fetch(`/v1/cluster/names/missing?wait=${wait}`);
+    expect(await response.json()).toMatchObject({ error: { code: "ERR_PLASMID_NOT_FOUND" } });
   });
 
   test("every operation answers as the OpenAPI document describes", async () => {

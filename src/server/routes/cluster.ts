@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { ObjectNotFoundError } from "../../base/errors.ts";
-import { tryParseDuration } from "../../base/units/duration.ts";
+import { parseTime, tryParseDuration } from "../../base/units/duration.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
 import { codeOfNode, usageOfNode } from "../../cluster/tasks/task-node.ts";
 import { timeoutSignal } from "../../runtime/time/clock.ts";
@@ -43,10 +43,13 @@ async function lookUp(call: ServerCall): Promise<void> {
   const node = nodeOf(call);
   const { query, response } = call;
   const name = nameOf(call);
-  const timeout = query.get("timeoutMs") ?? query.get("timeout") ?? MAX_NAME_WAIT_MS;
+  const wait = query.get("wait") ?? "false";
+  // The parameter is also a flag, so 1 means true.
+  const waitMs = wait === "false" ? 0 : wait === "1" ? undefined : parseTime(wait);
+  const timeout = query.get("timeoutMs") ?? query.get("timeout") ?? waitMs ?? MAX_NAME_WAIT_MS;
   const timeoutMs = Math.min(tryParseDuration(timeout) ?? Number(timeout), MAX_NAME_WAIT_MS);
   if (!(timeoutMs >= 0)) throw badRequest("the timeout must be a number of milliseconds, or a duration such as 5s");
-  const signal = query.has("wait") ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
+  const signal = waitMs !== 0 ? AbortSignal.any([requestSignal(call), timeoutSignal(timeoutMs)]) : undefined;
   const ref = await node.names.lookUp(name, signal, query.get("unless") ?? undefined);
   if (ref === undefined) {
     if (call.context.stopping.aborted) throw stoppingError();
@@ -78,7 +81,7 @@ function routesFor(path: string): ServerRoute[] {
       access: "read",
       query: [
         ...named,
-        { name: "wait", about: "wait until a node publishes it", type: "boolean" },
+        { name: "wait", about: "how long to wait until a node publishes it, such as 5s; true: until the timeout" },
         { name: "unless", about: "with wait: a ref; waits until the name is published for another one, or removed" },
         { name: "timeout", about: "how long to wait, at most an hour: milliseconds, or a duration such as 5s" },
         { name: "timeoutMs", about: "the deprecated name of `timeout`", type: "integer" },
