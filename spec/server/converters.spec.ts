@@ -2,6 +2,7 @@ import { afterAll, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { createConnection } from "node:net";
 import * as flechette from "@uwdata/flechette";
+import { attempt } from "../../src/base/attempt.ts";
 import { encode } from "../../src/codec/index.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
 import { JsonRecordReader } from "../../src/formats/json-records.ts";
@@ -47,8 +48,7 @@ async function refusalOf(response: Response): Promise<[number, string, string]> 
   return [response.status, error.code, error.message];
 }
 
-function converters(): number[] {
-  const { pid } = server.child;
+function converters({ child: { pid } }: ServeProcess = server): number[] {
   const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean);
   return children.map(Number).filter(child => {
     try {
@@ -151,6 +151,44 @@ test("a converter that dies fails at most its own request", async () => {
   expect([500, 201]).toContain((await answer).status);
   expect((await put("lost?replace", JSON_TYPE, recordsJson)).status).toBe(201);
 });
+
+/** A converter maps its store once it has received the body. */
+const hasStore = (pid: number) => attempt(() => readFileSync(`/proc/${pid}/maps`, "utf8"))?.includes("main.plasmid");
+const upload = (body: string) => ({ method: "PUT", headers: { "content-type": JSON_TYPE }, body });
+
+test("the upload of a killed server does not replace a later put", async () => {
+  using own = new TestFolder();
+  await using killed = await ServeProcess.start(own.path, ["--capacity", "32MiB"]);
+  using main = Store.open("main", { directory: own.path });
+  const answer = killed.fetch(`${OBJECTS}/value?replace`, upload(arrayOf(recordsJson, 10))).catch(() => {});
+  await until(() => converters(killed).some(hasStore) || main.contains("value"));
+  const pids = converters(killed);
+  await killed[Symbol.asyncDispose]();
+  await answer;
+  main.put("later", { name: "value", replace: true, pin: true });
+  await until(() => pids.every(pid => !attempt(() => readFileSync(`/proc/${pid}/cmdline`, "utf8"))));
+  expect(main.peek("value") === "later").toBe(true);
+});
+
+test.each(["replace", "key-field=id&merge"])(
+  "uploads with ?%s that wait for space delay neither downloads nor other stores",
+  async query => {
+    using own = new TestFolder();
+    await using full = await ServeProcess.start(own.path, ["other", "--capacity", "8MiB"]);
+    using main = Store.open("main", { directory: own.path });
+    main.put(records, { name: "records", pin: true });
+    const filler = main.put(new Uint8Array(main.stats().largest - 16_384), { pin: true });
+    const body = JSON.stringify(records.slice(0, 3000));
+    const uploads = Array.from({ length: 24 }, (_, i) => full.fetch(`${OBJECTS}/${i}?${query}`, upload(body)));
+    await until(() => converters(full).filter(hasStore).length >= 2);
+    expect((await (await full.fetch(`${OBJECTS}/records`)).text()) === recordsJson).toBe(true);
+    expect((await full.fetch("/v1/stores/other/objects/a", upload(body))).status).toBe(201);
+    expect(converters(full).length).toBeLessThanOrEqual(5);
+    main.free(filler);
+    // On a slow machine the first ones may have timed out. Behind them in one queue, the GET would have outlasted all.
+    expect((await Promise.all(uploads)).filter(({ status }) => status === 201).length).toBeGreaterThan(4);
+  },
+);
 
 test("a job that never finishes is ended, and frees its slot", async () => {
   const own = new Converters(50);

@@ -21,7 +21,7 @@ void run(process.argv.slice(2)).then(code => {
 /** Runs a command line. Returns the exit code. */
 async function run(line: string[]): Promise<number> {
   if (line[0] === CONVERTER_FLAG) {
-    (await import("../server/routes/converter.ts")).runConverter();
+    (await import("../server/routes/converter.ts")).runConverter(Number(line[1] ?? process.ppid));
     return 0;
   }
   // Treat `plasmid help get` as `plasmid get --help`.

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 
-/** The first argument that makes `plasmid` run as a converter. */
+/** The first argument that makes `plasmid` run as a converter. The second is the PID of its server. */
 export const CONVERTER_FLAG = "--converter";
 
 /** The exit code of a converter that has reached its memory limit. */
@@ -17,6 +17,9 @@ export interface Job {
   readonly query: string;
   readonly bodyBytes: number;
 }
+
+/** Sent before the reply, if a job has to wait for other processes, as it does in a full store. */
+export const WAITING = "waiting";
 
 /** A converter's answer. `outputBytes` bytes follow on its stdout. */
 export interface Reply {

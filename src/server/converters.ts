@@ -6,7 +6,14 @@ import { cutPieces } from "../formats/pieces.ts";
 import { launchOf } from "../runtime/process/launch.ts";
 import { startTimeout, type Timeout } from "../runtime/time/clock.ts";
 import { ownBundle } from "../tasks/process/bundle.ts";
-import { CONVERTER_FLAG, type Converted, type Job, OVER_LIMIT_EXIT_CODE, type Reply } from "./converter-messages.ts";
+import {
+  CONVERTER_FLAG,
+  type Converted,
+  type Job,
+  OVER_LIMIT_EXIT_CODE,
+  type Reply,
+  WAITING,
+} from "./converter-messages.ts";
 import { copyChunk } from "./http/body.ts";
 import { badBody, HttpError, stoppingError } from "./http/http-error.ts";
 import { expansionProblem } from "./memory-limit.ts";
@@ -21,7 +28,10 @@ const WRITE_BYTES = 2 ** 20;
  * process can be stopped at any point, and then returns all of its memory.
  */
 export class Converters {
+  /** Limits the jobs that are working. A job gives up its slot once it waits, so that it delays no other queue. */
   readonly #slots = new Budget(MAX_CONVERTERS);
+  /** Limits the processes, waiting or not. The writes to each store have a queue, and all other jobs share one. */
+  readonly #queues = new Map<string | undefined, Budget>();
   readonly #idle = new Map<Converter, Timeout>();
   readonly #closed = new AbortController();
   readonly #timeoutMs: number;
@@ -33,6 +43,12 @@ export class Converters {
   /** Runs a job once a converter is free. `signal` cancels it at any time. @throws HttpError, AbortedError */
   async run(job: Job, body: Uint8Array, signal: AbortSignal | undefined): Promise<Converted> {
     const cancelled = AbortSignal.any([this.#closed.signal, signal ?? this.#closed.signal]);
+    const written = job.kind === "put" || job.kind === "removeEntries" ? job.store : undefined;
+    const leave = await this.#queues.getOrInsert(written, new Budget(MAX_CONVERTERS)).take(1, cancelled);
+    return await this.#runInSlot(job, body, cancelled).finally(leave);
+  }
+
+  async #runInSlot(job: Job, body: Uint8Array, cancelled: AbortSignal): Promise<Converted> {
     const release = await this.#slots.take(1, cancelled);
     let converter: Converter | undefined;
     const unwatch = whenAborted(cancelled, () => converter?.kill());
@@ -44,7 +60,7 @@ export class Converters {
     try {
       if (cancelled.aborted) throw stoppingError();
       converter = this.#takeIdle() ?? new Converter();
-      const { result, error, output, isSpent } = await converter.run(job, body);
+      const { result, error, output, isSpent } = await converter.run(job, body, release);
       if (!isSpent) this.#keep(converter);
       else converter.retire();
       if (error === undefined) return { result, output };
@@ -90,10 +106,11 @@ class Converter {
   readonly #child: Bun.Subprocess<"pipe", "pipe", "ignore">;
   readonly #output: AsyncIterator<Uint8Array>;
   #reply = Promise.withResolvers<Reply | undefined>();
+  #onWait = () => {};
 
   constructor() {
     const { file = `${PACKAGE_ROOT}/src/cli/plasmid.js`, kind } = ownBundle() ?? {};
-    const { command, cwd, env } = launchOf(file, [CONVERTER_FLAG], kind);
+    const { command, cwd, env } = launchOf(file, [CONVERTER_FLAG, String(process.pid)], kind);
     this.#child = Bun.spawn(command, {
       cwd,
       // With little RAM, JavaScriptCore collects earlier. Otherwise garbage would use up a third of the memory limit.
@@ -102,7 +119,7 @@ class Converter {
       // Ctrl-C must reach only the server, which lets running requests finish.
       detached: true,
       serialization: "json",
-      ipc: (reply: Reply) => this.#reply.resolve(reply),
+      ipc: (message: Reply | typeof WAITING) => (message === WAITING ? this.#onWait() : this.#reply.resolve(message)),
       onExit: () => this.#reply.resolve(undefined),
     });
     this.#output = this.#child.stdout[Symbol.asyncIterator]();
@@ -113,7 +130,8 @@ class Converter {
   }
 
   /** @throws HttpError if the job exceeds the memory limit; Error if the process dies for another reason */
-  async run(job: Job, body: Uint8Array): Promise<Reply & Converted> {
+  async run(job: Job, body: Uint8Array, onWait: () => void): Promise<Reply & Converted> {
+    this.#onWait = onWait;
     this.#reply = Promise.withResolvers();
     const { stdin } = this.#child;
     try {

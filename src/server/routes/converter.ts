@@ -4,12 +4,14 @@ import { messageFor } from "../../base/advice.ts";
 import { loadArrow } from "../../formats/arrow.ts";
 import { bytesIn, type Pieces } from "../../formats/pieces.ts";
 import { collectIfDue } from "../../gc/thread.ts";
+import { symbols } from "../../native/symbols.ts";
 import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { ByteReader, ByteWriter } from "../../snapshot/format/bytes.ts";
 import { valuesOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
+import { threadWaits } from "../../store/wait/thread-waits.ts";
 import { privateMemory } from "../../tasks/worker/private-memory.ts";
-import { type Job, OVER_LIMIT_EXIT_CODE, type Reply } from "../converter-messages.ts";
+import { type Job, OVER_LIMIT_EXIT_CODE, type Reply, WAITING } from "../converter-messages.ts";
 import { httpErrorOf } from "../http/http-error.ts";
 import { MemoryLimit } from "../memory-limit.ts";
 import { CONVERTER_COLLECT_MS } from "../timeouts.ts";
@@ -32,7 +34,10 @@ const JOBS: Record<Job["kind"], (call: JobCall, body: Uint8Array, send: Send) =>
   render: (call, _, send) => render(call, send),
 };
 
-export function runConverter(): void {
+export function runConverter(serverPid: number): void {
+  // A busy converter would not notice that its server was killed, and its put could replace a later one.
+  symbols().plasmid_end_with(serverPid);
+  threadWaits.onChange = () => threadWaits.count > 0 && process.send!(WAITING);
   const limit = new MemoryLimit(OVER_LIMIT_EXIT_CODE);
   limit.watch();
   let last: Promise<void> = loadArrow();
