@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "platform/memory/memory.h"
+
 static _Thread_local char detail[512];
 static _Thread_local int32_t cause;
 _Thread_local bool pm_timeout_unread;
@@ -29,7 +31,11 @@ int32_t pm_fail_errno(const char *what) {
 		code = PLASMID_E_NO_SPACE;
 	if (number == ENOMEM)
 		code = PLASMID_E_NO_MEMORY;
-	return pm_caused_by(number, pm_fail(code, "%s failed: %s (errno %d)", what, strerror(number), number));
+	const char *advice = number == ENOMEM && pm_memory_limited()
+	                         ? ". A store needs three times its capacity in address space: raise any limit of ulimit -v, "
+	                           "or create the store with a smaller capacity"
+	                         : "";
+	return pm_caused_by(number, pm_fail(code, "%s failed: %s (errno %d)%s", what, strerror(number), number, advice));
 }
 
 PLASMID_API int32_t plasmid_cause(void) {

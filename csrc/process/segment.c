@@ -489,6 +489,11 @@ static int32_t cannot_use(const char *directory) {
 		return pm_fail(PLASMID_E_SYSTEM, "the store's directory %s is a symbolic link: use its target instead", directory);
 	char what[512];
 	snprintf(what, sizeof what, "opening the store's directory %s", directory);
+	if (error == ENOENT || error == ENOTDIR || error == EACCES || error == EPERM)
+		return pm_fail(PLASMID_E_SYSTEM,
+		               "%s failed: %s (errno %d). Set the option `directory` or PLASMID_DIRECTORY to a writable directory, "
+		               "preferably on a tmpfs",
+		               what, strerror(error), error);
 	errno = error;
 	return pm_fail_errno(what);
 }
