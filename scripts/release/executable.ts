@@ -2,7 +2,11 @@
  * Compiles the standalone `plasmid` executable. The package includes this script for users of Node.js: run by itself, it
  * writes the executable to the working directory.
  */
-import { resolve } from "node:path";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { devDependencies } from "../../package.json" with { type: "json" };
+import { attempt } from "../../src/base/attempt.ts";
 import { PACKAGE_ROOT } from "../../src/base/package-root.ts";
 import { libraryPaths } from "../../src/native/library.ts";
 import { hostTarget, targetName } from "../../src/native/platform.ts";
@@ -18,6 +22,18 @@ const RUNTIMES: Record<TargetName, string> = {
 
 /** Workers are started by file path, so each needs its own entry point. */
 const ENTRIES = ["src/cli/main.ts", "src/server/housekeeping-worker.ts", "src/server/memory-worker-main.ts"];
+
+/** An optional peer of the package, but nothing can be added to an executable later. */
+const ARROW = "@uwdata/flechette";
+
+/** Installs the Arrow library in an empty directory, so that the user's project stays as it is. */
+function installArrow(cwd: string): void {
+  writeFileSync(join(cwd, "package.json"), JSON.stringify({ dependencies: { [ARROW]: devDependencies[ARROW] } }));
+  if (!Bun.spawnSync([process.execPath, "install", "--ignore-scripts"], { cwd }).success)
+    console.warn(
+      `${ARROW} could not be downloaded, so the executable will refuse Arrow tables. Install it in your project, and build again.`,
+    );
+}
 
 /** Compiles the executable from a directory that contains the package, including the core. */
 export async function compileBinary(target: TargetName, directory: string, file: string): Promise<void> {
@@ -38,7 +54,14 @@ export async function compileBinary(target: TargetName, directory: string, file:
     "--outfile",
     file,
   ];
-  const child = Bun.spawn(command, { cwd: directory, stdout: "ignore", stderr: "pipe" });
+  const extras = mkdtempSync(join(tmpdir(), "plasmid-executable-"));
+  using _ = { [Symbol.dispose]: () => rmSync(extras, { recursive: true }) };
+  if (attempt(() => Bun.resolveSync(ARROW, directory)) === undefined) installArrow(extras);
+  const env = {
+    ...process.env,
+    NODE_PATH: [join(extras, "node_modules"), process.env.NODE_PATH ?? []].flat().join(":"),
+  };
+  const child = Bun.spawn(command, { cwd: directory, env, stdout: "ignore", stderr: "pipe" });
   const errors = await child.stderr.text();
   if ((await child.exited) !== 0) throw new Error(`the executable cannot be built for ${target}:\n${errors}`);
 }

@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import manifest from "../../package.json" with { type: "json" };
 import { MEMORY_CORE, updateMemoryCore } from "../../scripts/build/memory-core.ts";
 import { run } from "../../scripts/command.ts";
@@ -19,6 +20,7 @@ import { installNode, NEWEST_NODE, NODE_VERSIONS } from "../../scripts/node/inst
 import { builtLibrary, root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
 import { installFromNpm } from "../../scripts/tools/npm.ts";
+import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { copySources, pack } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { runExample } from "../support/sandbox.ts";
@@ -46,7 +48,7 @@ function shellIn(cwd: string, more: Record<string, string> = {}) {
 }
 
 /** Runs a command with this machine's tools and registry, and with caches that keep test packages out of the user's. */
-async function succeed(cwd: string, ...command: string[]): Promise<void> {
+async function succeed(cwd: string, ...command: string[]): Promise<string> {
   const env = {
     PATH: `${dirname(node)}${delimiter}${process.env.PATH}`,
     BUN_INSTALL_CACHE_DIR: join(folder.path, "bun-cache"),
@@ -54,6 +56,7 @@ async function succeed(cwd: string, ...command: string[]): Promise<void> {
   };
   const { code, output } = await run(command, { cwd, env });
   if (code !== 0) throw new Error(`${command.join(" ")} failed:\n${output}`);
+  return output;
 }
 
 /** Creates a project with the README's writer and reader. */
@@ -215,14 +218,42 @@ describe("from a tarball that npm has installed", () => {
     TIMEOUT_MS,
   );
 
+  test.each(["darwin", "win32"])("on %s, serve advises Linux and not Bun", async platform => {
+    const preload = join(folder.path, "platform.cjs");
+    writeFileSync(preload, `Object.defineProperty(process, "platform", { value: "${platform}" });`);
+    const message = await shellIn(project)(
+      node,
+      "-r",
+      preload,
+      "node_modules/plasmid-store/src/cli/plasmid.js",
+      "serve",
+    );
+    expect(message).toMatch(/Run it on Linux.*exit code 1$/s);
+    expect(message).not.toContain("Bun");
+  });
+
   test(
     "without Bun, the command says how to build a standalone binary, and that works",
     async () => {
       const shell = shellIn(project);
       await shell(node, "writer.ts");
       const message = await shell(node, "node_modules/.bin/plasmid", "serve");
-      expect(await shell(...commandIn(message))).toBe(`${join(project, "plasmid")}\n`);
+      expect(await succeed(project, ...commandIn(message))).toBe(`${join(project, "plasmid")}\n`);
       expect(await shell("./plasmid", "ls", "shop")).toContain("prices");
+      expect(readdirSync(join(project, "node_modules"))).not.toContain("@uwdata");
+
+      using stores = new TestFolder();
+      const env = { XDG_CACHE_HOME: join(folder.path, "cache") };
+      await using server = await ServeProcess.startProgram([join(project, "plasmid")], stores.path, [], env);
+      // The server reads the first table itself, and a converter reads the second.
+      for (const rows of [3, 30_000]) {
+        const path = `/v1/stores/main/objects/${rows}`;
+        const body = tableToIPC(tableFromArrays({ id: new Int32Array(rows) }), {})!;
+        const headers = { "content-type": "application/vnd.apache.arrow.stream" };
+        expect((await server.fetch(path, { method: "PUT", headers, body })).status).toBe(201);
+        expect(tableFromIPC(await (await server.fetch(path)).bytes()).numRows).toBe(rows);
+      }
+      for (const path of ["/", "/metrics"]) expect((await server.fetch(path)).status).toBe(200);
     },
     TIMEOUT_MS,
   );

@@ -29,7 +29,8 @@ function startBun(bun) {
 }
 
 const command = args.find((word, i) => !word.startsWith("-") && !/^--(store|directory)$/.test(args[i - 1]));
-const isServe = command === "serve";
+// On other systems Bun would not help, and the command itself says what to do.
+const isServe = command === "serve" && process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
 // Bun cannot load the dependencies from the archives of Yarn's Plug'n'Play.
 const isPnp = process.versions.pnp !== undefined;
 const bun = !isPnp && (isServe || Number.parseInt(process.versions.node, 10) < OLDEST_NODE) && findBun();
