@@ -3,12 +3,10 @@
 //
 // This is Next.js's own handler, with its memory cache and its record of revalidated tags moved to shared memory. Until
 // they are moved, and wherever they cannot be, it behaves as if no handler were configured.
-import { createDefaultCacheHandler } from "next/dist/server/lib/cache-handlers/default.js";
 import fileSystemCache from "next/dist/server/lib/incremental-cache/file-system-cache.js";
-import { tagsManifest } from "next/dist/server/lib/incremental-cache/tags-manifest.external.js";
 
-/** Give each site on the machine its own name. */
-const NAME = "next";
+/** Servers with the same name share their caches. Without a name, only those that run from the same directory do. */
+const NAME = process.env.NEXT_CACHE_NAME;
 const CAPACITY = "256MiB";
 /** Once this many different tags have been revalidated, everything cached expires, and the record starts again. */
 const MAX_TAGS = 20_000;
@@ -21,11 +19,32 @@ const now = () => performance.timeOrigin + performance.now();
 
 /** Settles once this process has tried to open the shared caches. Never rejects. */
 let opened;
-let useCache = createDefaultCacheHandler(50 * 2 ** 20);
+let tagsManifest;
+let useCache;
+const loaded = loadDefaultHandler();
+
+async function loadDefaultHandler() {
+  try {
+    const { createDefaultCacheHandler } = await import("next/dist/server/lib/cache-handlers/default.js");
+    useCache = createDefaultCacheHandler(50 * 2 ** 20);
+  } catch {
+    // Next.js 15 has neither this module nor the option `cacheHandlers`. `checkVersion` reports it.
+  }
+}
+
+/** Before 16.4, an entry lacks its lifetime, so only the server that rendered a page knows when it is stale. */
+function checkVersion(version) {
+  const [major, minor] = version.split(".").map(Number);
+  if (major !== 16 || minor < 4)
+    throw new Error(`This cache handler needs Next.js 16.4 or a later 16.x, but ${version} is installed.`);
+}
 
 async function open(fs, serverDistDir) {
+  await loaded;
   // Next.js also bundles this file into edge code, such as middleware. There, the bundler removes this block.
   if (process.env.NEXT_RUNTIME !== "edge") {
+    checkVersion((await import("next/package.json", { with: { type: "json" } })).default.version);
+    ({ tagsManifest } = await import("next/dist/server/lib/incremental-cache/tags-manifest.external.js"));
     const { Store } = await import("plasmid-store");
     const { Cache } = await import("plasmid-store/cache");
     const { SharedMap } = await import("plasmid-store/collections");
@@ -33,15 +52,24 @@ async function open(fs, serverDistDir) {
     const idFile = `${serverDistDir}/../BUILD_ID`;
     const builtAt = Math.floor((await fs.stat(idFile)).mtimeMs / 1000);
     const build = [await fs.readFile(idFile, "utf8"), builtAt, process.env.NEXT_DEPLOYMENT_ID];
-    const cache = Cache.open(NAME, { capacity: CAPACITY }).namespace(build.join(" "));
-    shareTags(Store.open(`${NAME}-tags`, { capacity: "64MiB" }), SharedMap.from([]));
+    // Directories get a prefix instead of their own stores, which would pile up if each release has a new directory.
+    const prefix = NAME ? "" : idOfDirectory(serverDistDir);
+    const name = NAME || "next";
+    const cache = Cache.open(name, { capacity: CAPACITY }).namespace(prefix + build.join(" "));
+    shareTags(Store.open(`${name}-tags`, { capacity: "64MiB" }), prefix, SharedMap.from([]));
     FileSystemCache.memoryCache = memoryCacheIn(cache.namespace("pages"));
     useCache = { ...useCache, ...useCacheIn(cache.namespace("functions")) };
   }
 }
 
+function idOfDirectory(directory) {
+  // With imports, the bundler would warn about edge code, and deploy the whole project because of the unknown path.
+  const [fs, crypto] = ["fs", "crypto"].map(name => globalThis.process.getBuiltinModule(name));
+  return crypto.createHash("sha256").update(fs.realpathSync(directory)).digest("hex").slice(0, 16);
+}
+
 /** The record is pinned in a store of its own, because evicting a tag would bring back what it has invalidated. */
-function shareTags(store, empty) {
+function shareTags(store, prefix, empty) {
   const update = change => store.update("tags", (old = { byTag: empty }) => change(old), { pin: "name" });
   update(old => old);
   const tags = store.current("tags");
@@ -54,15 +82,15 @@ function shareTags(store, empty) {
   };
   tagsManifest.get = tag => {
     const { byTag, others } = shared(() => tags.value) ?? { byTag: own, others: lost };
-    return byTag.get(tag) ?? others;
+    return byTag.get(prefix + tag) ?? others;
   };
   tagsManifest.set = (tag, state) => {
     const add = old => {
       const isFull = old.byTag.size >= MAX_TAGS;
       const { byTag, others } = isFull ? { byTag: empty, others: { expired: Math.floor(now()) } } : old;
-      return { byTag: byTag.with([[tag, state]]), others };
+      return { byTag: byTag.with([[prefix + tag, state]]), others };
     };
-    if (shared(() => update(add)) === undefined) own.set(tag, state);
+    if (shared(() => update(add)) === undefined) own.set(prefix + tag, state);
     return tagsManifest;
   };
 }
@@ -164,7 +192,7 @@ export default class CacheHandler extends FileSystemCache {
 
 function forward(method) {
   return async (...args) => {
-    await opened;
+    await (opened ?? loaded);
     return useCache[method](...args);
   };
 }

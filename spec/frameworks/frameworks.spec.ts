@@ -308,6 +308,23 @@ describe("a bundle for Node.js that inlines the package", () => {
   });
 });
 
+test.each(["15.5.31", "16.3.8", "17.1.0"])("on Next.js %s, the handler warns and opens no store", async version => {
+  const directory = write(`next-${version}`, {
+    "cache-handler.js": readFileSync(
+      join(project, "node_modules/plasmid-store/examples/next/cache-handler.js"),
+      "utf8",
+    ),
+    "node_modules/next/package.json": JSON.stringify({ version }),
+    // The only module that all versions have.
+    "node_modules/next/dist/server/lib/incremental-cache/file-system-cache.js":
+      "exports.default = class { get(key) { return key; } };",
+    "main.js": `import Handler from "./cache-handler.js";
+      for (const key of ["a", "b"]) console.warn(await new Handler({ serverDistDir: "." }).get(key));`,
+  });
+  for (const [, runtime] of RUNTIMES)
+    expect(await succeed([...runtime, "main.js"], directory)).toEndWith(`16.x, but ${version} is installed.\na\nb\n`);
+});
+
 describe("the standalone output of Next.js, without its project", () => {
   const output = join(folder.path, "standalone");
   const oracle = join(folder.path, "oracle");
@@ -354,7 +371,8 @@ describe("the standalone output of Next.js, without its project", () => {
       "app/tag/route.js": route('import { revalidateTag } from "next/cache";', 'revalidateTag("data", "max") ?? 0'),
     });
     using origin = startOrigin("build");
-    await build("next", project, { ORIGIN: origin.url });
+    // A warning about the handler would name it.
+    expect(await build("next", project, { ORIGIN: origin.url })).not.toContain("cache-handler.js:");
     // The external copy alone would deploy these dependencies.
     expect(readFileSync(join(project, ".next/server/app/inlined/route.js.nft.json"), "utf8")).toContain("/esrecurse/");
     renameSync(join(project, ".next", "standalone"), output);
@@ -368,8 +386,9 @@ describe("the standalone output of Next.js, without its project", () => {
     using origin = startOrigin("origin");
     await using stack = new AsyncDisposableStack();
     const servers: Server[] = [];
+    const env = { ORIGIN: origin.url, NEXT_CACHE_NAME: "site" };
     for (const [i, runtime] of runtimes.entries())
-      servers.push(stack.use(await serve([...runtime, "server.js"], directories[i]!, stores, { ORIGIN: origin.url })));
+      servers.push(stack.use(await serve([...runtime, "server.js"], directories[i]!, stores, env)));
     const visited = await visit(servers, origin.requests);
     return { visited, errors: withoutSourceMaps((await Promise.all(servers.map(server => server.stop()))).join("")) };
   }
@@ -459,11 +478,29 @@ describe("the standalone output of Next.js, without its project", () => {
   test("a new build with the same id does not serve the pages of the old one", async () => {
     using stores = new TestFolder();
     using origin = startOrigin("origin");
+    const env = { ORIGIN: origin.url, NEXT_CACHE_NAME: "site" };
     for (const count of [1, 2]) {
       const directory = copyOfOutput(`build ${count}`);
       utimesSync(join(directory, ".next", "BUILD_ID"), count, count);
-      await using server = await serve([node, "server.js"], directory, stores.path, { ORIGIN: origin.url });
+      await using server = await serve([node, "server.js"], directory, stores.path, env);
       expect(await server.get("/item/1")).toContain(`origin items ${count}`);
+    }
+  });
+
+  test("one build in two directories shares neither entries nor revalidations", async () => {
+    using stores = new TestFolder();
+    using origin = startOrigin("origin");
+    const start = (name: string) => serve([node, "server.js"], copyOfOutput(name), stores.path, { ORIGIN: origin.url });
+    await using staging = await start("staging");
+    await using production = await start("production");
+    for (const [tag, path] of Object.entries({ items: "/item/1", one: "/function?name=one" })) {
+      expect(await staging.get(path)).toContain(`origin ${tag} 1`);
+      expect(await production.get(path)).toContain(`origin ${tag} 2`);
+      await until(async () => {
+        await staging.get(`/expire?tag=${tag}`);
+        return !(await staging.get(path)).includes(`origin ${tag} 1`);
+      });
+      expect(await production.get(path)).toContain(`origin ${tag} 2`);
     }
   });
 
