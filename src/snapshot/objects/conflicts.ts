@@ -6,6 +6,7 @@ import { envelopeOf } from "../../codec/wire/envelope.ts";
 import type { EncodedValue } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { xxHash32 } from "../../runtime/values/hash.ts";
+import { randomUuid } from "../../runtime/values/random.ts";
 import { inspectorOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { MAX_REPORTED_NAMES } from "./save-store.ts";
@@ -54,7 +55,7 @@ export class Conflicts {
   /** Omit `saved` if it is unknown. A value that cannot be compared gets a hash that no other file has. */
   add(name: string, saved?: EncodedValue | ObjectRef | null): void {
     const { missing, isEqual } = (saved && attempt(() => this.#compare(name, saved))) ?? {};
-    this.totals[1]! += xxHash32(`${name} ${missing ?? crypto.randomUUID()}`);
+    this.totals[1]! += xxHash32(`${name} ${missing ?? randomUuid()}`);
     if (isEqual) return;
     this.totals[0] = 1;
     if (this.names.size >= MAX_REPORTED_NAMES) return;
