@@ -28,18 +28,12 @@ export function isSameKind(a: Kind | null, b: Kind | null): boolean {
   );
 }
 
-/** The objects of the current entry that the codec may not preserve. */
-export const suspects: Map<unknown, object> = new Map();
-
-/** Must match the options of the encoder of embedded messages. */
-const TYPE_OPTIONS: TypeOptions = { code: false, plainErrors: true, repairs: null, suspects };
-
 /**
  * Returns the kind of an object that is not an array, if the codec would write nothing else but its enumerable
  * properties. Otherwise, the object needs a message, and the result is null.
  */
-export function kindOf(object: object, prototype: object | null): Kind | null {
-  let type = codecTypeOf(object, prototype);
+export function kindOf(object: object, prototype: object | null, options: TypeOptions): Kind | null {
+  let type = codecTypeOf(object, prototype, options);
   let traits = 0;
   if (type === withExtras && Object.isFrozen(object) && Reflect.ownKeys(object).length === Object.keys(object).length) {
     type = baseTypeOf(object);
@@ -51,15 +45,15 @@ export function kindOf(object: object, prototype: object | null): Kind | null {
 }
 
 /** Whether an array or Date with this many own keys differs from a plain one only by being frozen. */
-export function isOnlyFrozen(object: object, keys: number): boolean {
+export function isOnlyFrozen(object: object, keys: number, options: TypeOptions): boolean {
   if (integrityLevelOf(object) !== FROZEN || Reflect.ownKeys(object).length !== keys) return false;
-  return codecTypeOf(object, Object.getPrototypeOf(object)) === withExtras;
+  return codecTypeOf(object, Object.getPrototypeOf(object), options) === withExtras;
 }
 
 /** Returns undefined for a ref, and for an object that the encoder will reject with a full explanation. */
-function codecTypeOf(object: object, prototype: object | null): unknown {
+function codecTypeOf(object: object, prototype: object | null, options: TypeOptions): unknown {
   try {
-    return isReference(object) ? undefined : typeOf(object, prototype, TYPE_OPTIONS);
+    return isReference(object) ? undefined : typeOf(object, prototype, options);
   } catch (error) {
     if (error instanceof UnsupportedValue) return undefined;
     throw error;

@@ -6,13 +6,11 @@ import { elementStep } from "../../codec/wire/path.ts";
 import * as f from "../format.ts";
 import { hashOf, hashOfAscii } from "../hash.ts";
 import { isKey, KEY_TYPES, type Key, pathOfKey } from "../keys.ts";
-import { suspects } from "../kind.ts";
 import { Cursor, Items } from "../read/cursor.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { CopyBudget, EntryCopier } from "./entry-copier.ts";
 import { IndexBuilder, type Keys, seedsFrom } from "./index-builder.ts";
-import { checkEntry } from "./messages.ts";
 import { sortedOrder } from "./sort.ts";
 import { ValueWriter } from "./value-writer.ts";
 
@@ -75,9 +73,8 @@ export class Builder {
     const p = this.#writeKey(key);
     try {
       this.#add(this.#writer.writeValue(value, p, this.#entries.count));
-      if (suspects.size > 0) checkEntry(value, pathOfKey(key));
+      if (this.#writer.losses.suspects.size > 0) this.#writer.losses.check(value, pathOfKey(key));
     } catch (error) {
-      suspects.clear();
       throw withPath(error, "$", pathOfKey(key));
     }
   }
@@ -96,9 +93,8 @@ export class Builder {
   addElement(value: unknown): void {
     try {
       this.#add(this.#writer.writeValue(value, START, this.#entries.count));
-      if (suspects.size > 0) checkEntry(value, `$[${this.#entries.count - 1}]`);
+      if (this.#writer.losses.suspects.size > 0) this.#writer.losses.check(value, `$[${this.#entries.count - 1}]`);
     } catch (error) {
-      suspects.clear();
       throw withPath(error, "$", `$${elementStep(this.#entries.count, undefined)}`);
     }
   }

@@ -2,27 +2,23 @@ import type { Callable } from "../../codec/classes/callable.ts";
 import { nameOf } from "../../codec/classes/names.ts";
 import { Encoder } from "../../codec/encoder.ts";
 import type { Composite } from "../../codec/extension.ts";
-import { warnOfLosses } from "../../codec/graph/losses.ts";
 import { reduced } from "../../codec/types/custom.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import * as f from "../format.ts";
-import { suspects } from "../kind.ts";
 import type { Message } from "../read/value-reader.ts";
 import { retain } from "../refs.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { type ByteWriter, ENTRY_LIMIT } from "./byte-writer.ts";
+import type { EntryLosses } from "./entry-losses.ts";
 
 /** Typed arrays of at least this many bytes are read in place, as in a store. */
 const IN_PLACE_BYTES = 32768;
 const BUFFER_ALIGNMENT = 64;
 
-let checker: Encoder | undefined;
-/** Whether a message of the current entry omitted unencodable parts. Finding them again is slow. */
-let needsRepairs = false;
-
 /** Records the highest format version of nested collections, because the outer collection must declare it too. */
 class EmbeddedEncoder extends Encoder {
   nestedVersion = 1;
+  losses!: EntryLosses;
   /** Store options and `putAsync` don't help, because entries are encoded before a put. */
   readonly advice = {
     code: "give the collection a ref to it, from put() on a store opened with { code: true }",
@@ -31,8 +27,8 @@ class EmbeddedEncoder extends Encoder {
 
   /** Leaves the check to the builder, which knows the whole entry and its key. */
   protected override checkSuspects(_value: unknown, isEncoded: boolean): void {
-    if (isEncoded) for (const [subject, object] of this.suspects) suspects.set(subject, object);
-    if (this.repairs !== null) needsRepairs = true;
+    if (isEncoded) for (const [subject, object] of this.suspects) this.losses.suspects.set(subject, object);
+    if (this.repairs !== null) this.losses.needsRepairs = true;
     this.suspects.clear();
   }
 
@@ -43,17 +39,6 @@ class EmbeddedEncoder extends Encoder {
     }
     return fields;
   }
-}
-
-/** Warns about the `suspects` of an entry that the codec does not preserve. */
-export function checkEntry(value: unknown, path: string): void {
-  checker ??= new Encoder({ acceptReferences: true });
-  if (needsRepairs) checker.repairs = checker.findRepairs(value);
-  needsRepairs = false;
-  checker.suspects = new Map(suspects);
-  suspects.clear();
-  warnOfLosses(checker, value, path);
-  checker.repairs = null;
 }
 
 /** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */
@@ -69,13 +54,14 @@ export class Messages {
   #newBuffers: Uint8Array[] = [];
   readonly #newRefs = new Set<number>();
 
-  constructor() {
+  constructor(losses: EntryLosses) {
     const index = (ref: object) => {
       const number = getOrInsertComputed(this.#refNumbers, ref, () => this.#refs.push(retain(ref)) - 1);
       this.#newRefs.add(number);
       return number;
     };
     this.#encoder = new EmbeddedEncoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
+    this.#encoder.losses = losses;
     this.#encoder.copiesShared = true;
     this.#encoder.sizeLimit = ENTRY_LIMIT;
   }

@@ -13,6 +13,7 @@ import * as f from "../format.ts";
 import { isOnlyFrozen, type Kind, kindOf } from "../kind.ts";
 import type { Message } from "../read/value-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { EntryLosses } from "./entry-losses.ts";
 import { FrequentStrings } from "./frequent-strings.ts";
 import { Messages } from "./messages.ts";
 import { Shapes, writeKind } from "./shapes.ts";
@@ -33,6 +34,7 @@ const INSEPARABLE = Symbol("inseparable");
 export class ValueWriter extends ByteWriter {
   readonly #strings: FrequentStrings | null;
   readonly shapes: Shapes;
+  readonly losses: EntryLosses = new EntryLosses();
   readonly #allowsVersion2: boolean;
   /** The objects of the current value. In the second pass, the repeated ones have the first numbers. */
   readonly #seen = new Memo();
@@ -198,17 +200,17 @@ export class ValueWriter extends ByteWriter {
     if (!this.#allowsVersion2) return this.#writeEmbedded(object, p);
     const prototype = Object.getPrototypeOf(object) as object | null;
     if (Array.isArray(object)) {
-      if (prototype === Array.prototype && isOnlyFrozen(object, object.length + 1) && !hasHoles(object)) {
+      if (prototype === Array.prototype && isOnlyFrozen(object, object.length + 1, this.losses) && !hasHoles(object)) {
         this.version = 2;
         return this.#writeArray(f.FROZEN_ARRAY, object, p, depth + 1);
       }
     } else if (isDate(object, prototype)) {
-      if (isOnlyFrozen(object, 0)) {
+      if (isOnlyFrozen(object, 0, this.losses)) {
         this.version = 2;
         return this.writeDouble(f.FROZEN_DATE, object.getTime(), p);
       }
     } else {
-      const kind = kindOf(object, prototype);
+      const kind = kindOf(object, prototype, this.losses);
       if (kind !== null) return this.#writeRecord(object as Row, Object.keys(object), kind, p, depth + 1);
     }
     return this.#writeEmbedded(object, p);
@@ -277,14 +279,14 @@ export class ValueWriter extends ByteWriter {
 
   /** Embeds a value as a message. Adds every object that it contains to `objects`, if given. */
   writeMessage(value: unknown, p: number, objects: Set<object> | null): number {
-    this.#messages ??= new Messages();
+    this.#messages ??= new Messages(this.losses);
     const start = this.open(f.MESSAGE, p);
     return this.close(start, this.#messages.write(value, this, start, objects));
   }
 
   /** Embeds a message of another collection. It must not contain refs. */
   copyMessage(message: Message, p: number): number {
-    this.#messages ??= new Messages();
+    this.#messages ??= new Messages(this.losses);
     const start = this.open(f.MESSAGE, p);
     return this.close(start, this.#messages.copy(message, this, start));
   }
