@@ -118,13 +118,28 @@ test("arrays of a map that is read from disk", () => {
     for (const use of USES) expectIntact(use(overwrite(SOURCES[source]!(store, rowOf(220_000))), store));
 });
 
-test("arrays of a map that has moved to private memory", () => {
-  const store = freshStore({ capacity: "2MiB" });
-  const rows = SOURCES["a plain map"]!(store, rowOf(220_000));
-  store.free("m");
-  store.put(new Uint8Array(1_500_000));
-  expectIntact(overwrite(rows));
-});
+test.each(["move read write", "read move write", "read write move"])(
+  "arrays of a map that has moved to private memory: %s",
+  order => {
+    for (const source of ["a plain map", "a map in parts", "a map that was read after an earlier write"]) {
+      for (const use of USES) {
+        using store = freshStore({ capacity: "2MiB" });
+        using target = freshStore({ capacity: "8MiB" });
+        const rows = SOURCES[source]!(store, rowOf(220_000));
+        let arrays: Uint8Array[] = [];
+        for (const step of order.split(" ")) {
+          if (step === "read") arrays = arraysOf(rows);
+          if (step === "write") for (const array of arrays) array.fill(9);
+          if (step !== "move") continue;
+          store.free("m");
+          store.put(new Uint8Array(1_500_000));
+        }
+        expectIntact(use(rows, target));
+        expect(arrays.map(array => array[0])).toEqual([9, 9, 9, 9, 9, 9]);
+      }
+    }
+  },
+);
 
 test("getIn reads an element of an array in place, but does not expose the array's buffer", () => {
   const map = SharedMap.from<number, unknown>([[0, { array: Buffer.alloc(100_000, 1) }]]);

@@ -134,7 +134,7 @@ export function sealedBytes(view: Uint8Array): Uint8Array {
   const at = sealedAddressOf(view);
   if (typeof at === "string") return view;
   const copy = new Uint8Array(toArrayBuffer(at, 0, view.length)).slice();
-  return sealedAddressOf(view) === at ? copy : view;
+  return sealedAddressOf(view) === at ? copy : sealedBytes(view);
 }
 
 /**

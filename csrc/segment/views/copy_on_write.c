@@ -1,6 +1,7 @@
 #include "segment/views/copy_on_write.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "segment/client/descriptors.h"
 #include "platform/cpu/atomic.h"
@@ -54,13 +55,27 @@ static int map_range_private(uint32_t *word, const pm_mapping *seen, uintptr_t a
 	return error;
 }
 
+void *pm_private_copy(const void *from, uint64_t bytes) {
+	void *copy = pm_memory_alloc(bytes, true);
+	return copy == NULL ? NULL : memcpy(copy, from, bytes);
+}
+
+/* A PRIVATE mapping has the only copy of its object, and a collection needs the sealed bytes even after a write. */
+static bool save_sealed_bytes(const pm_mapping *seen) {
+	uint8_t **sealed = &pm_mapping_table[seen->index].sealed;
+	if (pm_load(sealed) == NULL)
+		pm_store(sealed, pm_private_copy((const void *)seen->address, seen->bytes));
+	return pm_load(sealed) != NULL;
+}
+
 /* Handles a write fault in a mapping whose pages are already private, by making them writable. */
 static int map_private(const pm_mapping *seen) {
 	uint32_t *word = &pm_mapping_table[seen->index].cow_state;
 	if (!lock_if_shared(word))
 		return 0;
 	pm_add(&seen->client->views.cow_count, 1);
-	int error = pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) != 0 ? errno : 0;
+	bool ready = seen->kind != PM_MAPPING_PRIVATE || save_sealed_bytes(seen);
+	int error = ready && pm_memory_protect((void *)seen->address, seen->bytes, PM_ACCESS_WRITE) == 0 ? 0 : errno;
 	pm_cow_set(word, error == 0 ? PM_COW_PRIVATE : PM_COW_SHARED);
 	return error;
 }

@@ -42,4 +42,7 @@ bool pm_mapping_zero_page(const pm_mapping *seen, uintptr_t address);
 /* Returns true if part of the draft's mapping was replaced with zeros, losing bytes written to it. */
 bool pm_mapping_was_zeroed(const pm_client *client, uint32_t slot);
 
+/* Returns a copy in new pages, or NULL with errno set. Async-signal-safe. */
+void *pm_private_copy(const void *from, uint64_t bytes);
+
 #endif

@@ -44,6 +44,9 @@ static uint32_t add(const pm_mapping *mapping) {
 
 void pm_mapping_clear(uint32_t index) {
 	pm_store(&pm_mapping_table[index].kind, PM_MAPPING_TAKEN);
+	if (pm_mapping_table[index].sealed != NULL)
+		pm_memory_free(pm_mapping_table[index].sealed, pm_mapping_table[index].bytes);
+	pm_store(&pm_mapping_table[index].sealed, NULL);
 	pm_mapping_set(index, &(pm_mapping){.kind = PM_MAPPING_NONE});
 }
 

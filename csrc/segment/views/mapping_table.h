@@ -49,6 +49,7 @@ typedef struct pm_mapping_row {
 	uintptr_t address;
 	uint64_t bytes, at;
 	pm_client *client;
+	uint8_t *sealed; /* for a PRIVATE mapping that was written to: a copy of its bytes as they were sealed */
 } pm_mapping_row;
 
 /* Index 0 is unused, because a lease's mapping index 0 means HEAP. */
@@ -63,7 +64,7 @@ uint32_t pm_mapping_reserve(uint32_t from);
 /* Fills and publishes a row obtained from pm_mapping_reserve. */
 void pm_mapping_set(uint32_t index, const pm_mapping *mapping);
 
-/* Frees a row. */
+/* Frees a row, with its copy of the sealed bytes. */
 void pm_mapping_clear(uint32_t index);
 
 /* Adds a new client's mappings to the table. Returns 0, or NO_MEMORY if the table is full. */

@@ -1,7 +1,5 @@
 #include "segment/views/private_memory.h"
 
-#include <string.h>
-
 #include "segment/views/copy_on_write.h"
 #include "segment/views/heap_cover.h"
 #include "segment/views/mapping_table.h"
@@ -66,13 +64,12 @@ bool pm_privatize_begin(pm_client *client, uint32_t slot, pm_privatizing *it) {
 bool pm_privatize_copy(const pm_client *client, pm_privatizing *it) {
 	for (uint32_t i = 0; i < it->count; i++) {
 		pm_private_part *part = &it->parts[i];
-		void *copy = pm_memory_alloc(it->bytes, true);
-		if (copy == NULL)
+		part->copy = pm_private_copy(part_at(client, it, part), it->bytes);
+		part->sealed = part->was_private ? pm_private_copy(client->heap_writable + it->offset, it->bytes) : NULL;
+		if (part->copy == NULL || (part->was_private && part->sealed == NULL))
 			return false;
-		part->copy = copy;
-		memcpy(copy, part_at(client, it, part), it->bytes);
 		if (!part->was_private)
-			pm_memory_protect(copy, it->bytes, PM_ACCESS_READ);
+			pm_memory_protect(part->copy, it->bytes, PM_ACCESS_READ);
 	}
 	return true;
 }
@@ -83,7 +80,8 @@ static bool replace(pm_client *client, const pm_privatizing *it, pm_private_part
 	void *at = part_at(client, it, part);
 	if (pm_memory_move(at, part->copy, it->bytes) != 0)
 		return false;
-	part->copy = NULL;
+	pm_store(&pm_mapping_table[part->mapping != 0 ? part->mapping : part->cover].sealed, part->sealed);
+	part->copy = part->sealed = NULL;
 	client->views.private_bytes += it->bytes;
 	if (part->mapping != 0) {
 		pm_store(&pm_mapping_table[part->mapping].kind, PM_MAPPING_PRIVATE);
@@ -117,6 +115,8 @@ void pm_privatize_end(pm_client *client, pm_privatizing *it) {
 		bool moved = part->mapping == 0 ? part->cover == 0 : pm_mapping_table[part->mapping].kind == PM_MAPPING_PRIVATE;
 		if (part->copy != NULL)
 			pm_memory_free(part->copy, it->bytes);
+		if (part->sealed != NULL)
+			pm_memory_free(part->sealed, it->bytes);
 		if (part->cover != 0)
 			pm_mapping_clear(part->cover);
 		if (part->was_private && !moved)

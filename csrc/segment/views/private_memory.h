@@ -16,7 +16,7 @@
 typedef struct pm_private_part {
 	uint32_t mapping, cover; /* mapping-table rows: the one to copy (0: the heap), and one for a copy over the heap */
 	bool was_private;        /* the mapping was copy-on-write */
-	void *copy;
+	void *copy, *sealed;     /* what the mapping shows, and if `was_private`, what the store has */
 } pm_private_part;
 
 typedef struct pm_privatizing {

@@ -128,11 +128,15 @@ const uint8_t *pm_mapping_sealed_bytes(const pm_client *client, uint32_t slot, u
 	if (mapping == 0) {
 		if ((pm_load(&client->views.cow_states[slot]) & PM_COW_BITS) == PM_COW_SHARED)
 			return NULL;
-		return pm_cover_of(client, slot) != 0 ? at : client->heap_writable + (at - client->heap);
+		mapping = pm_cover_of(client, slot);
+		if (mapping == 0)
+			return client->heap_writable + (at - client->heap);
 	}
-	if (mapping == PM_MAPPING_FIXED || pm_load(&pm_mapping_table[mapping].kind) != PM_MAPPING_OBJECT)
+	if (mapping == PM_MAPPING_FIXED)
 		return at;
 	const pm_mapping_row *row = &pm_mapping_table[mapping];
+	if (pm_load(&row->kind) != PM_MAPPING_OBJECT)
+		return pm_load(&row->sealed) == NULL ? at : pm_load(&row->sealed) + ((uintptr_t)at - row->address);
 	return pm_load(&row->cow_state) == PM_COW_SHARED ? NULL : client->base + row->at + ((uintptr_t)at - row->address);
 }
 
