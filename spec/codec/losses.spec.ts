@@ -79,6 +79,14 @@ describe("a warning has the caller's path", () => {
     "$.user": value => freshCache().set("key", value),
     '$.get("k").user': value => SharedMap.from([["k", value]]),
     "$[1].user": value => SharedList.from([{}, value]),
+    "$[0][0].user"(value) {
+      const buildsAnother = {
+        get length() {
+          return SharedList.from([1]).length;
+        },
+      };
+      return SharedList.from([[value, buildsAnother]]);
+    },
   };
   for (const [path, write] of Object.entries(WRITERS)) {
     test.each([
