@@ -2,6 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { type Key, SharedMap, SharedSet } from "../../src/collections/index.ts";
 import { compareKeys } from "../../src/collections/keys.ts";
+import { PartReader } from "../../src/store/read/part-reader.ts";
 import { Resolver } from "../../src/store/read/resolver.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
@@ -31,12 +32,13 @@ test.each([false, true])("single changes by two Stores agree with a Map and a Se
       new Set([n]),
       "x".repeat(n * 9),
       undefined,
+      n % 3 === 0 ? new Uint8Array(n * 150).fill(n) : { text: "y".repeat(n * 100) },
     ];
     const inOrder = <T>(list: T[], key: (item: T) => Key) =>
       sorted ? list.sort((a, b) => compareKeys(key(a), key(b))) : list;
     for (let n = 0; n < scaled(400, 20_000); n++) {
       const [store, key] = [stores[Number(random(4) === 0)]!, keyOf(random(n % 200 < 100 ? 12 : 60))];
-      const value = values(n % 500)[random(6)];
+      const value = values(n % 500)[random(7)];
       const deletes = random(3) === 0;
       const next = await store[random(2) === 0 ? "update" : "updateAsync"]<SharedMap>("value", old =>
         // A key that is given twice takes another path to the tail.
@@ -74,6 +76,28 @@ test("most updates of one entry write one object, and don't read what the previo
   expect(versions.map(version => [version.get("sku-20") === 20, version.size])).toEqual(
     versions.map((_, n) => [n >= 20, 5000]),
   );
+});
+
+test.each([
+  ["a string of 6 KB", (n: number) => String(n % 10).repeat(6000)],
+  ["records of 20 KB", (n: number) => Array.from({ length: 50 }, () => ({ n, text: "x".repeat(400) }))],
+  ["an array of 40 KB", (n: number) => new Uint8Array(40_000).fill(n)],
+])("updates with %s don't read back the layers that they stored", (_, rowOf) => {
+  const store = freshStore();
+  const rows = Array.from({ length: 120 }, (_, n): [number, unknown] => [n, rowOf(n)]);
+  store.put(SharedMap.from(rows), NAMED)[Symbol.dispose]();
+  const change = (n: number) => {
+    rows[n]![1] = rowOf(n + 1);
+    return store.update<SharedMap>("value", old => old!.with([rows[n]!]));
+  };
+  using read = spyOn(PartReader.prototype, "assemble");
+  // A new base is read back, so that the result uses the store's memory.
+  change(0);
+  expect(read).toHaveBeenCalledTimes(1);
+  for (let n = 1; n < 15; n++) change(n);
+  expect(read.mock.calls.length).toBeLessThan(5);
+  expect([...change(15)]).toEqual(rows);
+  expect([...sameStore(store).peek<SharedMap>("value")!]).toEqual(rows);
 });
 
 test("an update doesn't continue from a collection whose lease has ended, or from another name", () => {

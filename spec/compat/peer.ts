@@ -74,6 +74,14 @@ export async function openPeer(checkout: string, directory: string, name: string
       for (let i = from; i < to; i++)
         await store.updateAsync<Stock>("stock", old => old!.with([[[owner, i], i]]).without([["initial", i]]));
     },
+    /** Marks pages of 6 KB in one update each, and returns all marks. Releases differ in how many fit into a tail. */
+    async markPages(from: number, to: number) {
+      const { SharedMap } = (await load("collections")) as typeof import("../../src/collections/index.ts");
+      const blank = SharedMap.from(Array.from({ length: 100 }, (_, i) => [i, " ".repeat(6000)] as const));
+      for (let i = from; i < to; i++)
+        store.update<typeof blank>("pages", (old = blank) => old.with([[i, "x".padEnd(6000)]]), { pin: "name" });
+      return Array.from(store.peek<typeof blank>("pages")!.values(), page => page.trim()).join("");
+    },
     stockOf: async (owner: string) => Array.from(store.peek<Stock>("stock")!.withPrefix([owner]), ([, value]) => value),
     requeue: () => Channel.open(store, "failed").requeue(),
     async putDeadRef() {

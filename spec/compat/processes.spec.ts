@@ -227,6 +227,8 @@ for (const release of LATER_RELEASES) {
           for (let i = 0; i < 20; i += 5)
             await Promise.all([old.moveStock("old", i, i + 5), peer.moveStock("new", 20 + i, 25 + i)]);
           for (const side of [old, peer]) await expectStock(side);
+          for (const [i, side] of [peer, old, peer, old, peer].entries())
+            expect(await side.markPages(4 * i, 4 * i + 4)).toBe("xxxx".repeat(i + 1));
 
           await old.fail(1);
           await peer.fail(2);

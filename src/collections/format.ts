@@ -80,9 +80,9 @@ export const MAX_CHUNKS = 256;
 export const MAX_TABLES = 64;
 // A version's last layer is called its *tail* while it is within these limits, and is stored inline in the version's
 // object. The limits are a trade-off: each update decodes and copies the tail, but storing a full tail as a separate
-// part costs as much as several updates.
+// part costs as much as several updates. The arrays of a larger tail would be leased instead of copied.
 export const MAX_TAIL_ENTRIES = 32;
-export const MAX_TAIL_BYTES = 1 << 14;
+export const MAX_TAIL_BYTES = 1 << 15;
 
 /**
  * A numbered sequence of byte strings, spread over chunks so that it can exceed the size limit of one buffer. Item `i`

@@ -28,8 +28,8 @@ import {
   type Stream,
 } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
-import { exportedLayout, storedLayout } from "./versions/stored.ts";
-import { differsInTail, layerBuilderFor } from "./versions/tail.ts";
+import { addsOnlyCopies, exportedLayout, storedLayout } from "./versions/stored.ts";
+import { layerBuilderFor } from "./versions/tail.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort(([a], [b]) => canonicalOrder(a, b)));
@@ -322,9 +322,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
   /** @internal */
   [RECREATE](old: unknown): (() => SharedMap) | undefined {
     const { stack } = this.#entries;
-    return old instanceof SharedMap && differsInTail(stack, old.#entries.stack)
-      ? () => new SharedMap(stack)
-      : undefined;
+    return old instanceof SharedMap && addsOnlyCopies(stack, old.#entries) ? () => new SharedMap(stack) : undefined;
   }
 
   /** @internal */

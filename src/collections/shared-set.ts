@@ -28,8 +28,8 @@ import {
 } from "./set-operations.ts";
 import { asyncIterable, type CollectionOptions, changes, isSorted, iterable, type Stream } from "./source.ts";
 import { withEntries, withoutKeys } from "./versions/derive.ts";
-import { exportedLayout, storedLayout } from "./versions/stored.ts";
-import { differsInTail, layerBuilderFor } from "./versions/tail.ts";
+import { addsOnlyCopies, exportedLayout, storedLayout } from "./versions/stored.ts";
+import { layerBuilderFor } from "./versions/tail.ts";
 import { Builder } from "./write/builder.ts";
 
 const CONTENTS = contentsProperty("SharedSet", (set: SharedSet) => [...set].sort(canonicalOrder));
@@ -343,9 +343,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
   /** @internal */
   [RECREATE](old: unknown): (() => SharedSet) | undefined {
     const { stack } = this.#entries;
-    return old instanceof SharedSet && differsInTail(stack, old.#entries.stack)
-      ? () => new SharedSet(stack)
-      : undefined;
+    return old instanceof SharedSet && addsOnlyCopies(stack, old.#entries) ? () => new SharedSet(stack) : undefined;
   }
 
   /** @internal */

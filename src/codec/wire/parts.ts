@@ -92,9 +92,12 @@ export interface FromStore {
  */
 export const REDUCE_FOR_STORE: unique symbol = Symbol("reduceForStore");
 
+/** Readers copy smaller parts. They are replaced often, and leases would keep each until a garbage collection. */
+export const MIN_LEASED_PART_BYTES: number = 1 << 20;
+
 /**
- * Key of a method of immutable values, which receives the previous version. If both versions have the same parts, it
- * returns a function that recreates the new value exactly as reading it from the store would.
+ * Key of a method of immutable values, which is called after a put with the previous version. If reading the new value
+ * from the store would only copy what it has in memory, it returns a function that recreates the value.
  */
 export const RECREATE: unique symbol = Symbol("recreate");
 

@@ -35,6 +35,7 @@ function* mergeLayers(stack: Stack, start: number): Generator<void, Table> {
     if (layer.items.count > KEYS_PER_STEP) yield;
   }
   const builder = newLayerBuilder();
+  builder.reserveFor(layers.map(({ layout }) => layout));
   const copiers = layers.map(layer => builder.copierFrom(layer.layout));
   const { positions, levels, items } = own;
   yield* inSteps(positions.length, i => copiers[levels[i]!]!(items[i]!));

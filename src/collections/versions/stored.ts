@@ -2,11 +2,12 @@
 
 import { runSteps } from "../../base/async/steps.ts";
 import type { EncodeContext, MessageState } from "../../codec/context.ts";
-import type { FromStore } from "../../codec/wire/parts.ts";
+import { type FromStore, MIN_LEASED_PART_BYTES } from "../../codec/wire/parts.ts";
 import { handOut } from "../../native/views.ts";
 import type { Layout } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import type { Stack } from "../read/stack.ts";
+import type { Table } from "../read/table.ts";
 import { toVersion1 } from "../version-1.ts";
 import { merge } from "./merge.ts";
 import { layeredOf } from "./table-parts.ts";
@@ -78,4 +79,16 @@ export function storedLayout(entries: Entries, encoder: EncodeContext): object {
   if (!allowsEnvelope) return toVersion1(layout);
   encoder.needsEnvelope ||= layout.version > 1;
   return layout;
+}
+
+/** Whether a version that was just stored adds only layers to `old` that a reader would copy; see `RECREATE`. */
+export function addsOnlyCopies({ tables, base }: Stack, old: Entries): boolean {
+  const isCopied = ({ byteLength, layout }: Table, limit: number) => byteLength < limit && layout.refs === undefined;
+  // The base of a plain collection would keep the replaced object leased.
+  if (tables === old.stack.tables || !(old.isDerived || isCopied(base, MIN_SHARED_BYTES))) return false;
+  return tables.every(
+    (table, i) =>
+      table === old.stack.tables[i] ||
+      ((table.isSmallLayer || (table.isLayer && table.isPart)) && isCopied(table, MIN_LEASED_PART_BYTES)),
+  );
 }

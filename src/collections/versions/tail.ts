@@ -2,6 +2,7 @@
 // and typed arrays cost several times as much as all the rest of an update.
 
 import { runSteps } from "../../base/async/steps.ts";
+import { MIN_LEASED_PART_BYTES } from "../../codec/wire/parts.ts";
 import { type Area, MAX_TAIL_BYTES, MAX_TAIL_ENTRIES } from "../format.ts";
 import { countBelow, translate } from "../read/positions.ts";
 import { Stack } from "../read/stack.ts";
@@ -23,12 +24,6 @@ export function tailOf({ tables }: Stack): Table | undefined {
   return last.isSmallLayer && last.stores.length === 0 ? last : undefined;
 }
 
-/** Whether a version has a tail, and all its other tables are those of `old`. */
-export function differsInTail(stack: Stack, old: Stack): boolean {
-  const tail = tailOf(stack);
-  return tail !== undefined && stack.tables.every((table, i) => table === tail || table === old.tables[i]);
-}
-
 /** Returns the builder for a version's next layer. If possible, its shapes have the same numbers as the tail's. */
 export function layerBuilderFor(stack: Stack): Builder {
   const spare = spares.get(stack.base);
@@ -40,11 +35,11 @@ export function layerBuilderFor(stack: Stack): Builder {
   return builder;
 }
 
-/** Applies a layer of one entry or tombstone to the tail. Returns undefined if the result would not be a plain tail. */
+/** Applies a layer of one entry or tombstone to the tail, which may outgrow its size. Returns undefined if it can't. */
 export function withinTail(old: Stack, builder: Builder, changes: Changes): Stack | undefined {
   const tail = tailOf(old);
   const { base } = old;
-  if (builder.count !== 1 || !builder.hasOnlyShapes || builder.entryBytes > MAX_TAIL_BYTES / 2) return undefined;
+  if (builder.count !== 1 || !builder.hasOnlyShapes || builder.entryBytes > MIN_LEASED_PART_BYTES) return undefined;
   if (tail !== undefined && (tail.items.count === MAX_TAIL_ENTRIES || !builder.hasShapesOf(tail.layout)))
     return undefined;
   const entry = builder.last();
@@ -74,7 +69,7 @@ export function withinTail(old: Stack, builder: Builder, changes: Changes): Stac
   const hidden = (tail?.hidden ?? 0) + (hidesBelow ? changes.hidden : 0);
   const more = { version: 2, index: indexer.finish(copy.entries), seed: indexer.seed, hidden };
   const table = new Table(Object.assign(more, copy, builder.shapes()), base.options);
-  if (builder.clear()) spares.set(base, builder);
+  if (builder.entryBytes <= MAX_TAIL_BYTES && builder.clear()) spares.set(base, builder);
   const stack = new Stack([...old.tables.slice(0, tail === undefined ? undefined : -1), table], old.retryAt);
   const count = old.count + changes.positions.length - changes.removed.length;
   return indexer.winners === null && stack.count === count ? stack : old.fail();

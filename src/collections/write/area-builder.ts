@@ -22,11 +22,17 @@ export class AreaBuilder {
   /** The number of bytes in use in each chunk. */
   readonly #used: number[] = [];
   readonly #alignment: number;
+  #reserved = 0;
   #lastView: DataView | null = null;
 
   /** Items start at multiples of `alignment`. */
   constructor(alignment = 1) {
     this.#alignment = alignment;
+  }
+
+  /** Sizes the first chunk of an empty area for items of about this total size, so that it need not grow. */
+  reserve(bytes: number): void {
+    this.#reserved = Math.min(bytes, MIN_CHUNK_BYTES);
   }
 
   /** Copies an item into the area, and returns its number. */
@@ -69,8 +75,8 @@ export class AreaBuilder {
     const needed = (last < 0 ? 0 : this.#used[last]!) + size;
     if (last >= 0 && needed <= chunks[last]!.length) return last;
     this.#lastView = null;
-    if (last <= 0 && needed <= MAX_MOVED_BYTES) {
-      const grown = new Uint8Array(Math.max(needed * 2, 64));
+    if (last <= 0 && needed <= Math.max(MAX_MOVED_BYTES, this.#reserved)) {
+      const grown = new Uint8Array(needed <= this.#reserved ? this.#reserved : Math.max(needed * 2, 64));
       if (last === 0) grown.set(chunks[0]!);
       chunks[0] = grown;
       this.#used[0] ??= 0;

@@ -7,6 +7,7 @@ import * as f from "../format.ts";
 import { hashOf, hashOfAscii } from "../hash.ts";
 import { isKey, KEY_TYPES, type Key, pathOfKey } from "../keys.ts";
 import { Cursor, Items } from "../read/cursor.ts";
+import { sizeOf } from "../read/layout.ts";
 import { ValueReader } from "../read/value-reader.ts";
 import { AreaBuilder } from "./area-builder.ts";
 import { CopyBudget, EntryCopier } from "./entry-copier.ts";
@@ -58,6 +59,13 @@ export class Builder {
   /** The size of the entries so far, with their large buffers. */
   get entryBytes(): number {
     return this.#entries.bytes + this.#writer.bufferBytes;
+  }
+
+  /** Prepares an empty builder for copying the entries of these tables. */
+  reserveFor(sources: readonly f.Layout[]): void {
+    this.#entries.reserve(sizeOf(sources.flatMap(({ entries }) => entries[2])));
+    const bufferBytes = sizeOf(sources.flatMap(({ buffers }) => buffers?.[2] ?? []));
+    if (bufferBytes > 0) this.#writer.messages.buffers.reserve(bufferBytes);
   }
 
   /** Adds a `[key, value]` pair to a map. */

@@ -44,7 +44,7 @@ class EmbeddedEncoder extends Encoder {
 /** Encodes the parts of values that are not plain data, and collects their large buffers and refs. */
 export class Messages {
   readonly #encoder: EmbeddedEncoder;
-  readonly #buffers = new AreaBuilder(BUFFER_ALIGNMENT);
+  readonly buffers: AreaBuilder = new AreaBuilder(BUFFER_ALIGNMENT);
   readonly #refs: unknown[] = [];
   readonly #refNumbers = new WeakMap<object, number>();
   /** The entry that each buffer belongs to. */
@@ -88,16 +88,12 @@ export class Messages {
   copy({ bytes, buffers, hasWholeBuffers }: Message, output: ByteWriter, p: number): number {
     p = output.writeVarint(buffers.length * 2 + (hasWholeBuffers ? 1 : 0), p);
     for (const buffer of buffers) {
-      p = output.writeVarint(this.#buffers.count + this.#newBuffers.push(buffer) - 1, p);
+      p = output.writeVarint(this.buffers.count + this.#newBuffers.push(buffer) - 1, p);
       p = output.writeVarint(buffer.length, p);
     }
     output.ensure(p, bytes.length);
     output.bytes.set(bytes, p);
     return p + bytes.length;
-  }
-
-  get bufferBytes(): number {
-    return this.#buffers.bytes;
   }
 
   /** Forgets the buffers and refs of the messages since the last `commit`. */
@@ -108,14 +104,14 @@ export class Messages {
 
   /** Stores the buffers and refs of the messages since the last `commit`, which belong to `entry`. */
   commit(entry: number): void {
-    for (const buffer of this.#newBuffers) this.#bufferOwners[this.#buffers.add(buffer)] = entry;
+    for (const buffer of this.#newBuffers) this.#bufferOwners[this.buffers.add(buffer)] = entry;
     for (const ref of this.#newRefs) this.#refUses.push([entry, ref]);
     this.discard();
   }
 
   /** Drops the buffers and refs of replaced entries. */
   erase(isErased: (entry: number) => boolean): void {
-    this.#buffers.erase(buffer => isErased(this.#bufferOwners[buffer]!));
+    this.buffers.erase(buffer => isErased(this.#bufferOwners[buffer]!));
     const refs = this.#refs.slice();
     this.#refs.fill(null);
     for (const [entry, ref] of this.#refUses) if (!isErased(entry)) this.#refs[ref] = refs[ref];
@@ -123,7 +119,7 @@ export class Messages {
 
   tables(): Pick<f.Layout, "buffers" | "refs"> {
     return {
-      ...(this.#buffers.count > 0 && { buffers: this.#buffers.area() }),
+      ...(this.buffers.count > 0 && { buffers: this.buffers.area() }),
       ...(this.#refs.length > 0 && { refs: this.#refs }),
     };
   }

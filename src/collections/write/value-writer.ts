@@ -95,13 +95,18 @@ export class ValueWriter extends ByteWriter {
     return this.close(start, p);
   }
 
+  get messages(): Messages {
+    this.#messages ??= new Messages(this.losses);
+    return this.#messages;
+  }
+
   get hasBuffersOrRefs(): boolean {
     return this.#messages !== null && Object.keys(this.#messages.tables()).length > 0;
   }
 
   /** The size of the large buffers so far. */
   get bufferBytes(): number {
-    return this.#messages?.bufferBytes ?? 0;
+    return this.#messages?.buffers.bytes ?? 0;
   }
 
   /** Stores the buffers and refs of the messages that were written for entry number `entry`. */
@@ -279,16 +284,14 @@ export class ValueWriter extends ByteWriter {
 
   /** Embeds a value as a message. Adds every object that it contains to `objects`, if given. */
   writeMessage(value: unknown, p: number, objects: Set<object> | null): number {
-    this.#messages ??= new Messages(this.losses);
     const start = this.open(f.MESSAGE, p);
-    return this.close(start, this.#messages.write(value, this, start, objects));
+    return this.close(start, this.messages.write(value, this, start, objects));
   }
 
   /** Embeds a message of another collection. It must not contain refs. */
   copyMessage(message: Message, p: number): number {
-    this.#messages ??= new Messages(this.losses);
     const start = this.open(f.MESSAGE, p);
-    return this.close(start, this.#messages.copy(message, this, start));
+    return this.close(start, this.messages.copy(message, this, start));
   }
 }
 

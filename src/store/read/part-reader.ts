@@ -1,6 +1,7 @@
 import { NotSealedError, ObjectLostError, StoreFullError, TimedOutError } from "../../base/errors.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import { DecodeError } from "../../codec/wire/errors.ts";
+import { MIN_LEASED_PART_BYTES } from "../../codec/wire/parts.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
 import { isGone } from "../../native/failure.ts";
@@ -22,9 +23,7 @@ import type { SpilledObjects } from "./spilled-objects.ts";
 
 /** Minimum cache size at which garbage-collected parts are swept out. Later sweeps run when the size has doubled. */
 const MIN_SWEPT_PARTS = 256;
-/** Smaller parts are copied. They are replaced often, and leases would keep each until a garbage collection. */
-const MIN_LEASED_BYTES = 1 << 20;
-/** The limit on those copies for one value. If it has many parts, each gets an equal share. */
+/** The limit on the copied parts of one value. If it has many parts, each gets an equal share. */
 const MAX_COPIED_BYTES = 8 << 20;
 
 /** A value above this fraction of the capacity may never fit, because its own leased parts fragment the heap. */
@@ -126,7 +125,7 @@ export class PartReader {
     parts: readonly ObjectRef[],
     copiesIfFull: boolean,
   ): Found | Absent | Spilled {
-    const read = () => this.#read(ref, mode, Math.min(MIN_LEASED_BYTES, MAX_COPIED_BYTES / parts.length));
+    const read = () => this.#read(ref, mode, Math.min(MIN_LEASED_PART_BYTES, MAX_COPIED_BYTES / parts.length));
     try {
       return read();
     } catch (error) {

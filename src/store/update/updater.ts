@@ -6,7 +6,7 @@ import type { Governor } from "../../gc/governor.ts";
 import { isConflict } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { nextTurn, now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
@@ -49,6 +49,7 @@ export interface Updated {
 }
 
 type NamedPutOptions = PutOptions & { name: string; replace: true };
+type ReadBackMode = typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY;
 type Change = (old: never) => unknown;
 
 /** Replaces the value of a name with a function of it: reads, calls the function, and puts if the name is unchanged. */
@@ -100,8 +101,7 @@ export class Updater {
       throw error;
     }
     if (ref.token !== 0) ref.handle = this.#deps.segment.handle(ref.token);
-    else this.#remember(options.name, ref, value, old);
-    return { value: this.#stored(ref, value, ReadMode.BLOCKING), ref };
+    return { value: this.#stored(options.name, ref, value, old, ReadMode.BLOCKING), ref };
   }
 
   async updateAsync(name: string, change: Change, given: (UpdateOptions & WaitOptions) | undefined): Promise<Updated> {
@@ -124,8 +124,7 @@ export class Updater {
         ...options,
         timeoutMs: timeLeft(),
       });
-      if (ref?.handle === null) this.#remember(name, ref, value, current);
-      if (ref !== undefined) return { value: this.#stored(ref, value, ReadMode.IN_MEMORY), ref };
+      if (ref !== undefined) return { value: this.#stored(name, ref, value, current, ReadMode.IN_MEMORY), ref };
       return undefined;
     };
     for (; ; await this.#lost(turn, deadline)) {
@@ -137,14 +136,15 @@ export class Updater {
     }
   }
 
-  #remember(name: string, ref: ObjectRef, value: unknown, old: Version): void {
+  #remember(name: string, ref: ObjectRef, value: unknown, old: Version): boolean {
     const recreate = typeof value === "object" ? (value as Recreatable | null)?.[RECREATE]?.(old.value) : undefined;
-    if (recreate === undefined) return;
-    const version = { name, ref, recreate };
+    if (recreate === undefined) return false;
+    const version = { name, ref: ref.handle === null ? ref : weakCopyOf(ref), recreate };
     // Reuse the holder, because the engine retains the target of each new WeakRef until the event loop turn ends.
     const holder = this.#last?.deref();
     if (holder === undefined) this.#last = weakRef(version);
     else Object.assign(holder, version);
+    return true;
   }
 
   // Saves consecutive updates from reading back what the previous one has just written.
@@ -203,10 +203,12 @@ export class Updater {
   }
 
   // Returns the value to hand to the caller, and releases the ref. A value with buffers or refs is read back, so that
-  // it uses the store's memory. Any other would decode to a mere copy.
-  #stored(ref: ObjectRef, value: unknown, mode: typeof ReadMode.BLOCKING | typeof ReadMode.IN_MEMORY): unknown {
+  // it uses the store's memory. Any other, and one that can be recreated, would decode to a mere copy.
+  #stored(name: string, ref: ObjectRef, value: unknown, old: Version, mode: ReadBackMode): unknown {
+    const isRemembered = this.#remember(name, ref, value, old);
     if (ref.handle === null) return value;
     try {
+      if (isRemembered) return value;
       const found = this.#deps.resolver.resolve(ref, mode);
       return "absent" in found ? value : found.value;
     } catch (error) {
