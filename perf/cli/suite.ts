@@ -15,6 +15,7 @@ const ORDER = [
   "seal",
   "get-large",
   "get-sum",
+  "mapped-file",
   "peek",
   "get-await",
   "peek-held",
@@ -47,6 +48,8 @@ const QUICK = [
   "sizes",
   "seal",
   "get-large",
+  "mapped-file:write",
+  "mapped-file:stream",
   "peek",
   "get-await",
   "peek-held",
@@ -62,6 +65,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   codec: Object.keys({ ...DATA, ...NPM_DATA }),
   collections: Object.keys(DATA_SETS),
   everyday: ["update", "read", "build"],
+  "mapped-file": ["read", "write", "stream"],
 };
 
 /** Lists all benchmarks: one per file in benches/, or one per variant, such as `codec:small-object`. */

@@ -17,7 +17,7 @@ export const HEADLINES: readonly Headline[] = [
   { label: "YCSB A, 4 clients", bench: "ycsb", what: "YCSB A, 4 clients" },
   { label: "YCSB C, 4 clients", bench: "ycsb", what: "YCSB C, 4 clients" },
   { label: "put of 256 MiB", bench: "put-warm", what: "put of 256 MiB" },
-  { label: "large get and sum", bench: "get-sum", what: "the same beside a file" },
+  { label: "a new reader, 256 MiB", bench: "mapped-file:read", what: "get and 100,000 random reads" },
   { label: "1 MiB to a process", bench: "peers", what: "1 MiB to a process", peer: "Redis" },
   { label: "channel, 1 KiB", bench: "patterns-channel", what: "channel, 1 KiB, one at a time" },
   { label: "cache hit", bench: "patterns-cache", what: "hit, shared value" },
