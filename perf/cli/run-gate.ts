@@ -2,10 +2,12 @@ import { defaultBase } from "../compare/revision.ts";
 import type { Judgement } from "../compare/verdict.ts";
 import type { CountChange } from "../count/change.ts";
 import { COUNTED } from "../count/counted.ts";
+import { RELEASE_BOUNDS } from "../count/release-gate.ts";
 import { COMPARISON } from "../history/comparison-file.ts";
 import { save } from "../run/saved.ts";
 import type { Command } from "./command.ts";
 import { PAIR_HELP, PAIR_OPTIONS } from "./comparison-options.ts";
+import { gateOnRelease } from "./gate-release.ts";
 import { compareIn, probesOf } from "./run-compare.ts";
 import { changeTable, countSides } from "./run-count.ts";
 import { Session } from "./session.ts";
@@ -13,11 +15,13 @@ import { verdictTable } from "./verdict-table.ts";
 
 const HELP = `bun perf gate [base] [--only PATTERN,...] [options]
 
-For CI: compares instruction counts and then times with a revision, by default HEAD, or HEAD~1 if there are no
+Compares instruction counts and then times with a revision, by default HEAD, or HEAD~1 if there are no
 uncommitted changes. The exit code is 1 if a probe regressed, executes more instructions without being faster, or fails
 to run; 130 after Ctrl-C, because the remaining probes may have regressed; and 0 otherwise.
 
   --only A,B       select probes by exact name, or else by substring
+  --release        what CI runs: compare only brief instruction counts, with the last release. It fails above
+                   +${RELEASE_BOUNDS.total}% in all or +${RELEASE_BOUNDS.core}% in the core, unless perf/accepted.json allows more
   --no-count       compare only times, on a machine without valgrind
 ${PAIR_HELP}`;
 
@@ -25,8 +29,9 @@ export const gateCommand: Command = {
   about: "count and compare, with an exit code for CI",
   help: HELP,
   names: { max: 1, hint: "use --only A,B to select probes" },
-  options: { ...PAIR_OPTIONS, only: { type: "string" }, "no-count": { type: "boolean" } },
+  options: { ...PAIR_OPTIONS, only: { type: "string" }, release: { type: "boolean" }, "no-count": { type: "boolean" } },
   async run(call) {
+    if (call.options.release) return await gateOnRelease(call);
     const base = call.names[0] ?? (await defaultBase());
     const probes = probesOf(call);
     const counted = call.options["no-count"] ? [] : probes.filter(probe => Object.hasOwn(COUNTED, probe));

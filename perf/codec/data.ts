@@ -1,6 +1,8 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { arrowColumns, flightColumns } from "../run/flights.ts";
+
+/** Loaded on demand, because its parsers would slow down the start of every probe. */
+const flights = () => import("../run/flights.ts");
 
 /** One value to encode. */
 export interface DataSet {
@@ -28,8 +30,12 @@ export const DATA: Readonly<Record<string, DataSet>> = {
   manifests: { about: "128 KB of package.json objects", make: manifests },
   "table-rows": { about: "5,000 rows of a package list", make: () => list(5000, packageRow) },
   flights: { about: "20,000 flights, as objects", make: () => vega("flights-20k.json") },
-  "flights-arrow": { about: "200,000 flights, as three columns", make: arrowColumns },
-  "flights-parquet": { about: "3,000,000 flights, as five columns", binaryOnly: true, make: flightColumns },
+  "flights-arrow": { about: "200,000 flights, as three columns", make: async () => (await flights()).arrowColumns() },
+  "flights-parquet": {
+    about: "3,000,000 flights, as five columns",
+    binaryOnly: true,
+    make: async () => (await flights()).flightColumns(),
+  },
   movies: { about: "3,201 films, as objects", make: () => vega("movies.json") },
   orders: { about: "2,000 orders with an address and a list of lines", make: () => list(2000, order) },
   points: { about: "1,000 objects, each with a Float64Array of 3", make: () => list(1000, point) },

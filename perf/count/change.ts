@@ -18,7 +18,8 @@ export interface CountChange {
   count: Count;
   total: number;
   core: number;
-  verdict: "more" | "fewer" | "same";
+  /** An increase is "allowed" if it is within the wider bounds for a whole release. */
+  verdict: "more" | "allowed" | "fewer" | "same";
 }
 
 /**

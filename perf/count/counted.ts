@@ -23,3 +23,21 @@ export const COUNTED: Readonly<Record<string, number>> = {
   "encode:tree": 30,
   "decode:tree": 30,
 };
+
+/**
+ * The probes of `bun perf gate --release`, with the repetitions per batch. Most batches end without a collection.
+ * Drafts are excluded, because the core's work for them depends on when their views are collected.
+ */
+export const BRIEF: Readonly<Record<string, number>> = {
+  peek: 256,
+  "peek-name": 256,
+  "peek-held": 256,
+  get: 256,
+  "put-name": 128,
+  "put-64KiB": 32,
+  "encode:small-object": 128,
+  "decode:small-object": 128,
+  "encode:orders": 1,
+  "decode:orders": 1,
+};
+export const BRIEF_BATCHES = 4;

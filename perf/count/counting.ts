@@ -1,7 +1,7 @@
-import { readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Side } from "../compare/pair.ts";
-import { COUNTED } from "./counted.ts";
+import { BRIEF, BRIEF_BATCHES, COUNTED } from "./counted.ts";
 import { type Profile, parseProfile } from "./profile.ts";
 
 /** Instructions executed per repetition of a probe: in the whole process, in the C core, and per C function. */
@@ -22,8 +22,9 @@ const REPEATABLE = {
   BUN_JSC_numberOfGCMarkers: "1",
   BUN_GC_TIMER_DISABLE: "1",
 };
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 900_000;
 const WORKER = join(import.meta.dir, "worker.ts");
+const BRIEF_WORKER = join(import.meta.dir, "brief-worker.ts");
 
 /** Counts N and 2N repetitions of a probe in one process. The difference cancels the fixed costs. */
 export async function count(probe: string, side: Side, directory: string, signal?: AbortSignal): Promise<Count> {
@@ -47,28 +48,76 @@ export function countOf(probe: string, times: number, once: Profile, twice: Prof
 export async function profiles(
   probe: string,
   times: number,
-  { tree, library }: Side,
+  side: Side,
   directory: string,
   signal?: AbortSignal,
 ): Promise<[once: Profile, twice: Profile]> {
+  const job = { what: probe, worker: [WORKER, side.tree, probe, String(times)], files: ["1", "2"] };
+  return (await underCallgrind(job, side, directory, signal)) as [Profile, Profile];
+}
+
+/**
+ * Counts several probes in one process, in seconds instead of minutes. The results repeat on a busy machine, because
+ * they leave out the optimizing compilers, other threads, and all but the cheapest batch. @throws CountError
+ */
+export async function countBriefly(
+  probes: readonly string[],
+  side: Side,
+  directory: string,
+  signal?: AbortSignal,
+): Promise<Count[]> {
+  const job: Job = {
+    what: side.tree,
+    worker: [BRIEF_WORKER, side.tree, ...probes],
+    files: Array.from({ length: probes.length * BRIEF_BATCHES }, (_, i) => `${i + 1}-01`),
+    flags: ["--separate-threads=yes"],
+    env: { BUN_JSC_useDFGJIT: "0" },
+  };
+  const batches = await underCallgrind(job, side, directory, signal);
+  const nothing: Profile = { total: 0, functions: new Map() };
+  return probes.map(probe =>
+    lowest(batches.splice(0, BRIEF_BATCHES).map(batch => countOf(probe, BRIEF[probe]!, nothing, batch))),
+  );
+}
+
+/** Combines counts of one probe into the lowest of the core and the lowest total. */
+export function lowest(counts: readonly Count[]): Count {
+  return { ...counts.toSorted((a, b) => a.core - b.core)[0]!, total: Math.min(...counts.map(({ total }) => total)) };
+}
+
+interface Job {
+  /** Its name in an error message. */
+  what: string;
+  /** The script and its arguments. */
+  worker: readonly string[];
+  /** The extensions of the profiles to read. */
+  files: readonly string[];
+  flags?: readonly string[];
+  env?: Record<string, string>;
+}
+
+async function underCallgrind(
+  { what, worker, files, flags = [], env }: Job,
+  { library }: Side,
+  directory: string,
+  signal?: AbortSignal,
+): Promise<Profile[]> {
   if (Bun.which("valgrind") === null) throw new CountError("valgrind is missing: apt-get install valgrind");
-  const out = join(directory, `callgrind.${crypto.randomUUID()}`);
-  const tool = ["valgrind", "--tool=callgrind", "--instr-atstart=no", "--smc-check=all-non-file"];
-  const worker = [process.execPath, WORKER, tree, probe, String(times)];
-  const child = Bun.spawn([...withoutAslr(), ...tool, `--callgrind-out-file=${out}`, ...worker], {
+  const outputs = mkdtempSync(join(directory, "callgrind-"));
+  using _ = { [Symbol.dispose]: () => rmSync(outputs, { recursive: true, force: true }) };
+  const out = join(outputs, "profile");
+  const tool = ["valgrind", "--tool=callgrind", "--instr-atstart=no", "--smc-check=all-non-file", ...flags];
+  const child = Bun.spawn([...withoutAslr(), ...tool, `--callgrind-out-file=${out}`, process.execPath, ...worker], {
     // Use a minimal environment, because its size shifts the stack's address.
-    env: { PATH: process.env.PATH!, ...REPEATABLE, PLASMID_PERF_FOLDER: directory, PLASMID_LIBRARY: library },
+    env: { PATH: process.env.PATH!, ...REPEATABLE, ...env, PLASMID_PERF_FOLDER: directory, PLASMID_LIBRARY: library },
     stdio: ["ignore", "ignore", "pipe"],
     timeout: TIMEOUT_MS,
     killSignal: "SIGKILL",
     ...(signal && { signal }),
   });
   const stderr = await child.stderr.text();
-  if ((await child.exited) !== 0) throw new CountError(`${probe} failed under Callgrind:\n${stderr.slice(-2000)}`);
-  const read = (part: number) => parseProfile(readFileSync(`${out}.${part}`, "utf8"), "libplasmid.so");
-  const found: [Profile, Profile] = [read(1), read(2)];
-  for (const file of [out, `${out}.1`, `${out}.2`]) rmSync(file, { force: true });
-  return found;
+  if ((await child.exited) !== 0) throw new CountError(`${what} failed under Callgrind:\n${stderr.slice(-2000)}`);
+  return files.map(file => parseProfile(readFileSync(`${out}.${file}`, "utf8"), "libplasmid.so"));
 }
 
 /** The command prefix that disables ASLR, so that address-keyed hash tables are reproducible. Empty if unavailable. */

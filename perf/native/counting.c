@@ -21,6 +21,13 @@ API int32_t counting_start(void) {
 	return -1;
 }
 
+/* Writes the counts to a new profile, and goes on counting from zero. */
+API void counting_dump(void) {
+#ifdef CALLGRIND_START_INSTRUMENTATION
+	CALLGRIND_DUMP_STATS;
+#endif
+}
+
 /* Stops counting, writes the counts to a new profile, and resets them. */
 API void counting_stop(void) {
 #ifdef CALLGRIND_START_INSTRUMENTATION

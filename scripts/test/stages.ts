@@ -1,6 +1,7 @@
 /** The stages of `verify:full`. They are independent, and run concurrently as CPU slots allow. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { run } from "../command.ts";
 import { buildNodeBundle } from "../node/bundle.ts";
 import { FIRST_NODE, installNode, NEWEST_NODE, OLDEST_NODE } from "../node/install.ts";
 import { loadSpecsOnNode, nodeSpecs, runSpecsOnNode } from "../node/specs.ts";
@@ -12,7 +13,8 @@ import { FEATURE_PROGRAMS, MAIN_PROGRAMS, PLATFORM_PROGRAMS, type Program } from
 import { buildTargets, runCoreGroups } from "./core.ts";
 import { checkedLibrary, long, quick } from "./environment.ts";
 import { MAIN_NODE_SPECS } from "./main-specs.ts";
-import type { Outcome, Report } from "./report.ts";
+import { done, type Outcome, type Report } from "./report.ts";
+import { machine } from "./slots.ts";
 import { runSpecs, type SpecOptions, specsBelow } from "./specs.ts";
 import { lintSteps } from "./steps.ts";
 import { specsOf, type Tier } from "./tiers.ts";
@@ -119,6 +121,14 @@ async function runScaledTests(): Promise<Outcome> {
   return await runLong(specs, spec => scaledTestsOf(sourceOf(spec)));
 }
 
+async function compareCounts(): Promise<Outcome> {
+  if (Bun.which("valgrind") === null) return { passed: 0, skipped: 1, failures: [] };
+  await buildTargets("release", ["perf_counting", "perf_limits"]);
+  const { code, output } = await machine.run(2, () => run([process.execPath, "perf/cli/main.ts", "gate", "--release"]));
+  if (code === 0) return { ...done, note: output };
+  return { passed: 0, failures: [{ name: "", output, rerun: "bun perf gate --release" }] };
+}
+
 /** Jobs start in this order, so the stages with the longest ones come early. */
 export const STAGES: readonly Stage[] = [
   { name: "lint", about: "the linters and type checkers", programs: [], required: lintSteps },
@@ -139,6 +149,12 @@ export const STAGES: readonly Stage[] = [
         report.step("core: C tests", () => runCoreGroups("release", ["core_tests"], quick)),
       ]),
     sampled: coreRepetitions,
+  },
+  {
+    name: "counts",
+    about: "instruction counts against the last release",
+    programs: ["valgrind"],
+    required: report => report.step("counts", compareCounts),
   },
   {
     name: "node",

@@ -39,13 +39,13 @@ describe("with no time left", () => {
     expect(summary).toMatch(/^a .* 1 passed, 2 skipped .*, 97 files or groups left out$/m);
   });
 
-  test("the linters, the sanitizers, the stepper, Node.js, the views and the specs beyond verify are required", async () => {
+  test("the linters, the sanitizers, the stepper, the counts, Node.js, the views and the specs beyond verify are required", async () => {
     const names: string[] = [];
     const recorder = { step: async (name: string) => void names.push(name) } as unknown as Report;
-    for (const name of ["lint", "stepper", "core", "node", "views", "compat", "features"])
+    for (const name of ["lint", "stepper", "core", "counts", "node", "views", "compat", "features"])
       await STAGES.find(stage => stage.name === name)!.required!(recorder);
     expect(names.join("; ")).toMatch(
-      /^lint: .*; stepper; .*asan; .*tsan; core: C tests; node: main features on 24\..* load; views; compat; features$/,
+      /^lint: .*; stepper; .*asan; .*tsan; core: C tests; counts; node: main features on 24\..* load; views; compat; features$/,
     );
   });
 });

@@ -1,0 +1,32 @@
+/**
+ * `bun perf/count/brief-worker.ts TREE PROBE...`: warms all probes up, then has Callgrind write a profile for each of
+ * their batches. It starts counting only once, because Callgrind then translates all code again, which takes seconds.
+ */
+import { dlopen } from "bun:ffi";
+import { join } from "node:path";
+import { loadTree } from "../compare/tree.ts";
+import { PROBES } from "../probes/list.ts";
+import type { Started } from "../probes/probe.ts";
+import { buildDirectory } from "../run/limits.ts";
+import { BRIEF, BRIEF_BATCHES } from "./counted.ts";
+
+const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
+  counting_start: { args: [], returns: "i32" },
+  counting_dump: { args: [], returns: "void" },
+  counting_stop: { args: [], returns: "void" },
+});
+const WARM_UPS = 2;
+
+const tree = await loadTree(process.argv[2]!);
+const probes: (Started & { times: number })[] = [];
+for (const name of process.argv.slice(3)) probes.push({ ...(await PROBES[name]!.start(tree)), times: BRIEF[name]! });
+for (const { batch, times } of probes) for (let i = 0; i < WARM_UPS; i++) await batch(times);
+if (symbols.counting_start() !== 0) throw new Error("not running under Callgrind");
+for (const { batch, times } of probes) {
+  for (let i = 0; i < BRIEF_BATCHES; i++) {
+    await batch(times);
+    symbols.counting_dump();
+  }
+}
+symbols.counting_stop();
+for (const { end } of probes) end();

@@ -1,0 +1,57 @@
+/** The rules of `bun perf gate --release`. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { root } from "../../scripts/paths.ts";
+import { SavedFileError } from "../run/saved.ts";
+import { type CountChange, changeOf } from "./change.ts";
+import { type Count, lowest } from "./counting.ts";
+
+/** The increases since the last release that need no explanation, in percent. */
+export const RELEASE_BOUNDS = { total: 5, core: 3 } as const;
+
+/** A deliberate increase. It replaces a probe's bounds until the next release. */
+export interface Accepted {
+  release: string;
+  probe: string;
+  total?: number;
+  core?: number;
+  why: string;
+}
+
+/** Reads the increases that are accepted since a release. @throws SavedFileError */
+export function readAccepted(release: string, file = join(root, "perf", "accepted.json")): Accepted[] {
+  try {
+    const all = JSON.parse(readFileSync(file, "utf8")) as Accepted[];
+    if (!Array.isArray(all) || !all.every(isAccepted))
+      throw new Error('expected a list of objects with "release", "probe", "why", and a number in "total" or "core"');
+    return all.filter(entry => entry.release === release);
+  } catch (error) {
+    throw new SavedFileError(`${file} can't be read: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function isAccepted({ release, probe, why, total = 0, core = 0 }: Accepted): boolean {
+  return [release, probe, why].every(text => typeof text === "string" && text) && [total, core].every(Number.isFinite);
+}
+
+/**
+ * Compares the counts that `both` measures with their bounds. If one is exceeded, it counts again and uses each side's
+ * lower result, because a disturbance only adds instructions.
+ */
+export async function changesSinceRelease(
+  both: () => Promise<[base: Count[], counts: Count[]]>,
+  accepted: readonly Accepted[],
+): Promise<CountChange[]> {
+  const [base, counts] = await both();
+  const changes = counts.map((count, i) => judge(base[i]!, count, accepted));
+  if (changes.every(({ verdict }) => verdict !== "more")) return changes;
+  const [baseAgain, again] = await both();
+  return counts.map((count, i) => judge(lowest([base[i]!, baseAgain[i]!]), lowest([count, again[i]!]), accepted));
+}
+
+function judge(base: Count, count: Count, accepted: readonly Accepted[]): CountChange {
+  const change = changeOf(base, count);
+  const { total, core } = { ...RELEASE_BOUNDS, ...accepted.findLast(({ probe }) => probe === count.probe) };
+  if (change.total * 100 > total || change.core * 100 > core) return { ...change, verdict: "more" };
+  return { ...change, verdict: change.verdict === "more" ? "allowed" : change.verdict };
+}
