@@ -9,9 +9,12 @@ export interface Reader {
   answer: Answers[Question];
   pid: number;
   getMs: number;
-  getAgainMs: number;
+  getAgainMs: number[];
   answerMs: number;
 }
+
+/** A single get could coincide with the garbage collection that the first one triggers. */
+const laterGets = 9;
 
 /** Keeps the flights' arrays from being garbage collected until the main process has measured the worker's memory. */
 const held = new Set<Flights>();
@@ -22,13 +25,20 @@ const held = new Set<Flights>();
  */
 export const ask = task(import.meta, "ask", async (question: Question, _before?: Reader): Promise<Reader> => {
   const { store } = Pool.current;
+  // Let the process that ran last finish compiling and collecting.
+  await Bun.sleep(50);
   const started = now();
   const flights = await store.get<Flights>("flights");
   const got = now();
-  await store.get("flights");
+  const getAgainMs: number[] = [];
+  while (getAgainMs.length < laterGets) {
+    const before = now();
+    await store.get("flights");
+    getAgainMs.push(now() - before);
+  }
   const gotAgain = now();
   const answer = questions[question](flights);
   const answerMs = now() - gotAgain;
   held.add(flights);
-  return { question, answer, pid: process.pid, getMs: got - started, getAgainMs: gotAgain - got, answerMs };
+  return { question, answer, pid: process.pid, getMs: got - started, getAgainMs, answerMs };
 });

@@ -6,6 +6,7 @@ import type { Answers } from "./questions.ts";
 import { recordCount } from "./records.ts";
 import type { Member, Processes, Results } from "./results.ts";
 import { dim, formatBytes, formatCount, formatMinutes, formatTable, formatTime, section, sparkline } from "./table.ts";
+import { type Transfer, transferRounds } from "./transfer.ts";
 
 export function formatReport(results: Results): string {
   const { about, columnBytes } = results;
@@ -125,7 +126,7 @@ function formatTimes({ times, columnBytes, largeBytes }: Results): string[] {
     ],
     ["open the store in a new process", times.open],
     ["a worker's first get, by name", quantile(times.get, 0.5), spread(times.get)],
-    ["its second get", quantile(times.getAgain, 0.5), spread(times.getAgain)],
+    ["its later gets", quantile(times.getAgain, 0.5), spread(times.getAgain)],
     [`build ${largeSize} in place`, times.build, rate(largeBytes, times.build)],
     ["seal it", times.seal],
     ["wake the process waiting for the seal", times.largeWake, "from the start of the seal"],
@@ -174,14 +175,21 @@ function formatMembers(members: Member[], storeBytes: number): string[] {
 }
 
 function formatTransfers(transfers: Processes["transfers"]): string[] {
-  const rows = transfers.map(([name, transfer]) => [
-    name,
-    formatTime(transfer.sendMs),
-    formatTime(transfer.arriveMs),
-    formatTime(transfer.extraReceiverMs),
-    formatBytes(Math.max(0, transfer.privateBytes)),
-  ]);
-  return formatTable([["", "sender busy", "latency", "extra reader", "memory per reader"], ...rows], "lrrrr");
+  const rows = transfers.map(([name, rounds]) => {
+    const valuesOf = (field: keyof Transfer) => rounds.map(transfer => transfer[field]);
+    const totals = valuesOf("totalMs");
+    return [
+      name,
+      formatTime(quantile(valuesOf("sendMs"), 0.5)),
+      formatTime(quantile(totals, 0.5)),
+      `${formatTime(Math.min(...totals))} to ${formatTime(Math.max(...totals))}`,
+      formatBytes(Math.max(0, quantile(valuesOf("privateBytes"), 0.5))),
+    ];
+  });
+  return [
+    ...formatTable([["", "sender busy", "until read", "range", "memory per reader"], ...rows], "lrrrr"),
+    dim(`medians of ${transferRounds} rounds, each with a new reader, and a new store or new files in shared memory`),
+  ];
 }
 
 function formatMaps(maps: Processes["maps"]): string[] {

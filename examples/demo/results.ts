@@ -24,7 +24,7 @@ export type Check = readonly [what: string, holds: boolean];
 /** The measurements that need several processes. */
 export interface Processes {
   members: Member[];
-  transfers: [name: string, transfer: Transfer][];
+  transfers: [name: string, rounds: Transfer[]][];
   maps: [name: string, reader: RecordReader][];
   /** The results of the two-node transfer. Undefined if neither Redis nor Valkey is installed. */
   nodes: NodesReport | undefined;

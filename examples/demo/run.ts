@@ -3,24 +3,21 @@ import { Store } from "plasmid-store";
 import { Pool } from "plasmid-store/tasks";
 import { directoryProgram } from "../../scripts/tools/redis.ts";
 import { isInProcess } from "../../src/native/backend.ts";
-import { transferByFile } from "./baseline-file.ts";
-import { transferByIpc } from "./baseline-ipc.ts";
 import { draw } from "./bootstrap.ts";
 import { Child } from "./child.ts";
 import { onExit } from "./cleanup.ts";
 import { now } from "./clock.ts";
-import { bytesOf, type Columns, type Flights, readFlights, storeName, sum } from "./flights.ts";
+import { bytesOf, type Columns, type Flights, readFlights, storeName } from "./flights.ts";
 import { freeBytesIn, memoryOf } from "./memory.ts";
 import type { NodesReport } from "./nodes.ts";
 import { LocalPartner, type Partner } from "./partner.ts";
 import type { Progress } from "./progress.ts";
-import { quantile } from "./quantile.ts";
 import { type Answers, questionNames, questions } from "./questions.ts";
 import { ask, type Reader } from "./reader.ts";
 import { compareMaps } from "./records.ts";
 import type { Check, Member, Processes, Results } from "./results.ts";
 import { fitInto, withinOneProcess } from "./size.ts";
-import type { Transfer } from "./transfer.ts";
+import { compareTransports } from "./transfer.ts";
 import { type DrawsReport, type FlightsReport, type OpenReport, type TicksReport, waitForAll } from "./waiter.ts";
 
 const tickCount = 200;
@@ -58,18 +55,10 @@ export async function runDemo(progress: Progress, memory: string): Promise<Resul
   const draws = await waiter.next<DrawsReport>();
 
   const { about, expected, woken } = published;
-  const gets = readers.map(({ getMs }) => getMs);
-  const byStore: Transfer = {
-    sendMs: published.putMs,
-    arriveMs: published.putMs + published.wakeMs,
-    extraReceiverMs: quantile(gets, 0.5),
-    privateBytes: published.receiverBytes,
-    delayMinutes: woken.delayMinutes,
-  };
   const members = store.shared ? measureMemory(waiter, readers, bytesOf(columns), largeBytes, progress) : [];
   await Promise.all([waiter.release(), pool.close()]);
   const processes = store.shared
-    ? { members, ...(await runBaselines(store, byStore, flights, directory, memory, progress)) }
+    ? { members, ...(await runBaselines(store, flights, directory, progress)) }
     : undefined;
   return {
     about,
@@ -83,8 +72,8 @@ export async function runDemo(progress: Progress, memory: string): Promise<Resul
       wake: published.wakeMs,
       ticks,
       open: openMs,
-      get: gets,
-      getAgain: readers.map(({ getAgainMs }) => getAgainMs),
+      get: readers.map(({ getMs }) => getMs),
+      getAgain: readers.flatMap(({ getAgainMs }) => getAgainMs),
       answers: readers.map(({ question, answerMs }) => [question, answerMs]),
       build: built.buildMs,
       seal: built.sealMs,
@@ -122,36 +111,26 @@ function measureMemory(
   ];
 }
 
-/** Measures the baselines (IPC and a file), readers of records, and a transfer to another node. */
+/** Measures the transports, readers of records, and a transfer to another node. */
 async function runBaselines(
   store: Store,
-  byStore: Transfer,
   flights: Flights,
   directory: string,
-  memory: string,
   progress: Progress,
 ): Promise<Omit<Processes, "members">> {
-  const { columns } = flights;
-  progress.step("sending the flights over IPC");
-  for (const column of Object.values(columns)) sum(column); // warm the CPU caches, as a real sender's would be
-  const byIpc = await transferByIpc(columns, directory);
-  progress.step("sending the flights through a file");
-  const byFile = await transferByFile(columns, directory);
+  progress.step("comparing with files and IPC");
+  const transfers = await compareTransports(flights.columns, directory, progress);
   progress.step("sharing flights as records, in a Map and in a SharedMap");
   const maps = await compareMaps(store, flights, directory);
   const nodes = await fetchFromNode(directory, progress);
-  const transfers: Processes["transfers"] = [
-    ["Plasmid", byStore],
-    [`a file in ${memory}`, byFile],
-    ["Bun's IPC, advanced", byIpc],
-  ];
   return { transfers, maps, nodes };
 }
 
 function checksOf({ transfers, maps, nodes }: Processes, delayMinutes: number): Check[] {
-  const areSame = transfers.every(([, transfer]) => transfer.delayMinutes === delayMinutes);
+  const all = transfers.flatMap(([, rounds]) => rounds);
+  const areSame = all.every(each => each.delayMinutes === delayMinutes && each.pageSum === all[0]!.pageSum);
   const checks: Check[] = [
-    ["the file and IPC delivered the same delays", areSame],
+    ["all transports delivered the same columns", areSame],
     ["the Map and the SharedMap have the same records", new Set(maps.map(([, map]) => map.delayMinutes)).size === 1],
   ];
   return nodes ? [...checks, ["the second node received the same bytes", nodes.isSame]] : checks;
@@ -169,8 +148,6 @@ async function publishFlights(store: Store, waiter: Partner, progress: Progress)
   const expected = Object.fromEntries(questionNames.map(question => [question, questions[question](flights)]));
 
   progress.step("putting the flights into the store");
-  const privateBytes = () => (store.shared ? memoryOf(waiter.pid).own : 0);
-  const ownBefore = privateBytes();
   const putStarted = now();
   store.put(flights, { name: "flights", pin: true });
   const putEnded = now();
@@ -183,7 +160,6 @@ async function publishFlights(store: Store, waiter: Partner, progress: Progress)
     // The waiter may wake before the put has returned here.
     wakeMs: Math.max(0, woken.wokeAt - putEnded),
     woken,
-    receiverBytes: privateBytes() - ownBefore,
   };
 }
 

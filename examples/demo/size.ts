@@ -1,7 +1,7 @@
 import { freeBytesIn } from "./memory.ts";
 
 const MiB = 2 ** 20;
-/** Space for two copies of the flights (one in the store, one in the baseline's file) and the store's tables. */
+/** Space for two copies of the flights (one in the store, one in the transport that is measured) and the store's tables. */
 const overhead = 192 * MiB;
 const maxLargeBytes = 1024 * MiB;
 const minLargeBytes = 16 * MiB;
