@@ -76,16 +76,23 @@ async function retiredVersions(): Promise<void> {
   const peaks = sampleOf(reusing.map(({ peak }) => peak));
   report({ what: `${what}, unsafeReuse`, unit: "versions", better: "less", ...withinBudget(5, peaks) });
   reportForced(reusing);
-  // These have no budget, because they depend on when the engine promotes a view.
+  // These budgets are twice the usual results or more, because those depend on when the engine promotes a view.
   const rounds = await followLarge("retiring");
-  const forced = exactly(rounds.reduce((sum, round) => sum + round.forced, 0));
+  const forced = rounds.reduce((sum, round) => sum + round.forced, 0);
+  const maxForced = (ROUNDS * ROUND_MS) / 1000;
   report({
     what: "the same without unsafeReuse",
     unit: "versions",
     better: "less",
-    measured: sampleOf(rounds.map(({ peak }) => peak)),
+    ...withinBudget(12, sampleOf(rounds.map(({ peak }) => peak))),
   });
-  report({ what: "  its forced full collections", unit: "in all rounds", better: "less", measured: forced });
+  report({
+    what: "  its forced full collections",
+    unit: "in all rounds",
+    better: "less",
+    ...withinBudget(maxForced, exactly(forced)),
+    ratio: exactly(maxForced / Math.max(1, forced)),
+  });
 }
 
 async function followLarge(name: ReaderName): Promise<(Turns & { peak: number })[]> {
