@@ -1,6 +1,6 @@
 /** Draws the README's SVG bar charts. */
 import { speedUp } from "../run/speed-up.ts";
-import { captionOf, factorText, peerName } from "./figures.ts";
+import { captionOf, factorText, pagesText, peerName } from "./figures.ts";
 import type { Recording } from "./recording.ts";
 import { headlineRows, memoryRows } from "./showcase.ts";
 
@@ -31,7 +31,7 @@ const STYLE = `text { font: 14px system-ui, -apple-system, "Segoe UI", Helvetica
 export function speedChartOf(recording: Recording): string {
   const results = headlineRows(recording.rows).map(([selection, row]) => ({
     label: selection.label.replaceAll("`", ""),
-    peer: peerName(selection, row),
+    peer: peerName(selection, row) + pagesText(selection),
     times: speedUp(row)!,
   }));
   const logs = results.map(({ times }) => Math.log(times));

@@ -25,7 +25,7 @@ const WITH_VERSION = ["Node.js", "Redis", "ioredis", "lmdb", "piscina", "bullmq"
 /** Formats the README's table. @throws if the run lacks a headline */
 export function headlinesOf(recording: Recording): string {
   const cells = headlineRows(recording.rows).map(([selection, row]) => [
-    selection.label,
+    labelOf(selection),
     medianText(row.measured, row.unit),
     baselineText(selection, row),
   ]);
@@ -53,7 +53,16 @@ export function withFigures(page: string, figures: string): string {
 /** Names the machine of the headline results. */
 export function captionOf({ machine, bun, versions }: Recording): string {
   const node = `Node.js ${versions?.["Node.js"] ?? ""}`.trim();
-  return `Medians of one run on ${machine.split(",")[0]}, with Bun ${bun} or, where marked, ${node}.`;
+  return `Medians on ${machine.split(",")[0]}, with Bun ${bun} or, where marked, ${node}.`;
+}
+
+/** Returns a suffix that says whether the pages were warm, if that matters for the row. */
+export function pagesText({ pages }: Selection): string {
+  return pages === undefined ? "" : ` (${pages} pages)`;
+}
+
+function labelOf(selection: Selection): string {
+  return selection.label + pagesText(selection);
 }
 
 /** Names the baseline of a selected row. */
@@ -79,7 +88,7 @@ function resultTable(rows: readonly RecordedRow[], selections: readonly Selectio
     const row = findRow(rows, selection);
     if (row === undefined) return [];
     const comparison = selection.peer === undefined ? ["", ""] : [baselineText(selection, row), verdictText(row)];
-    const result = [selection.label, textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``];
+    const result = [labelOf(selection), textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``];
     return [[...result, costsText(row.calls?.own)]];
   });
   const heads = [...RESULT_HEADS, ...OPTIONAL_HEADS];

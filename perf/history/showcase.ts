@@ -12,12 +12,43 @@ export interface Selection {
   peer?: string;
   /** Replaces the benchmark's own name for the baseline. */
   peerLabel?: string;
+  /** Whether the memory was in use before, or this process touches it for the first time. */
+  pages?: "warm" | "fresh";
   /** Whether the README and the chart show it too. */
   isHeadline?: boolean;
 }
 
 const IPC = "Bun's IPC";
+const MAPPED = "a mapped file";
 const ON_NODE = "On Node.js";
+
+/** Selects the rows of new stores and new processes. */
+function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
+  const row = (label: string, variant: string, what: string, more: Partial<Selection> = {}): Selection => ({
+    label,
+    bench: `mapped-file:${variant}`,
+    what: `${what}, ${runtime}`,
+    peer: "",
+    pages: "fresh",
+    ...more,
+  });
+  const { pages: _, ...pageTables } = row("That reader's page tables", "read", "a reader's page tables");
+  return [
+    row("Get 256 MiB, read 100,000 values", "read", "get and 100,000 random reads", { isHeadline: true }),
+    row("Read 5 million more", "read", "5 million more random reads", { pages: "warm" }),
+    pageTables,
+    row("Get and sum 256 MiB", "read", "get and sum 256 MiB", { isHeadline: runtime === "Bun" }),
+    row("Put 256 MiB", "read", "the first put of 256 MiB"),
+    row("256 puts of 1 MiB", "write", "256 puts of 1 MiB", { isHeadline: true }),
+    row("Allocate, fill and seal 256 MiB", "write", "allocate, fill and seal 256 MiB"),
+    row("2 GiB through a channel in frames of 1 MiB", "stream", "2 GiB in frames of 1 MiB"),
+    row("The same in frames of 64 KiB", "stream", "2 GiB in frames of 64 KiB"),
+  ];
+}
+
+function send(size: string, peer: string, isHeadline = false): Selection {
+  return { label: `Send ${size} to another process`, bench: "peers", what: size, peer, pages: "warm", isHeadline };
+}
 
 /** Selects the rows of the benchmarks that run on both runtimes. Their names end with the runtime. */
 function everyday(runtime: "Bun" | "Node.js"): Selection[] {
@@ -27,9 +58,14 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
     what: `${what}, ${runtime}`,
     peer,
   });
+  const isHeadline = runtime === "Bun";
   return [
     row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb"),
-    row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
+    { ...row("Cache hit, one record", "everyday:read", "cache.get of one of 50,000 records", "lmdb"), isHeadline },
+    {
+      ...row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
+      isHeadline,
+    },
     row("Encode a page of 50 records", "everyday:read", "encode a page of 50 records", "msgpackr, records"),
     row("Load a cache of 500,000 records", "restart", "load a cache of 500,000 records", "Redis"),
     row("Save a cache of 500,000 records", "restart", "save a cache of 500,000 records", "Redis"),
@@ -39,20 +75,20 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
 /** The tables of the page of results, by heading. They include the cases in which a peer is faster. */
 export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   Objects: [
+    ...firstUse("Bun"),
     {
       label: "Get and sum 800 MB in a new process",
       bench: "get-sum",
       what: "the same beside a file",
       peer: "read into a buffer",
       peerLabel: "reading a file in /dev/shm",
-      isHeadline: true,
     },
-    { label: "Put 256 MiB", bench: "put-warm", what: "put of 256 MiB", peer: "TypedArray.set" },
-    { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peer: IPC, isHeadline: true },
-    { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peer: "Redis" },
-    { label: "Send 64 MiB to another process", bench: "peers", what: "64 MiB", peer: "LMDB" },
-    { label: "Send 1 KiB to another process", bench: "peers", what: "1 KiB", peer: IPC, isHeadline: true },
-    { label: "Send 1 KiB to another process", bench: "peers", what: "1 KiB", peer: "Redis" },
+    { label: "Put 256 MiB", bench: "put-warm", what: "put of 256 MiB", peer: "TypedArray.set", pages: "warm" },
+    send("64 MiB", MAPPED, true),
+    ...[IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
+    send("1 MiB", MAPPED),
+    send("1 KiB", MAPPED, true),
+    ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
     { label: "Send 1 KiB in quick succession", bench: "peers", what: "messages of 1 KiB", peer: IPC },
     { label: "Peek at a small object", bench: "peek", what: "peek of 10 bytes: an object" },
     { label: "Put a number", bench: "put-small", what: "put(0)" },
@@ -89,6 +125,8 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       bench: "pauses",
       what: "versions in memory",
     },
+    { label: "The same without `unsafeReuse`", bench: "pauses", what: "the same without unsafeReuse" },
+    { label: "Its forced full collections, in 10 seconds", bench: "pauses", what: "its forced full collections" },
     { label: "CPU per process of 128 idle followers", bench: "pauses", what: "CPU per process", peer: "8 followers" },
   ],
   "Caches, channels and locks": [
@@ -98,7 +136,6 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       what: "hit, fresh value",
       peer: "Redis",
       peerLabel: "Redis, not pipelined",
-      isHeadline: true,
     },
     { label: "Cache hit, shared value", bench: "patterns-cache", what: "hit, shared value", peer: "lru-cache" },
     { label: "Channel, 1 KiB messages", bench: "patterns-channel", what: "channel, 1 KiB, one at a time", peer: IPC },
@@ -119,6 +156,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       bench: "tasks-calls",
       what: "null task by pool.run, many",
       peer: "Bun's Worker",
+      isHeadline: true,
     },
     {
       label: "One empty task at a time, with `pool.run`",
@@ -153,6 +191,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "The same without the code cache", bench: "start-up", what: "a pool's first result", peer: "piscina" },
   ],
   [ON_NODE]: [
+    ...firstUse("Node.js"),
     { label: "Read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb", isHeadline: true },
     { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
     { label: "Private memory of an empty process", bench: "node", what: "to an empty process" },
@@ -164,7 +203,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       what: "64 MiB",
       peer: "child_process",
       peerLabel: "child_process IPC",
-      isHeadline: true,
+      pages: "warm",
     },
     ...everyday("Node.js"),
   ],
