@@ -1,6 +1,6 @@
 import { DEFAULT_PAIRS } from "../compare/comparison.ts";
 import { noiseOf, readNoise } from "../compare/noise.ts";
-import { resolveRevision, thisTree } from "../compare/revision.ts";
+import { RevisionError, resolveRevision, thisTree } from "../compare/revision.ts";
 import { readAnchor } from "../history/anchor.ts";
 import { artifactOf } from "../history/artifact.ts";
 import { benchLines, UNANCHORED } from "../history/bench-lines.ts";
@@ -10,9 +10,10 @@ import { append, linesOf } from "../history/record.ts";
 import { anchorText } from "../history/trend.ts";
 import { timeText } from "../stats/format.ts";
 import { columns } from "./columns.ts";
-import { type Call, type Command, integerOption } from "./command.ts";
+import { type Call, type Command, integerOption, UsageError } from "./command.ts";
 import { PAIR_HELP, PAIR_OPTIONS } from "./comparison-options.ts";
 import { runBenches } from "./record-benches.ts";
+import { measureRevisions } from "./record-revisions.ts";
 import { compareIn, probesOf } from "./run-compare.ts";
 import { patternsOf, selectNames } from "./select.ts";
 import { Session } from "./session.ts";
@@ -27,6 +28,7 @@ per pair. Their lines hold the ratio to the limit or peer of the same run, inste
 
   --only A,B       record only the probes that match, and no benchmarks
   --benches A,B    record only the benchmarks that match, and no probes
+  --revisions A,B  record the probes for these revisions, oldest first, instead of this checkout
   --anchor REV     anchor revision (default: from perf/anchor.json)
   --file PATH      history file (default perf/history.jsonl)
 ${PAIR_HELP}`;
@@ -39,10 +41,12 @@ export const recordCommand: Command = {
     ...PAIR_OPTIONS,
     only: { type: "string" },
     benches: { type: "string" },
+    revisions: { type: "string" },
     anchor: { type: "string" },
     file: { type: "string" },
   },
   async run(call) {
+    if (call.options.revisions !== undefined) return await recordRevisions(call);
     const benches = benchesOf(call);
     const probes = call.options.benches === undefined ? probesOf(call) : [];
     using session = new Session();
@@ -80,7 +84,7 @@ async function recordBenches(session: Session, benches: readonly string[], call:
  * all probes ran.
  */
 async function recordProbes(session: Session, probes: readonly string[], call: Call): Promise<boolean> {
-  const anchor = await resolveRevision((call.options.anchor as string | undefined) ?? readAnchor().revision);
+  const anchor = await anchorOf(call);
   const { judgements, failed, ...environment } = await compareIn(session, anchor, probes, call);
   const noise = readNoise();
   const requested = integerOption(call, "pairs", DEFAULT_PAIRS);
@@ -95,6 +99,29 @@ async function recordProbes(session: Session, probes: readonly string[], call: C
   return Object.keys(failed).length === 0;
 }
 
+/** Appends the lines of each probe as soon as all revisions have run it. Returns the exit code. */
+async function recordRevisions(call: Call): Promise<number> {
+  if (call.options.benches !== undefined) throw new UsageError("--revisions records only probes: use --only A,B");
+  const [anchor, probes] = [await anchorOf(call), probesOf(call)];
+  using session = new Session();
+  let code = 0;
+  for (const probe of probes) {
+    try {
+      write(await measureRevisions(session, anchor, patternsOf(call.options.revisions), probe, call), call);
+    } catch (error) {
+      if (session.signal.aborted) return 130;
+      if (error instanceof RevisionError || error instanceof UsageError) throw error;
+      console.error(`${probe} did not run: ${(error as Error).message}`);
+      code = 1;
+    }
+  }
+  return code;
+}
+
+function anchorOf({ options }: Call): Promise<string> {
+  return resolveRevision((options.anchor as string | undefined) ?? readAnchor().revision);
+}
+
 /** Appends lines to the history and prints them. */
 function write(lines: readonly HistoryLine[], { options }: Call): void {
   append(lines, (options.file as string | undefined) ?? HISTORY);
@@ -102,12 +129,13 @@ function write(lines: readonly HistoryLine[], { options }: Call): void {
     for (const line of lines) console.log(JSON.stringify(line));
     return;
   }
-  const cells = lines.map(({ probe, ns, anchor, ratio, ratioLow, ratioHigh }) => [
+  const cells = lines.map(({ probe, revision, ns, anchor, ratio, ratioLow, ratioHigh }) => [
     probe,
+    revision.slice(0, 10),
     timeText(ns),
     anchorText(anchor),
     ratio.toFixed(3),
     `${ratioLow.toFixed(3)} .. ${ratioHigh.toFixed(3)}`,
   ]);
-  console.log(columns(["probe", "time", "anchor", "time ratio", "95% interval"], cells).join("\n"));
+  console.log(columns(["probe", "revision", "time", "anchor", "time ratio", "95% interval"], cells).join("\n"));
 }

@@ -93,8 +93,10 @@ export const suiteCommand: Command = {
     if (isWholeSuite || call.options.keep) saveRecording(recording, before, isWholeSuite);
     if (!call.options.json && (!isWholeSuite || call.options.all)) show(recording);
     const hasSummary = isWholeSuite && !call.options.json;
-    if (hasSummary) console.log(`\n${summaryOf({ recording, before, dashboard: await writeDashboard(collect()) })}`);
-    else if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
+    if (hasSummary) {
+      const data = collect();
+      console.log(`\n${summaryOf({ recording, before, trends: data.trends, dashboard: await writeDashboard(data) })}`);
+    } else if (recording.failed.length > 0) console.error(`failed: ${recording.failed.join(", ")}`);
     for (const line of await describeMissing(MAIN_PROGRAMS, "benchmarks")) console.error(line);
     const below = recording.rows.filter(({ standing }) => standing === "below");
     if (!hasSummary)

@@ -2,6 +2,7 @@ import { relative } from "node:path";
 import { changesOf } from "../history/changes.ts";
 import { changeText, overviewOf } from "../history/overview.ts";
 import type { RecordedRow, Recording } from "../history/recording.ts";
+import type { Trend } from "../history/trend.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
 import { columns } from "./columns.ts";
@@ -13,17 +14,21 @@ const MAX_MISSED_LINES = 9;
 const MAX_CHANGED_LINES = 5;
 /** The width of a row's description in the lists of missed floors and goals. */
 const DESCRIPTION_WIDTH = 42;
+const BARS = "▁▂▃▄▅▆▇█";
+const MAX_BARS = 16;
 
 export interface SummaryOptions {
   recording: Recording;
   /** The previous run, if any. */
   before: Recording | undefined;
+  /** The recorded history, which a first run shows in place of the changes. */
+  trends?: readonly Trend[];
   /** The path of the dashboard. */
   dashboard: string;
 }
 
 /** Summarizes a run of the whole suite on one screen. */
-export function summaryOf({ recording, before, dashboard }: SummaryOptions): string {
+export function summaryOf({ recording, before, trends = [], dashboard }: SummaryOptions): string {
   const { machine, bun, revision, dirty, load, quick } = recording;
   const code = `${revision.slice(0, 7)}${dirty ? " and changes" : ""}`;
   const lines = [
@@ -33,7 +38,7 @@ export function summaryOf({ recording, before, dashboard }: SummaryOptions): str
     "",
     ...verdicts(recording.rows),
     "",
-    ...changed(recording, before),
+    ...(before === undefined ? history(trends) : changed(recording, before)),
     "",
   ];
   // The last line is not truncated, so that the dashboard's path stays usable.
@@ -98,8 +103,23 @@ function missedGoals(rows: readonly RecordedRow[], maxLines: number): string[] {
   ];
 }
 
-function changed(recording: Recording, before: Recording | undefined): string[] {
-  if (before === undefined) return ["no earlier run to compare with"];
+/** Draws the recorded times of two probes per line, each with the last time as a share of the first. */
+function history(trends: readonly Trend[]): string[] {
+  const shown = trends.filter(({ lines }) => lines.length > 1).slice(-2 * MAX_CHANGED_LINES);
+  if (shown.length === 0) return ["no earlier run to compare with"];
+  const cells = shown.map(({ probe, lines }) => {
+    const ratios = lines.slice(-MAX_BARS).map(({ ratio }) => ratio);
+    const bars = ratios.map(ratio => BARS[Math.round((ratio / Math.max(...ratios)) * (BARS.length - 1))]);
+    return [`  ${probe}`, bars.join(""), formatNumber(ratios.at(-1)! / ratios[0]!)];
+  });
+  const lines = cells.flatMap((left, i) => (i % 2 === 0 ? [[...left, ...(cells[i + 1] ?? ["", "", ""])]] : []));
+  return [
+    "history: time by revision, and the last relative to the first; for details: bun perf trend",
+    ...aligned(lines),
+  ];
+}
+
+function changed(recording: Recording, before: Recording): string[] {
   const changes = changesOf(before, recording);
   const cells = changes.map(({ bench, what, times }) => [`  ${changeText(times)}`, `${bench}: ${what}`]);
   const run = `the run of ${before.at.slice(0, 16).replace("T", " ")} UTC (${before.revision.slice(0, 7)})`;

@@ -44,26 +44,32 @@ const SOLO_WARM_UP = 1 / 3;
  */
 const NO_CONCURRENT_JIT = { BUN_JSC_useConcurrentJIT: "0" };
 
-/** One of the two processes being compared, and its timings so far. */
+/** One of the processes being compared, and its timings so far. */
 interface Running {
   child: Child;
   ns: number[];
 }
 
+/** Measures a probe in two checkouts, of which the first is the base. */
+export async function runPair(...args: Parameters<typeof runGroup>): Promise<Pair> {
+  return (await runGroup(...args))[0]!;
+}
+
 /**
- * Measures a probe in two fresh processes, one per checkout, which take turns on one core. Their order is random in
+ * Measures a probe in fresh processes, one per checkout, which take turns on one core. Their order is random in
  * every round. They also take turns during the warm-up, because a process that has been idle is up to a third slower
- * for about 100 ms. They start in random order, so that any remaining bias favours neither side.
+ * for about 100 ms. They start in random order, so that any remaining bias favours no side. Returns each of the other
+ * sides paired with the first.
  */
-export async function runPair(
+export async function runGroup(
   probe: string,
-  sides: readonly [base: Side, other: Side],
+  sides: readonly Side[],
   pin: Pin,
   budget: Budget,
   directory: string,
   random: Random,
   signal?: AbortSignal,
-): Promise<Pair> {
+): Promise<Pair[]> {
   const { warmUpMs, sliceMs, slices } = budget;
   await using processes = new AsyncDisposableStack();
   const start = async ({ tree, library, env }: Side): Promise<Running> => {
@@ -78,16 +84,16 @@ export async function runPair(
     await child.receive();
     return { child, ns: [] };
   };
-  const both: Running[] = [];
-  for (const i of shuffle([0, 1], random)) both[i] = await start(sides[i]!);
-  await alternate(both, "warm up", Math.ceil((warmUpMs * (1 - SOLO_WARM_UP)) / sliceMs), random);
-  await alternate(both, "measure", slices, random);
-  const [base, other] = both.map(({ ns }) => ns.slice(-slices)) as [number[], number[]];
-  return { baseNs: median(base), ns: median(other), ratio: median(logRatios(base, other)) };
+  const group: Running[] = [];
+  for (const i of shuffle([...sides.keys()], random)) group[i] = await start(sides[i]!);
+  await alternate(group, "warm up", Math.ceil((warmUpMs * (1 - SOLO_WARM_UP)) / sliceMs), random);
+  await alternate(group, "measure", slices, random);
+  const [base, ...others] = group.map(({ ns }) => ns.slice(-slices)) as [number[], ...number[][]];
+  return others.map(other => ({ baseNs: median(base), ns: median(other), ratio: median(logRatios(base, other)) }));
 }
 
-async function alternate(both: readonly Running[], phase: Phase, count: number, random: Random): Promise<void> {
+async function alternate(group: readonly Running[], phase: Phase, count: number, random: Random): Promise<void> {
   for (let i = 0; i < count; i++) {
-    for (const { child, ns } of shuffle([...both], random)) ns.push(await child.request<number>(phase));
+    for (const { child, ns } of shuffle([...group], random)) ns.push(await child.request<number>(phase));
   }
 }

@@ -54,6 +54,18 @@ export function thisTree(): Side {
  * later comparisons, and uses this checkout's node_modules.
  */
 export async function checkOut(revision: string, signal?: AbortSignal): Promise<Side> {
+  return (await checkOutAll([revision], signal))[0]!;
+}
+
+/** Like `checkOut`. It prunes the cache only at the end, so that it removes none of these revisions. */
+export async function checkOutAll(revisions: readonly string[], signal?: AbortSignal): Promise<Side[]> {
+  const sides: Side[] = [];
+  for (const revision of revisions) sides.push(await lockedTree(revision, signal));
+  await pruneTrees();
+  return sides;
+}
+
+async function lockedTree(revision: string, signal?: AbortSignal): Promise<Side> {
   const sha = await resolveRevision(revision);
   const tree = join(TREES, sha);
   const { code: missing } = await git("cat-file", "-e", `${sha}:CMakeLists.txt`);
@@ -65,7 +77,6 @@ export async function checkOut(revision: string, signal?: AbortSignal): Promise<
       throw new RevisionError(`another process has been building ${sha} for ${WAIT_S / 60} minutes`);
     inUse.set(sha, lock);
   }
-  await pruneTrees();
   return { tree, library: join(tree, "build", "release", "libplasmid.so") };
 }
 

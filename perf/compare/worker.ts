@@ -21,16 +21,18 @@ async function warmUp(batch: Batch): Promise<number> {
   let count = 1;
   for (;;) {
     const target = countFor(await slice(batch, count));
+    reset?.();
     if (now() >= until && count * 2 >= target) return target;
     count = Math.min(count * 4, target);
   }
 }
 
-const { batch, end } = await PROBES[name]!.start(await loadTree(tree));
+const { batch, reset, end } = await PROBES[name]!.start(await loadTree(tree));
 let count = await warmUp(batch);
 respond("ready");
 for await (const phase of requests<Phase>()) {
   const ns = await slice(batch, count);
+  reset?.();
   if (phase === "warm up") count = countFor(ns);
   respond(ns);
 }

@@ -21,6 +21,8 @@ export interface Probe {
 
 export interface Started {
   batch: Batch;
+  /** Restores the initial state after a batch. It is not timed. */
+  reset?(): void;
   /** Releases everything that the probe created. */
   end(): void;
 }

@@ -3,9 +3,10 @@ import { do_not_optimize } from "mitata";
 import { formatBytes } from "../../src/base/units/size-text.ts";
 import type { OpenOptions, Store } from "../../src/index.ts";
 import type { Batch } from "../run/slice.ts";
-import type { Probe, Tree } from "./probe.ts";
+import type { Probe, Started, Tree } from "./probe.ts";
 
 const SMALL = { id: 7, b: "xyz" };
+const FRESH_MIB = 64;
 
 /** Creates a probe with its own store. */
 function withStore(
@@ -13,7 +14,7 @@ function withStore(
   options: OpenOptions,
   make: (store: Store, tree: Tree) => Batch,
   bytes?: number,
-): Probe {
+): Omit<Probe, "start"> & { start(tree: Tree): Started } {
   return {
     about,
     ...(bytes !== undefined && { bytes }),
@@ -27,6 +28,27 @@ function withStore(
           store.close();
           tree.Store.destroy(store.name, { directory });
         },
+      };
+    },
+  };
+}
+
+/** Creates a probe that has a new store for every batch, so that it writes to fresh pages. */
+function withNewStores(about: string, make: (store: Store) => Batch): Probe {
+  const probe = withStore(`${about}, in a new store`, { capacity: "1GiB" }, make, FRESH_MIB * 2 ** 20);
+  return {
+    ...probe,
+    start(tree) {
+      let current = probe.start(tree);
+      return {
+        batch: count => current.batch(count),
+        reset() {
+          current.end();
+          // The last view unmaps the store, which must not happen in a timed batch.
+          Bun.gc(true);
+          current = probe.start(tree);
+        },
+        end: () => current.end(),
       };
     },
   };
@@ -83,6 +105,19 @@ export const STORE: Readonly<Record<string, Probe>> = {
   ),
   "put-64KiB": putOf(65_536),
   "put-1MiB": putOf(2 ** 20),
+  "fresh-puts": withNewStores(`${FRESH_MIB} puts of 1 MiB`, store => {
+    const value = new Uint8Array(2 ** 20).fill(7);
+    return count => {
+      for (let i = 0; i < count * FRESH_MIB; i++) store.put(value);
+    };
+  }),
+  "fresh-fill": withNewStores(`allocate, fill and seal of ${FRESH_MIB} MiB`, store => count => {
+    for (let i = 0; i < count; i++) {
+      const draft = store.allocate(Uint8Array, FRESH_MIB * 2 ** 20);
+      draft.view.fill(7);
+      draft.seal();
+    }
+  }),
   seal: withStore("allocateUnsafe and seal of 1 MiB, freed at once", { capacity: "16MiB" }, store => count => {
     for (let i = 0; i < count; i++) store.free(store.allocateUnsafe(Uint8Array, 2 ** 20).seal());
   }),

@@ -3,6 +3,9 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { allBenches } from "../../../perf/cli/suite.ts";
+import { resolveRevision } from "../../../perf/compare/revision.ts";
+import { readAnchor } from "../../../perf/history/anchor.ts";
+import { readHistory } from "../../../perf/history/line.ts";
 import { publishedBenches } from "../../../perf/history/showcase.ts";
 import { PROBES } from "../../../perf/probes/list.ts";
 import { exactly } from "../../../perf/stats/sample.ts";
@@ -321,6 +324,19 @@ describe("bun perf compare", () => {
     expect(out.trim().split("\n")).toEqual(Object.keys(PROBES));
   });
 });
+
+test("bun perf record --revisions adds a line for each revision, with the date of the measurement", async () => {
+  const [file, startedAt] = [join(saved.path, "revisions.jsonl"), new Date().toISOString()];
+  const record = (revisions: string) =>
+    perf("record", "--revisions", revisions, "--only", "peek", "--file", file, ...TINY);
+  expect(await record("HEAD,nothing")).toMatchObject({ code: 2, err: "unknown revision nothing\n" });
+  const revisions = [readAnchor().revision, await resolveRevision("HEAD")];
+  expect(await record(revisions.join())).toMatchObject({ code: 0 });
+  const lines = readHistory(file);
+  expect(lines).toMatchObject(revisions.map(revision => ({ revision, anchor: revisions[0], dirty: false, pairs: 2 })));
+  expect(lines[0]!.artifact).not.toBe(lines[1]!.artifact);
+  expect(lines.every(({ at }) => at >= startedAt)).toBe(true);
+}, 240_000);
 
 describe("bun perf bisect and gate", () => {
   test("bisect refuses an unknown probe, a missing --good and an empty range", async () => {

@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { summaryOf } from "../../../perf/cli/summary.ts";
 import { HEADLINES } from "../../../perf/history/overview.ts";
 import type { RecordedRow, Recording } from "../../../perf/history/recording.ts";
+import type { Trend } from "../../../perf/history/trend.ts";
 import { exactly, sampleOf } from "../../../perf/stats/sample.ts";
 
 const SETTING = {
@@ -73,6 +74,14 @@ describe("the summary of a run", () => {
       [""],
       ["all rows: build/perf/dashboard.html, or bun perf --all"],
     ]);
+  });
+
+  test("of a first run draws the recorded history", () => {
+    const trendOf = (probe: string, ...ratios: number[]) =>
+      ({ probe, lines: ratios.map(ratio => ({ ratio })) }) as Trend;
+    const trends = [trendOf("put", 2, 2, 1), trendOf("once", 1), trendOf("peek", 1, 7), trendOf("seal", 1, 1)];
+    const text = summaryOf({ recording: { ...SETTING, rows: [] }, before: undefined, trends, dashboard: "" });
+    expect(text.replace(/ +/g, " ")).toContain("bun perf trend\n put ██▅ 0.500 peek ▂█ 7.00\n seal ██ 1.00\n");
   });
 
   test("fits on a screen of 40 lines and 100 columns, however many rows there are", () => {
