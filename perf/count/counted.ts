@@ -26,7 +26,7 @@ export const COUNTED: Readonly<Record<string, number>> = {
 
 /**
  * The probes of `bun perf gate --release`, with the repetitions per batch. Most batches end without a collection.
- * Drafts are excluded, because the core's work for them depends on when their views are collected.
+ * Drafts and large puts are excluded, because the core's counts for them varied by 12% and 3%.
  */
 export const BRIEF: Readonly<Record<string, number>> = {
   peek: 256,
@@ -34,7 +34,6 @@ export const BRIEF: Readonly<Record<string, number>> = {
   "peek-held": 256,
   get: 256,
   "put-name": 128,
-  "put-64KiB": 32,
   "encode:small-object": 128,
   "decode:small-object": 128,
   "encode:orders": 1,

@@ -44,7 +44,9 @@ export async function changesSinceRelease(
 ): Promise<CountChange[]> {
   const [base, counts] = await both();
   const changes = counts.map((count, i) => judge(base[i]!, count, accepted));
-  if (changes.every(({ verdict }) => verdict !== "more")) return changes;
+  const suspects = changes.filter(({ verdict }) => verdict === "more").map(({ probe }) => probe);
+  if (suspects.length === 0) return changes;
+  console.error(`counting again, because of ${suspects.join(", ")}`);
   const [baseAgain, again] = await both();
   return counts.map((count, i) => judge(lowest([base[i]!, baseAgain[i]!]), lowest([count, again[i]!]), accepted));
 }
