@@ -10,7 +10,7 @@
 #include "segment/pages/map_for_write.h"
 
 #define WRITE_SLICE_BYTES (1u << 20)
-#define COLD_MIN 65536u /* minimum size for which a file write is cheaper than faulting in new pages */
+#define COLD_MIN 65536u              /* minimum size for which a file write is cheaper than faulting in new pages */
 #define HUGE_MIN_OBJECT (256u << 10) /* the put of a smaller object never waits for huge pages */
 #define SMALL_HEAP_BYTES (16u << 20) /* up to this size, no memory is spent on completing a huge page */
 
