@@ -36,7 +36,7 @@ test.each<[string, string | Uint8Array]>([
   ["a byte-order mark and CRLF", `\ufeff${CLEAN.replaceAll("\n", "\r\n")}`],
   ["no last line break", CLEAN.trimEnd()],
   ["spaces after commas", CLEAN.replaceAll(",", ", ")],
-  ["empty rows", `\n,,\n${CLEAN} \n,,\n`],
+  ["empty rows", `\n,,\n${CLEAN} \n""\n,,\n`],
   ["empty columns", ',id,name,price,,\n,00123,"é\nb",2.5,,\n,1e5,5" nail,,,\n'],
   ["a title", `Prices, 2024\n"In\neuros",,\n\n${CLEAN}`],
   ["a declared delimiter", `sep=:\n${CLEAN.replaceAll(",", ":")}`],
@@ -90,6 +90,7 @@ test.each<[string, string | Uint8Array, Request]>([
   ['no column "n"; it has "a", "b"', "a,b\nn,1\n2,3", typed("n:string")],
   ['line 1: the column name "a" is repeated', "a,a\n1,2", {}],
   ["line 3: the header is repeated", "a,b\n1,2\n\ufeffa,b", {}],
+  ["line 3: the header is repeated", '"a","b"\n1,2\n\ufeff"a","b"', {}],
   ["line 3: the header names 2 columns, the row has 1", "a,b\n1,2\n3", {}],
   ["line 2: the header names 2 columns, the row has 3", "a,b\n1,2,3", {}],
   ["line 1 is a title", "Report\na;b\n1;2", {}],
@@ -109,6 +110,18 @@ test("one column makes a set, with a warning if it lacks a header, and two make 
   expect(await read("n\n1.234\n", { as: "set", ...typed("n:number") })).toEqual([1.234]);
   expect((await readWithWarning("a.com\nb.com\n", { as: "set" })).warning).toContain("read as the header");
   expect(await read("k,v\na,b\n", { as: "map" })).toEqual([["a", "b"]]);
+});
+
+test("a single column has decimal commas and empty cells, and an unnamed one can be named by position", async () => {
+  expect(await read('n\n2,5\n""\n\n3\n', typed("n:number"))).toEqual([{ n: 2.5 }, { n: null }, { n: 3 }]);
+  expect(await read(",n\n0,a\n", { as: "map", key: "_1", ...typed("_1:number") })).toEqual([[0, { _1: 0, n: "a" }]]);
+});
+
+test.each([
+  ["line 1 is a title", "Report,,2026-01-01\nid,n,p\n1,a,2\n"],
+  ["line 2 has a quoted cell with tabs", 'id\tn\n1\t"open\n2\tb\n3\t12"\n'],
+])("a file that may have been misread causes a warning: %s", async (warning, input) => {
+  expect((await readWithWarning(input, {})).warning).toContain(warning);
 });
 
 test("JSON in a file named .csv is still read as JSON", async () => {

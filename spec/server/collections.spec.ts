@@ -127,6 +127,8 @@ describe("a PUT of records", () => {
       [400, "cannot change one entry", "key=id", '{"id":1}', "application/json"],
       [400, "line 3, column", "key=id&columns=id:number", "id\n1\nx\n", "text/csv"],
       [400, "add ?allow-empty", "key=id", "", "text/csv"],
+      [400, "needs a header", "as=map", "DE,Germany\n", "text/csv; header=absent"],
+      [400, "records need a Content-Type", "key-field=id", "id,a\n1,2\n", "application/vnd.ms-excel"],
       [415, "?as=list", "", "id,a\n1,2\n", "text/csv"],
       [400, "expected map, set, list", "as=tree", LINES],
       [413, "expands to more than 2.0 MiB", "key=id", Bun.gzipSync(" ".repeat(2 ** 22))],

@@ -40,7 +40,7 @@ export class Column {
     const [match, mark] = NUMBER.exec(text) ?? [];
     const number = Number(match?.replace(",", "."));
     if (!Number.isFinite(number))
-      throw this.#error(text, line, "is not a number: write it without units or thousands separators");
+      throw this.#error(text, line, "is not a number: omit units and thousands separators, or leave it empty");
     if (mark === undefined) return Number.isSafeInteger(number) || /e/i.test(text) ? number : BigInt(text);
     this.#decimalMark ??= mark;
     if (mark !== this.#decimalMark)

@@ -20,7 +20,7 @@ interface Dialect {
 export function dialectOf(head: string, names: readonly string[]): Dialect {
   const rows = [...head.matchAll(/(?:"[^"]*"|[^\r\n])+/g)].filter(([row]) => /[^\s",;|]/.test(row));
   // Excel reads the delimiter from such a line, so some programs write it.
-  const declared = /^sep=(.)$/i.exec(rows[0]?.[0] ?? "")?.[1];
+  const declared = /^"?sep=(.)"?$/i.exec(rows[0]?.[0] ?? "")?.[1];
   if (declared !== undefined) rows.shift();
   const candidates = (declared === undefined ? Object.keys(DELIMITERS) : [declared]).map(delimiter => {
     const cell = new RegExp(`(?:"[^"]*"|[^${RegExp.escape(delimiter)}])+`, "g");
@@ -34,8 +34,9 @@ export function dialectOf(head: string, names: readonly string[]): Dialect {
     return { delimiter, at, isSpaced, fitting, hasNames: Number(found === at) };
   });
   const best = candidates.sort((a, b) => b.hasNames - a.hasNames || b.fitting - a.fitting)[0]!;
-  // A first row that nothing splits may be a title. Splitting the other rows then reports it.
-  const fallback = declared ?? (names.length === 0 ? delimiterOf(head) : undefined) ?? ",";
+  // A first row that nothing splits may be a title. Splitting the other rows then reports it. If the user has named
+  // it, it is the only column, and its commas are text or decimal marks.
+  const fallback = declared ?? (names.length === 0 ? (delimiterOf(head) ?? ",") : head.includes(",") ? "\t" : ",");
   const headerLine = 1 + countLineBreaks(head.slice(0, rows[best.at]?.index ?? 0).replaceAll("\r\n", "\n"));
   return { delimiter: best.fitting > 0 ? best.delimiter : fallback, headerLine, isSpaced: best.isSpaced };
 }
@@ -58,7 +59,7 @@ export async function* readRows(chunks: Chunks, { delimiter, headerLine, isSpace
       const { record: cells, raw } = parsed as unknown as { record: string[]; raw: string };
       // `relax_quotes` allows 5" in a cell, but also text after a closing quote, which hides a lost quote.
       if (cells.some(cell => cell[0] === '"' && !raw.includes(`"${cell.replaceAll('"', '""')}"`))) throw new Error();
-      if (cells.some(cell => cell.trim() !== "")) rows.push({ cells, line });
+      if (cells.some(cell => cell.trim() !== "") || raw.trim() === '""') rows.push({ cells, line });
       line = lines + 1;
       return null;
     },

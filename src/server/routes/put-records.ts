@@ -179,7 +179,12 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
   const as = COLLECTION_KINDS.find(kind => kind === (query.get("as") ?? "map"));
   if (as === undefined) throw badRequest(`as is ${query.get("as")}: expected ${COLLECTION_KINDS.join(", ")}`);
   const format = formatOfType(typeOf(call.request));
-  if (format !== "json" && format !== "jsonLines" && format !== "arrow" && format !== "csv") throw notOneEntry();
+  if (format !== "json" && format !== "jsonLines" && format !== "arrow" && format !== "csv") {
+    if (query.has("key")) throw notOneEntry();
+    throw badRequest(`records need a Content-Type: send application/json, ${JSON_LINES}, ${CSV} or ${ARROW_FILE}`);
+  }
+  if (/;\s*header="?absent/i.test(call.request.headers["content-type"] ?? "") && format === "csv")
+    throw badRequest("CSV needs a header: add a first line that names the columns");
   const maxExpanded = MAX_TABLE_EXPANSION * call.maxBody;
   let expanded = 0;
   const request: CollectionRequest = {
