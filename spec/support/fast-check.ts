@@ -1,7 +1,21 @@
 /** fast-check with the seed of this run. By itself it prints its seed only for a failed assertion, not after a timeout or a crash. */
-import fc from "fast-check";
+import fastCheck from "fast-check";
 import { SEED } from "./random.ts";
 
-fc.configureGlobal({ seed: SEED });
+fastCheck.configureGlobal({ seed: SEED });
 
-export { default } from "fast-check";
+/** Set by `verify:properties --runs`. A global setting would not override the numbers of the tests. */
+const numRuns = Number(process.env.PLASMID_TEST_RUNS);
+
+const assert = <T>(property: fastCheck.IRawProperty<T>, parameters?: fastCheck.Parameters<T>) =>
+  fastCheck.assert(property, { ...parameters, numRuns });
+
+const fc = numRuns > 0 ? { ...fastCheck, assert: assert as typeof fastCheck.assert } : fastCheck;
+
+declare namespace fc {
+  type Arbitrary<T> = fastCheck.Arbitrary<T>;
+  type Command<Model extends object, Real> = fastCheck.Command<Model, Real>;
+  type AsyncCommand<Model extends object, Real> = fastCheck.AsyncCommand<Model, Real>;
+}
+
+export default fc;
