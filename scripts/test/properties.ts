@@ -15,13 +15,16 @@ Runs the specs that have property tests, and whose paths contain a filter. The d
   --seed N   selects the generated cases (default: random)
   --runs N   the number of cases for each property (default: each has its own)`;
 
+/** It uses fast-check only through its helpers. */
+const COMBINED_MODEL = "spec/store/combined/model.spec.ts";
+
 const options = { seed: { type: "string" }, runs: { type: "string" } } as const;
 const parsed = attempt(() => parseArgs({ args: commandArguments(), options, allowPositionals: true }));
 const { seed = seeded.PLASMID_TEST_SEED!, runs = "" } = parsed?.values ?? {};
 const filters = parsed?.positionals.length ? parsed.positionals : ["spec/codec"];
 const chosen = specsBelow("spec")
   .filter(spec => filters.some(filter => spec.includes(filter)))
-  .filter(spec => /support\/fast-check\.ts|"\.\/run\.ts"/.test(readFileSync(join(root, spec), "utf8")));
+  .filter(spec => spec === COMBINED_MODEL || readFileSync(join(root, spec), "utf8").includes("support/fast-check.ts"));
 
 if (parsed === undefined || !/^\d+$/.test(seed) || !/^([1-9]\d*)?$/.test(runs) || chosen.length === 0) {
   console.error(chosen.length === 0 ? `No spec with property tests matches ${filters.join(" or ")}.` : USAGE);
