@@ -20,10 +20,10 @@ int __wrap_pm_file_reserve(int fd, uint64_t from, uint64_t to) {
 	return skips_reservations ? 0 : __real_pm_file_reserve(fd, from, to);
 }
 
-bool __real_pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to);
-bool __wrap_pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to);
-bool __wrap_pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to) {
-	return skips_reservations || __real_pm_bulk_reserve(client, from, to);
+bool __real_pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to, uint64_t object_bytes);
+bool __wrap_pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to, uint64_t object_bytes);
+bool __wrap_pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to, uint64_t object_bytes) {
+	return skips_reservations || __real_pm_bulk_reserve(client, from, to, object_bytes);
 }
 
 /* A total of 0 means that the file system's size is unknown. */

@@ -83,6 +83,8 @@ static void asks_where_it_pays(void) {
 
 static void backs_off(void) {
 	CHECK(put(PUTS, MIB) == 4);
+	/* Large objects accept slower calls, so they keep a record of their own. */
+	CHECK(put(12, 8 * MIB) == 4);
 }
 
 static void recovers(void) {

@@ -180,8 +180,7 @@ int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to) {
 
 /* Tries to commit [from, to) on several threads and with huge pages, if that pays for an object of `granules`. */
 static bool commit_in_bulk(pm_client *client, uint32_t granules, uint32_t from, uint32_t to) {
-	return pm_bulk_pays(pm_to_bytes(client, granules), pm_to_bytes(client, to)) &&
-	       pm_bulk_reserve(client, pm_to_bytes(client, from), pm_to_bytes(client, to));
+	return pm_bulk_reserve(client, pm_to_bytes(client, from), pm_to_bytes(client, to), pm_to_bytes(client, granules));
 }
 
 /* Grows the committed part of the heap by one step, for an object of `granules` that needs a heap of `min`. */

@@ -15,14 +15,19 @@
 #endif
 
 #define SETTINGS "/sys/kernel/mm/transparent_hugepage/"
-#define SLOW_NS 15000000u /* several times as long as allocating small pages takes */
+#define STALL_NS 15000000u /* several times as long as allocating small pages takes */
+#define SAMPLE_BYTES (256u << 10)
 #define MAX_BACKOFF 2048u /* pages; a system that always refuses is asked once for each 4 GiB */
+
+/* Threads may overwrite each other's updates, which only changes the number of attempts slightly. */
+typedef struct backoff {
+	uint32_t to_skip, after_failure; /* the pages to skip now, and after the next failure */
+} backoff;
 
 static pm_once once = PM_ONCE_INIT;
 static bool is_wanted, is_enabled;
-/* The number of pages to skip after the next failure, and now. Threads may overwrite each other's updates, which only
- * changes the number of attempts slightly. */
-static uint32_t backoff, to_skip;
+static backoff backoffs[PM_HUGE_PURPOSES];
+static uint64_t small_pages_ns; /* the time to allocate PM_HUGE_PAGE_BYTES as small pages; 0 until it is sampled */
 
 static bool contains(const char *path, const char *word) {
 	char text[128];
@@ -50,22 +55,36 @@ void pm_huge_pages_advise(void *at, uint64_t bytes) {
 }
 
 /* A single failure skips nothing, because a busy machine or a competing process can cause one. */
-static void record(bool went_well) {
-	const uint32_t pages = pm_load_relaxed(&backoff);
+static void record(backoff *it, bool went_well) {
+	const uint32_t pages = pm_load_relaxed(&it->after_failure);
 	if (!went_well)
-		pm_store_relaxed(&to_skip, pages);
-	pm_store_relaxed(&backoff, went_well ? pages / 2 : pages < MAX_BACKOFF / 4 ? 4 * pages + 2 : MAX_BACKOFF);
+		pm_store_relaxed(&it->to_skip, pages);
+	pm_store_relaxed(&it->after_failure, went_well ? pages / 2 : pages < MAX_BACKOFF / 4 ? 4 * pages + 2 : MAX_BACKOFF);
 }
 
-bool pm_huge_page_allocate(void *at) {
-	const uint32_t skipped = pm_load_relaxed(&to_skip);
+/* Returns the time from which a collapse counts as slow. May allocate small pages at `at`, to time them. */
+static uint64_t slow_ns(void *at, enum pm_huge_purpose purpose) {
+	if (purpose == PM_HUGE_FOR_READERS)
+		return STALL_NS;
+	if (pm_load_relaxed(&small_pages_ns) == 0) {
+		const uint64_t start_ns = pm_monotonic_ns();
+		pm_memory_populate(at, SAMPLE_BYTES);
+		pm_store_relaxed(&small_pages_ns, (pm_monotonic_ns() - start_ns) * (PM_HUGE_PAGE_BYTES / SAMPLE_BYTES));
+	}
+	const uint64_t limit_ns = pm_load_relaxed(&small_pages_ns) * 5 / 4;
+	return limit_ns < STALL_NS ? limit_ns : STALL_NS;
+}
+
+bool pm_huge_page_allocate(void *at, enum pm_huge_purpose purpose) {
+	backoff *it = &backoffs[purpose];
+	const uint32_t skipped = pm_load_relaxed(&it->to_skip);
 	if (skipped > 0)
-		pm_store_relaxed(&to_skip, skipped - 1);
+		pm_store_relaxed(&it->to_skip, skipped - 1);
 	/* The kernel collapses only a range that has a page already. */
 	if (skipped > 0 || !pm_huge_pages_enabled() || pm_memory_populate(at, 1) != 0)
 		return false;
-	const uint64_t start_ns = pm_monotonic_ns();
+	const uint64_t limit_ns = slow_ns(at, purpose), start_ns = pm_monotonic_ns();
 	const bool is_huge = madvise(at, PM_HUGE_PAGE_BYTES, MADV_COLLAPSE) == 0;
-	record(is_huge && pm_monotonic_ns() - start_ns < SLOW_NS);
+	record(it, is_huge && pm_monotonic_ns() - start_ns < limit_ns);
 	return is_huge;
 }

@@ -185,8 +185,8 @@ void pm_huge_pages_advise(void *at, uint64_t bytes) {
 	(void)at, (void)bytes;
 }
 
-bool pm_huge_page_allocate(void *at) {
-	(void)at;
+bool pm_huge_page_allocate(void *at, enum pm_huge_purpose purpose) {
+	(void)at, (void)purpose;
 	return false;
 }
 

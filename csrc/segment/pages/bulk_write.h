@@ -18,15 +18,13 @@ typedef struct pm_destination {
 	uint64_t cold; /* offset in the object at which its never-written pages begin */
 } pm_destination;
 
-/* Returns whether to call pm_bulk_reserve for an object of this size, and a range of the heap that ends at `to`. */
-bool pm_bulk_pays(uint64_t object_bytes, uint64_t to);
-
 /* Returns where a heap should end that grows to at least `to` bytes, so that its last huge page is complete. */
 uint64_t pm_bulk_end(const pm_client *client, uint64_t to);
 
-/* Tries to allocate the pages of the heap's bytes [from, to), without changing their contents. Returns false if the
- * caller must reserve them in the ordinary way, which also reports why that fails. Call it without the lock. */
-bool pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to);
+/* Tries to allocate the pages of the heap's bytes [from, to) without changing their contents, if that pays for an object of
+ * this size. Returns false if the caller must reserve them in the ordinary way, which also reports why that fails. Call it
+ * without the lock. */
+bool pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to, uint64_t object_bytes);
 
 /* Copies `bytes` bytes to `offset` in the object, or writes zeros if `from` is NULL. The pages must be reserved. */
 void pm_bulk_write(const pm_destination *destination, uint64_t offset, const uint8_t *from, uint64_t bytes);
