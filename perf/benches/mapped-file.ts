@@ -16,18 +16,9 @@ import type { Job, Outcome } from "./children/node-first-use.ts";
 
 /** The goals that are not met yet. */
 const GOALS: Readonly<Record<string, number>> = {
-  "get and 100,000 random reads, Bun": 3,
-  "get and 100,000 random reads, Node.js": 3,
-  "5 million more random reads, Bun": 1.3,
   "5 million more random reads, Node.js": 1.3,
-  "a reader's page tables, Bun": 8,
-  "a reader's page tables, Node.js": 8,
   "256 puts of 1 MiB, Bun": 1.25,
   "256 puts of 1 MiB, Node.js": 1.25,
-  "2 GiB in frames of 1 MiB, Bun": 0.75,
-  "2 GiB in frames of 1 MiB, Node.js": 0.75,
-  "2 GiB in frames of 64 KiB, Bun": 0.4,
-  "2 GiB in frames of 64 KiB, Node.js": 0.4,
 };
 const MAPPED = "a mapped file, Bun.mmap";
 const ROUNDS = times(7);
