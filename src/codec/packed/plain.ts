@@ -28,12 +28,13 @@ function writeIfIntegers(encoder: ValueEncoder, values: List, count: number, p: 
   );
 }
 
-/** Reads a plain array, with fast paths for leading integers and for one-byte values. */
+/** Reads a plain array, with fast paths for leading integers, one-byte values and doubles. */
 export function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
   const count = decoder.readArrayCount();
   const { bytes, end } = decoder;
   const values: unknown[] = new Array(count);
-  const leading = count < c.PACKED_MIN ? 0 : readPlainIntegers(decoder, values);
+  const view = count < c.PACKED_MIN ? null : decoder.dataView();
+  const leading = view === null ? 0 : readPlainIntegers(decoder, values);
   let { p } = decoder;
   for (let i = leading; i < count; i++) {
     const lead = p < end ? bytes[p]! : c.ARRAY32;
@@ -43,6 +44,9 @@ export function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
     } else if (lead >= c.NIL && lead <= c.TRUE && lead !== 0xc1) {
       values[i] = lead === c.NIL ? null : lead === c.TRUE;
       p++;
+    } else if (lead === c.FLOAT64 && view !== null && p + 9 <= end) {
+      values[i] = view.getFloat64(p + 1);
+      p += 9;
     } else {
       decoder.p = p;
       values[i] = decoder.read(depth);
@@ -102,6 +106,8 @@ function readPlainIntegers(decoder: ValueDecoder, values: unknown[]): number {
   const last = decoder.end - 5;
   let { p } = decoder;
   let i = 0;
+  // In the loop below, each position depends on the byte before it, which is slower for a column of small integers.
+  for (; i < values.length && p <= last && bytes[p]! < 0x80; i++) values[i] = bytes[p++]!;
   for (; i < values.length && p <= last; i++) {
     const lead = bytes[p]!;
     const size = SIZES[lead]!;
