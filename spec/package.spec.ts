@@ -58,7 +58,7 @@ test("a program that imports the package by its old name runs with the alias of 
   const tarball = await pack(folder.path);
   const project = join(folder.path, "project");
   const alias = /"plasmid": "npm:plasmid-store@[^"]+"/.exec(
-    readFileSync(join(root, "docs/reference/older-releases.md"), "utf8"),
+    readFileSync(join(root, "docs/operate/upgrading.md"), "utf8"),
   )![0];
   // The registry does not have this version yet.
   const dependency = alias.replace(/npm:[^"]+/, `file:${tarball}`);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import dashboard from "../../deploy/grafana.json";
@@ -67,6 +67,7 @@ test("the metrics cover channels, and the caches that other processes use", asyn
     'plasmid_channel_oldest_message_age_seconds{store="main",channel="emails"} 0',
     String.raw`plasmid_channel_messages{store="main",channel="a\"} 1\n\\",state="delayed"} 1`,
   ]);
+  expect(undocumented(text)).toEqual([]);
   if (PROMTOOL !== null) expect(promtool(["check", "metrics"], text)).toBe("");
 });
 
@@ -96,12 +97,22 @@ test.skipIf(withoutDirectory)(
     expect(figure(sender, "sent_bytes_total")).toBeWithin(3_001_000, 3_002_000);
     expect(figure(receiver, "received_bytes_total")).toBe(figure(sender, "sent_bytes_total"));
     expect(["fetched_objects_total", "failed_fetches_total"].map(name => figure(receiver, name))).toEqual([2, 0]);
+    expect(undocumented(sender)).toEqual([]);
     if (PROMTOOL !== null) expect(promtool(["check", "metrics"], sender)).toBe("");
     const queries = OF_CLUSTERS.map(({ expr }) => expr);
     expect(checkQueries(sender, queries)).toBeGreaterThan(5);
   },
   60_000,
 );
+
+/** Returns the names of the metrics that the manual's table lacks. */
+function undocumented(metrics: string): string[] {
+  const page = readFileSync(join(root, "docs/reference/metrics.md"), "utf8");
+  const listed = [...page.matchAll(/^\| `(\w+_)`.*\| (.*) \|$/gm)].flatMap(([, prefix, names]) =>
+    [...names!.matchAll(/`(\w+)`/g)].map(([, name]) => `${prefix}${name}`),
+  );
+  return [...metrics.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name!).filter(name => !listed.includes(name));
+}
 
 /** Expects that the metrics and labels of each query exist. Returns the number of metrics. */
 function checkQueries(metrics: string, queries: readonly string[]): number {
