@@ -1,4 +1,4 @@
-/* allocate.c - allocating and freeing extents. */
+/* allocate.c - allocates and frees extents. heap/heap.h defines the terms. */
 #include "heap/bins.h"
 
 /* Returns whether splitting a small request off the end of the extent breaks up fewer whole pages than splitting it off
@@ -11,6 +11,7 @@ static inline bool saves_pages_from_back(const pm_extent *extent, uint32_t size)
 	return pages_for(size > tail ? size - tail : 0) < pages_for(size > lead ? size - lead : 0);
 }
 
+/* Makes `node` the designated victim, and returns the previous one to its bin. */
 static void set_dv(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	if (heap->dv) {
 		PM_VERIFY(nodes[valid_node(heap, heap->dv)].link[KIND] == IS_DV);
@@ -131,9 +132,8 @@ void pm_heap_free(pm_heap *heap, pm_extent *nodes, uint32_t node) {
 	heap->used -= size;
 	heap->free += size;
 	heap->used_count--;
-	/* Merge the freed extent with its free neighbours. If a neighbour is the top (the heap's last extent) or the
-	 * designated victim (`dv`), the merged extent keeps that neighbour's node. Otherwise it keeps the freed extent's
-	 * node. */
+	/* Coalesce with the free neighbours. The top and the designated victim absorb the freed extent and keep their
+	 * nodes, so they stay out of the bins. */
 	if (next == TOP || (next == heap->dv && next)) {
 		merge_previous(heap, nodes, next);
 		if (!is_free(nodes, previous))

@@ -2,7 +2,7 @@
  *
  * Terms
  *   granule   the unit of all sizes and offsets here: 64 bytes, except in very large stores (segment/layout/layout.h)
- *   page      64 granules. Where granules are larger, the system's pages are an alignment below this
+ *   page      64 granules. With larger granules, a system page spans fewer, and callers pass that as `align`
  *   extent    a run of granules, either all used or all free
  *   node      an extent's descriptor, stored in a slot of a side table. The allocator never touches payload memory
  *   lead      the granules of an extent before its first whole page; the tail is those after its last whole page
@@ -52,15 +52,15 @@ uint32_t pm_heap_wanted_limit(const pm_heap *heap, const pm_extent *nodes, uint3
  * number of granules released. The caller may then decommit that many granules, starting at the new limit. */
 uint32_t pm_heap_trim(pm_heap *heap, pm_extent *nodes, uint32_t keep);
 
-/* Lowers the node table's high-water mark to its last extent. If that changes it, the lowest slots are reused first. */
+/* Lowers the node table's high-water mark to just past the highest slot in use. If the mark moves, the free slots
+ * are relinked in ascending order, so that new nodes fill the start of the table and it can shrink again. */
 void pm_heap_lower_nodes(pm_heap *heap, pm_extent *nodes);
 
 /* Sets the number of usable slots in the node table, which must not be below its high-water mark. */
 void pm_heap_reserve_nodes(pm_heap *heap, uint32_t node_reserved);
 
-/* Allocates `size` granules (> 0) at a multiple of `align`. `align` is a power of two,
- * and must divide `size`. Returns the node, 0 if no free extent fits, or PM_HEAP_NEEDS_NODES if there are fewer than 3
- * spare slots. */
+/* Allocates `size` granules (> 0) at a multiple of `align`, a power of two that divides `size`. Returns the node, 0
+ * if no free extent fits, or PM_HEAP_NEEDS_NODES if the node table has fewer than 3 spare slots. */
 uint32_t pm_heap_allocate(pm_heap *heap, pm_extent *nodes, uint32_t size, uint32_t align);
 
 /* Allocates the granules [start, start + size) from the free extent `node`, which must contain them. Returns the new
@@ -81,7 +81,7 @@ static inline bool pm_heap_is_used(const pm_extent *nodes, uint32_t node) {
 	return nodes[node].link[0] == PM_EXTENT_IS_USED;
 }
 
-/* Returns true if `node`, which may be any number, describes an extent. */
+/* Returns true if `node` describes an extent. Safe for a stale or out-of-range index. */
 static inline bool pm_heap_is_extent(const pm_heap *heap, const pm_extent *nodes, uint32_t node) {
 	return node != 0 && node < heap->node_high && nodes[node].link[0] != PM_EXTENT_IS_SLOT;
 }
@@ -99,7 +99,7 @@ typedef struct pm_heap_span {
 	uint32_t first, from, to;
 } pm_heap_span;
 
-/* Returns the free space that there would be if this used extent were freed. */
+/* Returns the span of a used extent and its free neighbours: the gap that freeing it would leave. */
 static inline pm_heap_span pm_heap_widened(const pm_heap *heap, const pm_extent *nodes, uint32_t node) {
 	const uint32_t before = nodes[node].prev, after = nodes[node].next;
 	PM_VERIFY(before < heap->node_high && after < heap->node_high);

@@ -270,7 +270,7 @@ export class Decoder extends CompositeReader {
     return this.readExt(lead, depth);
   }
 
-  /** @internal Returns the shape that a byte from `FIRST_SLOT` refers to, or null if it is a negative integer. */
+  /** @internal Returns the shape for a lead byte >= `FIRST_SLOT`, or null if the byte is a negative fixint. */
   shapeInSlot(lead: number): ReadShape | null {
     const { shapes } = this;
     const slot = lead - c.FIRST_SLOT;
@@ -385,7 +385,7 @@ export class Decoder extends CompositeReader {
     return object;
   }
 
-  /** @internal Call at the end of each plain object that was read with its keys. */
+  /** @internal Records the shape of a plain object that was read with its keys, so later objects can refer to it. */
   endMap(keys: readonly string[]): void {
     this.shapes?.define(keys);
   }
@@ -518,7 +518,7 @@ export class Decoder extends CompositeReader {
   }
 }
 
-/** The keys of a larger object bypass the key cache. They would evict each other, and a miss costs more than no cache. */
+/** Objects with more keys bypass the key cache: their keys would evict each other, and misses are costly. */
 const MAX_CACHED_KEYS = 256;
 
 const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';

@@ -15,7 +15,7 @@ interface Links {
   owner: ArrayBuffer | undefined;
   /** On Bun, the buffer that `handOut` uses in place of this one. */
   alias: ArrayBuffer | undefined;
-  /** Lives at least as long as this buffer. */
+  /** An object that this buffer keeps alive; see `retainWith`. */
   retained: object | undefined;
 }
 
@@ -50,7 +50,7 @@ function wrap(core: Symbols, at: number, bytes: number, context: number, isCount
   return buffer;
 }
 
-/** Returns a buffer over a part of another, which keeps its bytes valid. Bun can do that only for leased memory. */
+/** Returns a second buffer over a range of `buffer`, keeping the bytes valid. On Bun, `buffer` must be leased. */
 function share(buffer: ArrayBufferLike, offset: number, bytes: number): ArrayBuffer | undefined {
   const slice = subBuffer(buffer, offset, bytes);
   if (slice !== undefined) return slice;
@@ -66,7 +66,7 @@ function adopt(buffer: ArrayBuffer, core: Symbols | undefined, at: number, conte
   return buffer;
 }
 
-/** Returns a buffer over `bytes` (not 0) at an address. Garbage-collecting it releases the lease `context`. */
+/** Wraps `bytes` (> 0) bytes at address `at`. Garbage-collecting the buffer releases the lease `context`. */
 export function createView(core: Symbols, at: number, bytes: number, context: number, isCounted: boolean): ArrayBuffer {
   return adopt(wrap(core, at, bytes, context, isCounted), core, at, context);
 }
@@ -120,7 +120,10 @@ export function aliasOf(
   return alias && adopt(alias, links?.core, (links?.at ?? 0) + offset, links?.context);
 }
 
-/** See `plasmid_sealed_bytes`. Returns "itself" if a write to the view would destroy the only copy of its bytes. */
+/**
+ * Returns the address of a view's original bytes if this process has written to its object, or else "intact".
+ * Returns "itself" if the view is their only copy, which a write would destroy.
+ */
 function sealedAddressOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Pointer | "itself" | "intact" {
   const links = Linked.of(buffer);
   if (links?.core === undefined || links.core.host !== undefined || byteLength === 0) return "itself";
@@ -146,7 +149,7 @@ export function handOut(view: ArrayBufferView): Uint8Array {
   if (sealedAddressOf(view) !== "intact") {
     const bytes = sealedBytes(new Uint8Array(buffer, byteOffset, byteLength));
     const copy = bytes.buffer === buffer ? bytes.slice() : bytes;
-    // Callers can't tell it from a view, so it must survive a transfer during I/O too.
+    // Callers can't tell the copy from a view, so it too must survive a transfer during I/O.
     if (!GUARDS_IO) retainBytes(copy.buffer as ArrayBuffer);
     return copy;
   }

@@ -274,6 +274,8 @@ static void end_rows(plasmid_store *store, uint32_t buffers, uint32_t references
 			pm_token_drop(store->client, (uint32_t)reference_rows[i].context, locked);
 }
 
+/* Leases the object's buffers, takes handles on its refs, and describes both in the exchange. The in-band bytes are
+ * copied there if they fit, and leased otherwise. On failure, releases all that it took. */
 static int32_t lease_locked(plasmid_store *store, uint32_t slot, const view_source *source, bool *locked) {
 	pm_client *client = store->client;
 	plasmid_exchange *exchange = store->exchange;

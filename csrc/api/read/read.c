@@ -1,4 +1,6 @@
-/* read.c - reads small objects: copies them out without the lock. See api/read/lease.c for the others. */
+/* read.c - looks up objects, and copies small ones out without the lock. As with a seqlock, a reader takes a
+ * snapshot of the entry, copies the payload, and retries if the entry's word has changed. See lease.c for large
+ * objects. */
 #include <string.h>
 
 #include "base/error.h"
@@ -232,7 +234,8 @@ PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes) {
 	return 0;
 }
 
-/* Takes the lock to find out whether a batch has replaced the object, which completes the batch if its writer has died. */
+/* Checks under the lock whether the object still has its name, which a batch may be replacing. If the batch's writer
+ * has died, taking the lock completes the batch first. */
 static __attribute__((noinline, cold)) int32_t is_bound_locked(pm_client *client, const pm_entry *entry,
                                                                uint64_t word) {
 	int32_t r = pm_lock(client);

@@ -1,4 +1,5 @@
-/* put.c - creates and seals objects in one call. */
+/* put.c - creates and seals objects in one call. Start at plasmid_put_many: put_many allocates drafts, copies the
+ * payloads and seals them. put_one and plasmid_put_small are the fast paths for one small object. */
 #include <string.h>
 
 #include "segment/layout/entry.h"
@@ -78,7 +79,8 @@ static __attribute__((noinline)) int32_t put_small_locked(plasmid_store *store, 
 	return r;
 }
 
-/* Preallocates entries in the place of objects that this process has dropped, without the lock. Returns 0 or an error. */
+/* Reuses the space of this process's garbage-collected objects as preallocated entries, without the lock. Returns 0,
+ * even if the lane is unavailable, or an error. */
 static __attribute__((noinline)) int32_t recycle_in_lane(plasmid_store *store, uint32_t granules) {
 	int32_t r = pm_lane_enter(store);
 	if (r != 0)
@@ -126,7 +128,8 @@ PLASMID_API int32_t plasmid_put_small(plasmid_store *store, uint32_t bytes) {
 	return token != 0 ? (int32_t)token : put_small_slow(store, bytes, preallocated);
 }
 
-/* Call before a batch's item number `i`, with the lock. Returns 0, or an error with *locked set to false. */
+/* Yields the lock every PM_ITEMS_PER_SECTION items; `i` is the next item's index. Returns 0, or an error with
+ * *locked set to false. */
 static int32_t yield_before(pm_client *client, uint32_t i, bool *locked) {
 	int32_t r = __builtin_expect(i % PM_ITEMS_PER_SECTION == 0 && i > 0, 0) ? pm_lock_yield(client) : 0;
 	*locked = r == 0;
@@ -170,7 +173,7 @@ static int32_t demand_of(pm_client *client, const plasmid_item *items, uint32_t 
 	return 0;
 }
 
-/* Fails if the items cannot all fit, so that a batch does not evict for its first items in vain. */
+/* Fails early if the items cannot all fit, so that nothing is evicted for a batch that would fail anyway. */
 static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plasmid_item *items, uint32_t count,
                                                    bool *locked) {
 	pm_demand demand;
@@ -178,7 +181,9 @@ static __attribute__((noinline)) int32_t admit_all(pm_client *client, const plas
 	return r != 0 ? r : pm_space_admit(client, &demand, locked);
 }
 
-/* Prepares the next attempt of a batch that did not fit and has released its drafts. Returns STORE_FULL or another error. */
+/* Handles a batch that did not fit, after its drafts were aborted. Records how much space it needs. If it had passed
+ * admit_all, the cause was fragmentation, so this also merges gaps for the retry. Returns STORE_FULL or another
+ * error. */
 static __attribute__((noinline, cold)) int32_t refuse_all(pm_client *client, const plasmid_item *items, uint32_t count,
                                                           bool was_admitted, bool *locked) {
 	pm_demand demand;
@@ -372,7 +377,8 @@ static bool is_divisible(const plasmid_store *store, const plasmid_item *items, 
 	return true;
 }
 
-/* Seals the written objects, under the lock. */
+/* Seals the drafts, or aborts them if a check fails or `r`, the result of writing them, is an error. Requires the
+ * lock, and releases it. */
 static int32_t finish(plasmid_store *store, plasmid_item *items, uint32_t count, bool divisible, int32_t r) {
 	pm_client *client = store->client;
 	bool locked = true;
@@ -425,7 +431,7 @@ static int32_t put_many(plasmid_store *store, plasmid_item *items, uint32_t coun
 	return r != 0 ? r : write_unlocked(store, items, count);
 }
 
-/* Checks the put condition and allocates the handle's token, if the object is to have one. */
+/* Checks the put condition and allocates the handle's token. An update gets no handle. */
 static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	int32_t r = check_condition(store, item);
 	item->token = 0;
@@ -435,7 +441,7 @@ static int32_t admit(plasmid_store *store, plasmid_item *item, uint32_t slot) {
 	return item->token != 0 ? 0 : pm_fail(PLASMID_E_NO_MEMORY, "no memory for a handle");
 }
 
-/* Returns 0, PM_LANE_DECLINED or an error. */
+/* Tries the put in this process's lane. Returns 0, an error, or PM_LANE_DECLINED if the put needs the lock. */
 static __attribute__((noinline)) int32_t put_in_lane(plasmid_store *store, plasmid_item *item, uint32_t granules,
                                                      uint32_t hash) {
 	if (granules > PM_PREALLOCATION_MAX_SIZE)

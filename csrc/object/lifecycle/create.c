@@ -1,3 +1,4 @@
+/* create.c - creates drafts (pm_create_begin) and seals them (pm_create_commit). */
 #include "object/lifecycle/create.h"
 
 #include <string.h>
@@ -38,7 +39,8 @@ static inline __attribute__((always_inline)) void fill(pm_client *client, uint32
                                                        const plasmid_item *item, uint64_t bytes, uint32_t made_s,
                                                        bool promised) {
 	pm_entry *entry = pm_entry_at(client, slot);
-	/* A leftover trailer would redirect the writes of the refs and the name, some of which happen without the lock. */
+	/* A stale trailer location from the slot's previous object would send the refs and name to the wrong extent. Check
+	 * it now, because the refs may be written without the lock. */
 	PM_VERIFY(client->locations == NULL || client->locations[slot].trailer == 0);
 	/* Lock-free readers may be reading these fields, but they discard the result when they see that `word` has changed.
 	 * So a relaxed atomic store per field is enough. */
@@ -328,7 +330,8 @@ static int32_t take_extent(pm_client *client, uint32_t granules, uint32_t align,
 		pm_entry_at(client, spare)->node = 0;
 		pm_slot_return(client, spare);
 	}
-	/* The puts that wait for a slot may get one only after this object has been written and read. */
+	/* This object already has a slot, so it bypasses the puts that wait for one. Otherwise it could deadlock: they may
+	 * get a slot only after it has been written and read. */
 	if (r == PLASMID_E_TABLE_FULL && *locked && pm_quota_allows(client, granules))
 		return pm_space_take_extent(client, granules, align, node, locked);
 	return r;
@@ -381,7 +384,7 @@ static int32_t retain_some(pm_client *client, uint32_t slot, uint32_t budget) {
 		pm_reference *reference = &references[entry->linked];
 		uint32_t target, hint = reference->slot & ~PLASMID_SLOT_MAY_BE_DEAD;
 		int32_t r = pm_locate_retainable(client, hint, reference->id, &target);
-		/* A live object of another store also looks lost, but it has a slot, and no entry here. */
+		/* A ref from another store also yields LOST, but must be rejected. It has a slot hint and no matching entry. */
 		bool dead = r == PLASMID_E_FREED || (r == PLASMID_E_LOST && (hint == 0 || target != 0));
 		if (dead && hint != reference->slot) {
 			reference->slot = 0;
@@ -433,6 +436,7 @@ static void set_sealed(const pm_client *client, pm_entry *entry, uint32_t creato
 	pm_store(&entry->word, pm_word(pm_word_version(pm_load(&entry->word)), creator, state));
 }
 
+/* The commit point of a put. The state word is written last, so a crash never leaves an incomplete sealed entry. */
 static inline __attribute__((always_inline)) void publish(pm_client *client, uint32_t slot, uint32_t creator) {
 	pm_entry *entry = pm_entry_at(client, slot);
 	PM_ASSERT(entry->linked == entry->references);

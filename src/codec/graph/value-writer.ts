@@ -38,9 +38,9 @@ const COMPILED_USES = 128;
 /** A shape is also compiled once `messages` messages have each used it `uses` times, as with paginated records. */
 const PAGES = { uses: 32, messages: 64 };
 
-/** JavaScriptCore caches the keys of objects up to this many. Those with more are dictionaries. */
+/** JavaScriptCore caches the key list of an object with up to this many keys. Larger objects are dictionaries. */
 const MAX_RECORD_KEYS = 128;
-/** The largest size estimate of such an object, which recognizes a large dictionary before its keys are listed. */
+/** Objects whose `shallowSizeOf` exceeds this are treated as dictionaries without listing their keys first. */
 const MAX_RECORD_SIZE = 640;
 
 /** Walks a value and writes it. `EncodeContext` documents the fields. */
@@ -89,7 +89,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return false;
   }
 
-  /** Writes any value at `p`. `depth` is the current recursion depth. */
+  /** Writes any value at byte offset `p`, and returns the offset after it. `depth` is the recursion depth. */
   write(value: unknown, p: number, depth: number): number {
     switch (typeof value) {
       case "string":
@@ -135,7 +135,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     if (size > MAX_RECORD_SIZE) return this.writeDictionary(object, size, p, depth);
     const keys = Object.keys(object);
     if (keys.length > MAX_RECORD_KEYS) return this.writeDictionary(object, size, p, depth);
-    // Once shapes are recorded, only the first object of each has keys, which is too rare for generated code.
+    // This generated code writes keys too. With shapes, keys are written only once, so it would not pay off.
     const end = this.shapes.isRecording ? NOT_WRITTEN : writeWithGeneratedCode(this, object, keys, size, p, depth + 1);
     if (end >= 0) return end;
     if (!isOrdinaryMember(object, keys, size)) return this.writeAs(this.typeOf(object, prototype), object, p, depth);
@@ -155,7 +155,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return this.endMap(keys, p, shape);
   }
 
-  /** Replaces `memo.add` without `identity`. Only buffers are remembered, so that their views still share them. */
+  /** Used instead of `memo.add` when `identity` is off. Tracks only buffers, so that views still share them. */
   private addInTree(value: object): number {
     if (!Array.isArray(value) && Object.getPrototypeOf(value) !== objectPrototype && isAnyBuffer(value))
       return this.memo.add(value);
@@ -164,8 +164,9 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   }
 
   /**
-   * Without `identity`, `writeIteratively` rejects cycles. Getting that deep would repeat the data beside a cycle a
-   * hundred times, so each object is compared with one ancestor, which is replaced whenever the depth doubles.
+   * Detects cycles early when `identity` is off, by comparing each object with one ancestor, which is replaced
+   * whenever the depth doubles. Otherwise a cycle's data would be repeated until `writeIteratively` takes over and
+   * rejects it.
    */
   private mayBeCycle(value: object, depth: number): boolean {
     if (depth > this.ancestorDepth) {
@@ -250,7 +251,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     return q >= 0 ? q : this.writeElements(array, length, p, depth);
   }
 
-  /** This loop and that of `writeProperties` handle the common types themselves, which saves a call of `write`. */
+  /** Dispatches on the common types inline, like `writeProperties`, to save a call to `write` per element. */
   private writeElements(array: readonly unknown[], length: number, p: number, depth: number): number {
     for (let i = 0; i < length; i++) {
       const element = array[i];
@@ -275,7 +276,7 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
     );
   }
 
-  /** Call at the `end` of each plain object that was written with its keys. Returns `end`. */
+  /** Records the shape of a plain object that was written with its keys, ending at offset `end`. Returns `end`. */
   endMap(keys: readonly string[], end: number, shape: WrittenShape | null = null): number {
     if (this.format === 2) this.shapes.define(this, keys, PLAIN, end, shape);
     return end;
