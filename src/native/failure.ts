@@ -77,3 +77,8 @@ export function isGone(error: unknown): error is errors.FreedError | errors.Obje
 export function isFull(error: unknown): boolean {
   return [errors.StoreFullError, errors.TableFullError, errors.NoSpaceError].some(Class => error instanceof Class);
 }
+
+/** Like `isFull`, but also true if spilling failed to make room. */
+export function lacksRoom(error: unknown): boolean {
+  return isFull(error) || error instanceof errors.SpillError;
+}

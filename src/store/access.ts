@@ -22,6 +22,7 @@ import type { LockGate } from "./wait/lock-gate.ts";
 import type { WaitQueue } from "./wait/wait-queue.ts";
 import type { CachedObjects } from "./write/cached-objects.ts";
 import type { Drafts } from "./write/drafts.ts";
+import type { ObjectWriter } from "./write/object-writer.ts";
 import type { PendingObjects } from "./write/pending-objects.ts";
 import type { Writer } from "./write/writer.ts";
 
@@ -68,10 +69,8 @@ export interface ValueAccess {
     ObjectCodec,
     "snapshot" | "preserve" | "recording" | "withEncoded" | "withLongMessages" | "wrapsValues" | "disallowUserCode"
   >;
-  readonly writer: Pick<
-    Writer,
-    "put" | "putIf" | "putTransient" | "putWhenFits" | "tryPut" | "tryPutSmall" | "requestedBytes"
-  >;
+  readonly writer: Pick<Writer, "putAsync" | "putWhenFits" | "tryPut" | "requestedBytes">;
+  readonly objectWriter: Pick<ObjectWriter, "tryWriteSmall">;
   readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessage" | "allocateMessageAsync">;
   readonly updater: Pick<Updater, "turnFor" | "put" | "updateAsync">;
   readonly resolver: Pick<Resolver, "resolve" | "peekSmall" | "copyOf" | "resolveVersion">;

@@ -31,6 +31,7 @@ import { WakeLoop } from "./wait/wake-loop.ts";
 import { CachedObjects } from "./write/cached-objects.ts";
 import { Drafts } from "./write/drafts.ts";
 import { Exports } from "./write/exports.ts";
+import { ObjectWriter } from "./write/object-writer.ts";
 import { PendingObjects } from "./write/pending-objects.ts";
 import { NO_CLUSTER_ADVICE } from "./write/publisher.ts";
 import { Writer } from "./write/writer.ts";
@@ -54,6 +55,7 @@ export class StoreInternals implements RefHome {
   readonly resolver: Resolver;
   readonly pendingReads: PendingReads;
   readonly writer: Writer;
+  readonly objectWriter: ObjectWriter;
   readonly pending: PendingObjects;
   readonly drafts: Drafts;
   readonly exports: Exports;
@@ -88,8 +90,9 @@ export class StoreInternals implements RefHome {
     this.spilled = new SpilledObjects(segment, codec, reclaimer);
     this.resolver = new Resolver(segment, codec, refs, warnings, this, this.spilled, gc);
     this.pendingReads = new PendingReads(segment, this.resolver, new Readiness(segment, refs), waits, gc);
-    this.writer = new Writer(segment, codec, refs, reclaimer, gc, this.lock);
-    this.pending = new PendingObjects(segment, codec, refs, this.writer, reclaimer, this.lock);
+    this.objectWriter = new ObjectWriter(this);
+    this.writer = new Writer(segment, codec, refs, reclaimer, this.objectWriter);
+    this.pending = new PendingObjects(this, this.objectWriter);
     this.drafts = new Drafts(segment, codec, refs, reclaimer, gc);
     this.exports = new Exports(segment, refs, reclaimer);
     this.#wakeLoop = new WakeLoop(segment, waits, warnings, gc, last => {
@@ -152,16 +155,8 @@ export class StoreInternals implements RefHome {
   /** Creates the reader for one `current` or `follow` with the option `retireAfter`. */
   retiringReader(name: string, retirement: Retirement): RetiringReader {
     const { RetiringReader } = require("./read/retiring-reader.ts") as typeof import("./read/retiring-reader.ts");
-    const resolver = new Resolver(
-      this.segment,
-      this.codec,
-      this.refs,
-      this.warnings,
-      this,
-      this.spilled,
-      this.gc,
-      true,
-    );
+    const { segment, codec, refs, warnings, spilled, gc } = this;
+    const resolver = new Resolver(segment, codec, refs, warnings, this, spilled, gc, true);
     return new RetiringReader(this, resolver, name, retirement);
   }
 

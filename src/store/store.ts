@@ -288,7 +288,7 @@ export class Store implements Disposable {
       const own = withSpaceTimeout(options, PUT_ASYNC_TIMEOUT_MS);
       const site = this.#callSites && callerOf(this.putAsync);
       const publish = options?.anywhere ? publisherOf(this.#internals, options) : undefined;
-      const put = this.#writer.putAsync(value, own) as Promise<ObjectRef<T>>;
+      const put = this.#writer.putAsync(value, own).then(({ ref }) => ref as ObjectRef<T>);
       const putting = publish === undefined ? put : put.then(ref => publish.now(ref));
       return site === undefined ? putting : putting.then(ref => this.#recordSite(ref, site));
     } catch (error) {

@@ -103,7 +103,8 @@ export class SavedEntries implements Converter, Disposable {
     const { word, max } = invalidations.guardOfKey(name, this.#since);
     // With `isUpdate`, the core creates no handle, which saves the call to release it.
     const condition = { owner, isUpdate: true, structure: invalidations.token, word, max };
-    const ref = valuesOf(store).writer.tryPutSmall(this.#bytes.write(next.packed), name, ItemFlag.REPLACE, condition);
+    const { objectWriter } = valuesOf(store);
+    const ref = objectWriter.tryWriteSmall(this.#bytes.write(next.packed), name, ItemFlag.REPLACE, condition);
     if (ref !== undefined) objects.expire(ref, next.life);
     return ref && true;
   }

@@ -160,7 +160,7 @@ class Target {
     const put = async (payloads: Uint8Array[]) => {
       const message = { inband: bundleOf(payloads), buffers: [], references: [] };
       const wait = { timeoutMs: SPACE_TIMEOUT_MS, signal: this.#signal };
-      return held.use((await valuesOf(this.#store).writer.putTransient(message, wait)).ref);
+      return held.use((await valuesOf(this.#store).writer.putAsync(message, wait, "transient")).ref);
     };
     const rows = new Uint32Array((messages.length * QueuedRow.size) / 4);
     const failures = new Map<Uint8Array, ObjectRef>();

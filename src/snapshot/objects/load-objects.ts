@@ -114,7 +114,7 @@ export class ObjectLoader implements Disposable {
     if (name !== undefined && converter?.accepts(name)) return converter.convertSmall(name, bytes, start, inband);
     bytes.copy(structuresOf(this.#store).segment.data, 0, start, start + inband);
     const flags = pin | (this.#replace && name !== undefined ? ItemFlag.REPLACE : 0);
-    const ref = valuesOf(this.#store).writer.tryPutSmall(inband, name, flags);
+    const ref = valuesOf(this.#store).objectWriter.tryWriteSmall(inband, name, flags);
     if (ref !== undefined) onObject?.(ref);
     if (ref !== undefined) return true;
     if (pin !== 0 && this.#settings.conflicts !== undefined) return undefined;
@@ -246,7 +246,7 @@ export class ObjectLoader implements Disposable {
 
   async #putMessage(message: EncodedValue, options: PutOptions): Promise<ObjectRef> {
     const wait = this.#wait();
-    if (options === TRANSIENT) return (await valuesOf(this.#store).writer.putTransient(message, wait)).ref;
+    if (options === TRANSIENT) return (await valuesOf(this.#store).writer.putAsync(message, wait, "transient")).ref;
     return await this.#store.putAsync(message, { ...options, ...wait });
   }
 

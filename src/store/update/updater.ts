@@ -163,7 +163,7 @@ export class Updater {
     options: NamedPutOptions & WaitOptions,
   ): Promise<ObjectRef | undefined> {
     try {
-      return await this.#deps.writer.putAsync(value, { ...options, [CONDITION]: () => condition });
+      return (await this.#deps.writer.putAsync(value, { ...options, [CONDITION]: () => condition })).ref;
     } catch (error) {
       if (error === OVERTAKEN || isConflict(error)) return undefined;
       throw error;

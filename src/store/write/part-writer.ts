@@ -4,21 +4,29 @@ import { Encoder } from "../../codec/index.ts";
 import { enclose, envelopeOf } from "../../codec/wire/envelope.ts";
 import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
 import { Code, ItemFlag } from "../../native/code.ts";
+import { lacksRoom } from "../../native/failure.ts";
 import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
-import type { EncodedObject } from "../../object/item.ts";
-import { BUFFER_THRESHOLD, type ObjectCodec } from "../../object/object-codec.ts";
-import { addLocation, lastingLocationOf, locationsOf } from "../../object/parts.ts";
+import type { BareRef } from "../../object/bare-ref.ts";
+import { type EncodedObject, Items } from "../../object/item.ts";
+import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
+import { addLocation, lastingLocationOf, locationsOf, releaseParts } from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
+import { privateCopy } from "../../object/snapshot.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { holderRows } from "../admin/holders.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
-import type { Refs } from "../refs.ts";
+import { FULL_TIMEOUT_MS } from "../timeouts.ts";
+import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
 import { warnPostponed } from "./merge-advice.ts";
+import type { ObjectWriter, WriteDeps } from "./object-writer.ts";
+import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
+import type { AsyncPut } from "./put-options.ts";
 
 const HOME = new Uint32Array(Home.size / 4);
-
-type Put<R> = (part: EncodedObject, wait: Wait) => R;
+/** From this size on, an update takes the usual path, which first lets readers release old versions. */
+const FAST_UPDATE_BYTES = 2 ** 20;
 
 interface Request {
   readonly part: EncodedObject;
@@ -30,55 +38,114 @@ interface Request {
  * are stored before the object that contains them, and are transient, so a writer that dies in between leaves nothing.
  */
 export class PartWriter {
-  readonly #segment: Segment;
-  readonly #codec: ObjectCodec;
-  readonly #refs: Refs;
+  readonly #deps: WriteDeps;
+  readonly #objects: ObjectWriter;
 
-  constructor(segment: Segment, codec: ObjectCodec, refs: Refs) {
-    this.#segment = segment;
-    this.#codec = codec;
-    this.#refs = refs;
+  constructor(deps: WriteDeps, objects: ObjectWriter) {
+    this.#deps = deps;
+    this.#objects = objects;
   }
 
-  /**
-   * Stores the parts and adds their refs to `object.parts`, which the caller must release even on failure. `put`
-   * returns undefined if a part doesn't fit, or null to make `write` stop and return false. A later call then starts
-   * over, reusing the parts that are already stored.
-   */
-  write(object: EncodedObject, put: Put<ObjectRef | undefined | null>, onLongWork?: () => void): boolean {
+  /** Stores the parts and adds their refs to `object.parts`, which the caller must release even on failure. */
+  write(object: EncodedObject, condition?: PutCondition): void {
+    using _ = holdPrevious(this.#deps.refs, condition);
+    this.#run(object, request => this.#store(request), condition?.onLongWork);
+  }
+
+  /** Like `write`, but works in time slices and waits on the event loop. */
+  async writeAsync(object: EncodedObject, put: AsyncPut): Promise<void> {
+    if (!put.keepsBuffers) object.buffers = object.buffers.map(privateCopy);
+    const partPut: AsyncPut = { options: { signal: put.options.signal }, deadline: put.deadline, keepsBuffers: true };
+    const condition = put.options[CONDITION]?.();
+    using _ = holdPrevious(this.#deps.refs, condition);
+    const onLongWork = () => {
+      checkSignal(put.options, this.#deps.segment.name);
+      condition?.onLongWork?.();
+    };
+    const slice = new TimeSlice(TIME_SLICE_MS);
     const steps = this.#steps(object);
     for (let step = steps.next(); !step.done; ) {
       const request = step.value as Request | undefined;
-      const ref = request === undefined ? onLongWork?.() : put(request.part, request.wait);
+      if (request === undefined && slice.isOver()) await slice.yield();
+      step = steps.next(request === undefined ? onLongWork() : await this.#storeAsync(request, partPut, onLongWork));
+    }
+  }
+
+  /** Stores the parts, calls `put`, and releases them. Waits only if there is no space for them right now. */
+  writeThen<T>(object: EncodedObject, options: WaitOptions, put: () => T | Promise<T>): T | Promise<T> {
+    let result: T | Promise<T> | undefined;
+    try {
+      result = this.#run(object, ({ part }) => this.#objects.tryWrite(part) ?? null)
+        ? put()
+        : this.writeAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false }).then(put);
+      return result instanceof Promise ? result.finally(() => releaseParts(object)) : result;
+    } finally {
+      if (!(result instanceof Promise)) releaseParts(object);
+    }
+  }
+
+  /**
+   * Fast path for an update whose only refs are parts already in the store, as in most updates of a collection. It
+   * takes no handles on the parts. Like a plain value, the result need not be read back, so its ref has no token.
+   * Throws on a conflict, and returns undefined on any other failure, such as a part that is gone.
+   */
+  tryUpdate(object: EncodedObject, name: string | undefined, condition: PutCondition | undefined): BareRef | undefined {
+    const { segment, refs, gc } = this.#deps;
+    const { inband, buffers, flags } = object;
+    if (!condition?.isUpdate || buffers.length > 0 || inband.length >= FAST_UPDATE_BYTES) return undefined;
+    // On a cluster node, each part must be checked first; see `#find`.
+    if (segment.core.plasmid_node(segment.at, HOME) === 1) return undefined;
+    const seen = object.references.map(ref =>
+      ref instanceof Part ? ref.stored && lastingLocationOf(ref.stored) : undefined,
+    );
+    if (seen.includes(undefined)) return undefined;
+    gc.serveRequest();
+    const items = new Items([{ inband, buffers, references: seen as ObjectRef[], name: object.name, flags }]);
+    const code = putItems(segment, items.words, 1, condition);
+    if (code === Code.CONFLICT) throw putFailure(segment, code, name);
+    if (code < 0) return undefined;
+    refs.forget(items.token(0));
+    return refs.bare(0, items.signed, items.refAt(0));
+  }
+
+  // `store` returns undefined if a part doesn't fit, or null to make this stop and return false. A later call then
+  // starts over, reusing the parts that are already stored.
+  #run(object: EncodedObject, store: (next: Request) => ObjectRef | undefined | null, onStep?: () => void): boolean {
+    const steps = this.#steps(object);
+    for (let step = steps.next(); !step.done; ) {
+      const request = step.value as Request | undefined;
+      const ref = request === undefined ? onStep?.() : store(request);
       if (ref === null) return false;
       step = steps.next(ref);
     }
     return true;
   }
 
-  /** Like `write`, but in time slices. `onLongWork` may throw to cancel it. */
-  async writeAsync(
-    object: EncodedObject,
-    put: Put<Promise<ObjectRef | undefined>>,
-    onLongWork: () => void,
-  ): Promise<void> {
-    const slice = new TimeSlice(TIME_SLICE_MS);
-    const steps = this.#steps(object);
-    for (let step = steps.next(); !step.done; ) {
-      const request = step.value as Request | undefined;
-      if (request === undefined && slice.isOver()) await slice.yield();
-      step = steps.next(request === undefined ? onLongWork() : await put(request.part, request.wait));
+  // Brief and full waits use the same timeout here, because a synchronous put only waits briefly anyway.
+  #store({ part, wait }: Request): ObjectRef | undefined {
+    try {
+      return wait === "none" ? this.#objects.tryWrite(part) : this.#objects.refOf(this.#objects.write([part]));
+    } catch (error) {
+      if (wait === "full" || !lacksRoom(error)) throw error;
+      return undefined;
     }
   }
 
-  /**
-   * Returns the last known refs of an object's parts, or undefined if the object has other refs, or a part must be
-   * built or checked first. The refs don't retain the parts, so the put may find that one is gone.
-   */
-  lastSeen({ references }: EncodedObject): ObjectRef[] | undefined {
-    if (this.#segment.core.plasmid_node(this.#segment.at, HOME) === 1) return undefined;
-    const refs = references.map(ref => (ref instanceof Part ? ref.stored && lastingLocationOf(ref.stored) : undefined));
-    return refs.includes(undefined) ? undefined : (refs as ObjectRef[]);
+  // A brief wait is extended for as long as other processes are expected to release old versions.
+  async #storeAsync({ part, wait }: Request, put: AsyncPut, onLongWork: () => void): Promise<ObjectRef | undefined> {
+    if (wait === "none") return this.#store({ part, wait });
+    if (wait === "full") return (await this.#objects.writeAsync(part, put)).ref;
+    for (const limit = Math.min(put.deadline, now() + FULL_TIMEOUT_MS.collecting); ; ) {
+      try {
+        const deadline = Math.min(limit, now() + FULL_TIMEOUT_MS.usual);
+        return (await this.#objects.writeAsync(part, { ...put, deadline })).ref;
+      } catch (error) {
+        if (!lacksRoom(error)) throw error;
+        const isLast = now() >= limit;
+        if (!this.#deps.reclaimer.reuse.expectsRelease(isLast) || isLast) return undefined;
+        onLongWork();
+      }
+    }
   }
 
   *#steps(object: EncodedObject): Steps<void> {
@@ -125,8 +192,8 @@ export class PartWriter {
     return {
       hold,
       allowsOptional,
-      onPostponed: () => warnPostponed(this.#segment, object),
-      room: () => roomIn(this.#segment),
+      onPostponed: () => warnPostponed(this.#deps.segment, object),
+      room: () => roomIn(this.#deps.segment),
       *put(value, wait) {
         if (hold(value)) return true;
         const ref = (yield { part: encode(value), wait } satisfies Request) as ObjectRef | undefined;
@@ -143,10 +210,10 @@ export class PartWriter {
   /** Returns a ref to an object of this store that has the value, in memory or on disk. */
   #find(value: object): ObjectRef | undefined {
     for (const location of locationsOf(value)) {
-      const ref = this.#refs.tryHold(location);
+      const ref = this.#deps.refs.tryHold(location);
       if (ref === undefined) continue;
       // The copy of another node's part may have been evicted, and that node may be gone by now.
-      if (this.#segment.byRef.state(ref) !== Code.NOT_SEALED && !this.#isStray(ref)) return ref;
+      if (this.#deps.segment.byRef.state(ref) !== Code.NOT_SEALED && !this.#isStray(ref)) return ref;
       ref[Symbol.dispose]();
     }
     return undefined;
@@ -155,17 +222,17 @@ export class PartWriter {
   // Whether `ref` is an unused copy of a remote part. Such a copy doesn't retain the original, so the home node may
   // have removed it, and other nodes could then not fetch it.
   #isStray(ref: ObjectRef): boolean {
-    const { core, at } = this.#segment;
+    const { core, at } = this.#deps.segment;
     if (core.plasmid_node(at, HOME) !== 1) return false;
-    const code = this.#segment.byRef.homeOf(ref, HOME);
+    const code = this.#deps.segment.byRef.homeOf(ref, HOME);
     if (code >= 0 && HOME[0] === 0 && HOME[1] === 0) return false;
-    const info = objectInfoOf(this.#segment, ref);
+    const info = objectInfoOf(this.#deps.segment, ref);
     return info === undefined || info.leases + info.contained === 0;
   }
 
   #encode(value: object): EncodedObject {
-    if (this.#codec.busy) return this.#codec.reentrant(() => this.#encode(value));
-    const object = this.#codec.encode(value, ItemFlag.TRANSIENT);
+    if (this.#deps.codec.busy) return this.#deps.codec.reentrant(() => this.#encode(value));
+    const object = this.#deps.codec.encode(value, ItemFlag.TRANSIENT);
     object.inband = enclose(object.inband.subarray(envelopeOf(object.inband)?.start), [], true);
     return object;
   }

@@ -11,7 +11,7 @@ import type { Refs } from "../refs.ts";
 import { RemoteRows } from "../remote/remote-refs.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
-import type { Writer } from "./writer.ts";
+import { type ObjectWriter, objectOf, type WriteDeps } from "./object-writer.ts";
 
 /** Maximum object size that `plasmid_fulfil` accepts. */
 const SMALL_BYTES = 4096;
@@ -27,24 +27,17 @@ export class PendingObjects {
   readonly #at: Segment["at"];
   readonly #codec: ObjectCodec;
   readonly #refs: Refs;
-  readonly #writer: Writer;
+  readonly #objects: ObjectWriter;
   readonly #reclaimer: SpaceReclaimer;
   readonly #lock: LockGate;
 
-  constructor(
-    segment: Segment,
-    codec: ObjectCodec,
-    refs: Refs,
-    writer: Writer,
-    reclaimer: SpaceReclaimer,
-    lock: LockGate,
-  ) {
+  constructor({ segment, codec, refs, reclaimer, lock }: WriteDeps, objects: ObjectWriter) {
     this.#segment = segment;
     this.#core = segment.core;
     this.#at = segment.at;
     this.#codec = codec;
     this.#refs = refs;
-    this.#writer = writer;
+    this.#objects = objects;
     this.#reclaimer = reclaimer;
     this.#lock = lock;
   }
@@ -111,7 +104,7 @@ export class PendingObjects {
     const object = this.#beginFulfil(ref, value);
     if (typeof object === "boolean") return object;
     try {
-      this.#writer.writeParts(object);
+      if (object.parts !== undefined) this.#objects.parts.write(object);
       const items = itemsOf(ref, object);
       const attempt = () => this.#core.plasmid_create(this.#at, items.words);
       const code = attempt();
@@ -129,7 +122,8 @@ export class PendingObjects {
   fulfilAsync(ref: ObjectRef, value: unknown, options: { timeoutMs: number }): boolean | Promise<boolean> {
     const object = this.#beginFulfil(ref, value);
     if (typeof object === "boolean") return object;
-    return this.#writer.afterParts(object, options, () => this.#fulfilWhenFits(ref, object, options));
+    if (object.parts === undefined) return this.#fulfilWhenFits(ref, object, options);
+    return this.#objects.parts.writeThen(object, options, () => this.#fulfilWhenFits(ref, object, options));
   }
 
   #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: { timeoutMs: number }): boolean | Promise<boolean> {
@@ -158,7 +152,7 @@ export class PendingObjects {
       const code = this.#segment.byRef.fulfil(ref, encoded);
       if (!SpaceReclaimer.isOutOfSpace(code)) return this.#isFulfilled(ref, code);
     }
-    const object = this.#writer.objectOf(encoded, ItemFlag.REMOTE);
+    const object = objectOf(this.#segment, encoded, ItemFlag.REMOTE);
     this.#reclaimer.reuse.collectAndWait(payloadBytes(object));
     return object;
   }

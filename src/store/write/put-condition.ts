@@ -1,7 +1,9 @@
 import { IfFlag } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
+import type { Pointer } from "../../runtime/core/ffi.ts";
 import type { PutOptions } from "../options.ts";
+import type { Refs } from "../refs.ts";
 
 /** A precondition for binding an object's name; see `plasmid_put_if`. */
 export interface PutCondition {
@@ -47,4 +49,20 @@ export function setCondition(segment: Segment, condition: PutCondition | undefin
   const { owner, isBound, isUpdate, structure, word, max } = condition;
   const flags = (isBound ? IfFlag.BOUND : 0) | (isUpdate ? IfFlag.UPDATE : 0);
   segment.byRef.putIf(structure, word, max, flags, owner ?? NO_REF);
+}
+
+/** Makes one attempt to store an array of `plasmid_item`s under the condition, if any. Returns the core's code. */
+export function putItems(segment: Segment, items: Pointer | Uint32Array, count: number, onlyIf?: PutCondition): number {
+  setCondition(segment, onlyIf);
+  return segment.core.plasmid_put_many(segment.at, items, count);
+}
+
+/** The error for a code of `putItems`. The core's detail message names the contained ref, if one was the cause. */
+export function putFailure(segment: Segment, code: number, name?: string): Error {
+  return segment.failure(code, name === undefined ? undefined : JSON.stringify(name), true);
+}
+
+/** An update must not evict the version that it is based on. The core ensures that only for the conditional put. */
+export function holdPrevious(refs: Refs, condition: PutCondition | undefined): ObjectRef | undefined {
+  return condition?.isUpdate && condition.owner ? refs.tryHold(condition.owner) : undefined;
 }

@@ -89,7 +89,7 @@ export async function putWhenFits(
   try {
     return await watchWait(
       store,
-      valuesOf(store).writer.putTransient(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }),
+      valuesOf(store).writer.putAsync(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }, "transient"),
       used,
     );
   } catch (error) {

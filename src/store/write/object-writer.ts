@@ -1,0 +1,215 @@
+import { InvalidArgumentError } from "../../base/errors.ts";
+import type { Governor } from "../../gc/governor.ts";
+import { Code } from "../../native/code.ts";
+import { lacksRoom } from "../../native/failure.ts";
+import type { Segment } from "../../native/segment.ts";
+import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
+import type { ObjectCodec } from "../../object/object-codec.ts";
+import { releaseParts } from "../../object/parts.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { privateCopy } from "../../object/snapshot.ts";
+import { now } from "../../runtime/time/clock.ts";
+import { nameOfBytes } from "../name.ts";
+import type { PutOptions } from "../options.ts";
+import type { Refs } from "../refs.ts";
+import { FULL_TIMEOUT_MS } from "../timeouts.ts";
+import type { LockGate } from "../wait/lock-gate.ts";
+import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import { checkSignal, type WaitOptions } from "../wait/wait-options.ts";
+import { versionBytes, withMergeAdvice } from "./merge-advice.ts";
+import type { PartWriter } from "./part-writer.ts";
+import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
+import { type AsyncPut, flagsOf } from "./put-options.ts";
+
+/** A put of at least this size may first wait for old versions to be collected. */
+const MIN_COLLECTING_BYTES = 4096;
+
+/** An object and its approximate size. */
+export interface MeasuredObject {
+  readonly ref: ObjectRef;
+  readonly bytes: number;
+}
+
+export interface WriteDeps {
+  readonly segment: Segment;
+  readonly codec: ObjectCodec;
+  readonly refs: Refs;
+  readonly reclaimer: SpaceReclaimer;
+  readonly gc: Governor;
+  readonly lock: LockGate;
+}
+
+/** Hands encoded objects to the core. In a full store, `write` blocks, `writeAsync` waits and `tryWrite` gives up. */
+export class ObjectWriter {
+  readonly #deps: WriteDeps;
+  readonly #smallItem: SmallItem;
+  #parts: PartWriter | undefined;
+
+  constructor(deps: WriteDeps) {
+    this.#deps = deps;
+    this.#smallItem = new SmallItem(deps.segment.exchangeAt);
+  }
+
+  /** Loaded on first use, because few values have parts. */
+  get parts(): PartWriter {
+    this.#parts ??= new (require("./part-writer.ts") as typeof import("./part-writer.ts")).PartWriter(this.#deps, this);
+    return this.#parts;
+  }
+
+  /** Stores the objects after their parts. The caller owns the tokens in the result. `name` is for error messages. */
+  write(objects: readonly EncodedObject[], name?: string, condition?: PutCondition): Items {
+    const { segment, reclaimer, gc } = this.#deps;
+    gc.serveRequest();
+    const bytes = objects.reduce((sum, object) => sum + versionBytes(object), 0);
+    try {
+      for (const object of objects) {
+        if (object.parts !== undefined) this.parts.write(object, condition);
+        reclaimer.reuse.collectAndWait(payloadBytes(object));
+      }
+      const items = new Items(objects);
+      let code = putItems(segment, items.words, objects.length, condition);
+      if (SpaceReclaimer.isOutOfSpace(code)) code = this.#retry(items.words, objects.map(payloadBytes), condition);
+      if (code < 0) throw putFailure(segment, code, name ?? failedName(objects, items));
+      return items;
+    } catch (error) {
+      if (!lacksRoom(error) || !objects.some(({ fallback }) => fallback)) throw withMergeAdvice(error, segment, bytes);
+    } finally {
+      for (const object of objects) releaseParts(object);
+    }
+    const withoutOptionalParts = objects.map(object => object.fallback ?? object);
+    return this.write(withoutOptionalParts, name, condition);
+  }
+
+  /** Like `write`, for the message in the exchange buffer. It allocates nothing: the next call reuses the result. */
+  writeSmall(bytes: number, options: PutOptions, condition?: PutCondition): SmallItem {
+    const { segment, refs, reclaimer } = this.#deps;
+    const item = this.#smallItem;
+    if (bytes >= MIN_COLLECTING_BYTES) reclaimer.reuse.collectAndWait(bytes);
+    item.set(bytes, options.name === undefined ? 0 : refs.writeName(options.name), flagsOf(options));
+    let code = putItems(segment, item.at, 1, condition);
+    if (SpaceReclaimer.isOutOfSpace(code)) code = this.#retry(item.at, [bytes], condition);
+    if (code < 0) throw putFailure(segment, code, options.name);
+    return item;
+  }
+
+  // Reclaims space until the items fit, and returns the core's last code.
+  #retry(items: SmallItem["at"], sizes: readonly number[], condition: PutCondition | undefined): number {
+    const { segment, reclaimer } = this.#deps;
+    const total = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    const largest = sizes.reduce((max, bytes) => Math.max(max, bytes), 0);
+    return reclaimer.reclaim(() => putItems(segment, items, sizes.length, condition), total, largest);
+  }
+
+  /** Makes one attempt to store an object whose parts, if any, are stored. Throws unless it `ignores` the failure. */
+  tryWrite(object: EncodedObject, ignores: "full" | "any failure" = "full", isBare = false): ObjectRef | undefined {
+    const { segment, reclaimer } = this.#deps;
+    reclaimer.reuse.collect(payloadBytes(object));
+    const items = new Items([object]);
+    const code = putItems(segment, items.words, 1);
+    if (code >= 0) return this.refOf(items, 0, isBare);
+    if (ignores === "any failure" || SpaceReclaimer.isOutOfSpace(code)) return undefined;
+    throw putFailure(segment, code);
+  }
+
+  /** Makes one attempt to store the message in the exchange buffer, ignoring any failure. The ref doesn't retain it. */
+  tryWriteSmall(size: number, name: string | undefined, flags: number, onlyIf?: PutCondition): ObjectRef | undefined {
+    const { segment, refs } = this.#deps;
+    const item = this.#smallItem;
+    item.set(size, name === undefined ? 0 : refs.writeName(name), flags);
+    if (putItems(segment, item.at, 1, onlyIf) < 0) return undefined;
+    if (item.token !== 0) refs.forget(item.token);
+    return refs.borrowAt(item.words, SmallItem.refAt);
+  }
+
+  /** Like `write`, but waits on the event loop. */
+  async writeAsync(object: EncodedObject, put: AsyncPut): Promise<MeasuredObject> {
+    const { segment, reclaimer, lock } = this.#deps;
+    const bytes = versionBytes(object);
+    try {
+      if (object.parts !== undefined) {
+        const updated = lock.briefly(() => this.parts.tryUpdate(object, put.options.name, put.options[CONDITION]?.()));
+        if (updated !== undefined) return { ref: updated, bytes: 0 };
+        await this.parts.writeAsync(object, put);
+      }
+      // Optional parts may have taken the space that the object needs, so don't wait long before dropping them.
+      const limited = object.fallback && { ...put, deadline: Math.min(put.deadline, now() + FULL_TIMEOUT_MS.usual) };
+      lock.briefly(() => reclaimer.reuse.collect(payloadBytes(object)));
+      return { ref: await this.retryAsync(object, limited ?? put), bytes: payloadBytes(object) };
+    } catch (error) {
+      if (!lacksRoom(error) || !object.fallback) throw withMergeAdvice(error, segment, bytes);
+    } finally {
+      releaseParts(object);
+    }
+    return await this.writeAsync(object.fallback, put);
+  }
+
+  /** Tries to store an object at once, and then whenever the lock or space becomes free. Its parts must be stored. */
+  async retryAsync(object: EncodedObject, { options, deadline, keepsBuffers }: AsyncPut): Promise<ObjectRef> {
+    const { segment, refs, reclaimer, lock } = this.#deps;
+    const lengths = object.buffers.map(buffer => buffer.byteLength);
+    let items!: Items;
+    // Read the buffers' addresses again on each attempt, because the caller may change its arrays in between.
+    const attempt = () => {
+      if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw bufferChangedError(segment.name);
+      items = new Items([object]);
+      return putItems(segment, items.words, 1, options[CONDITION]?.());
+    };
+    // Don't overtake puts that are waiting for a stuck lock. A server's puts never wait for it; they fail at once.
+    let code = lock.error === undefined || lock.isServer ? lock.briefly(attempt) : Code.LOCK_TIMEOUT;
+    const awaitsLock = code === Code.LOCK_TIMEOUT && !lock.isServer;
+    if (awaitsLock || SpaceReclaimer.isOutOfSpace(code)) {
+      // Copy before waiting, because the next call reuses this memory.
+      object.inband = object.inband.slice();
+      if (!keepsBuffers) object.buffers = object.buffers.map(privateCopy);
+    }
+    if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
+    if (SpaceReclaimer.isOutOfSpace(code)) {
+      // While an update waits, other puts must not take the space of the version that it is based on.
+      using _ = lock.patiently(() => holdPrevious(refs, options[CONDITION]?.()));
+      const timeoutMs = Math.max(0, deadline - now());
+      code = await reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeoutMs });
+    }
+    if (code < 0) throw putFailure(segment, code, options.name);
+    return this.refOf(items);
+  }
+
+  // Repeats `attempt` once the stuck lock is free, without blocking the event loop. Returns its code.
+  async #awaitLock(attempt: () => number, options: WaitOptions, deadline: number): Promise<number> {
+    const { segment, lock } = this.#deps;
+    const limit = { ...options, timeoutMs: deadline - now(), stalledMs: lock.timeoutMs };
+    const attemptInTurn = () => {
+      if (lock.error !== undefined) throw lock.error;
+      return segment.checkLock(lock.briefly(attempt));
+    };
+    try {
+      return await lock.retry(attemptInTurn, limit);
+    } catch (error) {
+      checkSignal(options, segment.name);
+      throw error;
+    }
+  }
+
+  /** Returns the ref of a stored item. An update of a plain value has no token, so its ref is always a `BareRef`. */
+  refOf(items: Items, i = 0, isBare = false): ObjectRef {
+    const token = items.token(i);
+    if (isBare || token === 0) return this.#deps.refs.bare(token, items.signed, items.refAt(i));
+    return this.#deps.refs.adopt(token, items.signed, items.refAt(i));
+  }
+}
+
+/** Builds the object to store. A numeric `encoded` is the length of a small value in the exchange buffer. */
+export function objectOf(segment: Segment, encoded: number | EncodedValue, flags: number): EncodedObject {
+  if (typeof encoded !== "number") return { ...encoded, flags };
+  return { inband: segment.data.subarray(0, encoded), buffers: [], references: [], flags };
+}
+
+function bufferChangedError(store: string): Error {
+  const what = "a buffer of the value was transferred or resized while putAsync waited for space";
+  return new InvalidArgumentError(what, { store }, "do not modify the value until the promise settles");
+}
+
+function failedName(objects: readonly EncodedObject[], items: Items): string | undefined {
+  const at = objects.findIndex((_, i) => items.status(i) < 0);
+  const name = objects[at]?.name;
+  return name && nameOfBytes(name);
+}
