@@ -10,7 +10,7 @@ const numRuns = Number(process.env.PLASMID_TEST_RUNS);
 const assert = <T>(property: fastCheck.IRawProperty<T>, parameters?: fastCheck.Parameters<T>) =>
   fastCheck.assert(property, { ...parameters, numRuns });
 
-const fc = numRuns > 0 ? { ...fastCheck, assert: assert as typeof fastCheck.assert } : fastCheck;
+const fc: typeof fastCheck = numRuns > 0 ? { ...fastCheck, assert: assert as typeof fastCheck.assert } : fastCheck;
 
 declare namespace fc {
   type Arbitrary<T> = fastCheck.Arbitrary<T>;

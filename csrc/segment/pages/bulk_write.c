@@ -40,8 +40,8 @@ static void reserve_slice(void *context, uint64_t from, uint64_t bytes, bool is_
 		return;
 	const uint64_t at = from - client->plan.heap_at;
 	/* On a mount with huge=advise, only a fault allocates a huge page. */
-	const bool is_huge =
-			job->faults_are_huge || (bytes == PM_HUGE_PAGE_BYTES && pm_huge_page_allocate(client->heap_writable + at, job->purpose));
+	const bool is_huge = job->faults_are_huge ||
+	                     (bytes == PM_HUGE_PAGE_BYTES && pm_huge_page_allocate(client->heap_writable + at, job->purpose));
 	const bool is_done = is_caller && !is_huge ? pm_file_reserve(pm_store_fd(client), from, from + bytes) == 0
 	                                           : populate(client, at, bytes);
 	if (!is_done)
@@ -66,7 +66,8 @@ bool pm_bulk_reserve(pm_client *client, uint64_t from, uint64_t to, uint64_t obj
 	if (from >= to || to > client->size.heap_mapped || pm_file_space(pm_store_fd(client), &total, &available) != 0 ||
 	    available / 2 < to - from)
 		return false;
-	reservation job = {.client = client, .purpose = object_bytes >= PM_BULK_BYTES ? PM_HUGE_FOR_READERS : PM_HUGE_FOR_WRITER};
+	reservation job = {.client = client,
+	                   .purpose = object_bytes >= PM_BULK_BYTES ? PM_HUGE_FOR_READERS : PM_HUGE_FOR_WRITER};
 	const uint64_t heap_at = client->plan.heap_at, first = pm_align(heap_at + from, PM_HUGE_PAGE_BYTES) - heap_at;
 	/* The advice covers the whole heap, so that it does not split the mapping. */
 	pm_huge_pages_advise(client->heap_writable, client->size.heap_mapped);
