@@ -20,7 +20,8 @@ test("the guides and the docstrings use no deprecated name", () => {
   const found = patterns
     .flatMap(pattern => [...new Bun.Glob(pattern).scanSync(root)])
     .flatMap(path => {
-      const text = read(path).replace(/@deprecated.*\n.*/g, "");
+      // The table of replacements has to name them.
+      const text = read(path).replace(/@deprecated.*\n.*|^## Deprecated names\n(?:(?!#).*\n)*/gm, "");
       return (text.match(deprecated) ?? []).map(name => `${path}: ${name}`);
     });
   expect(found).toEqual([]);
