@@ -15,12 +15,15 @@ const { symbols } = dlopen(join(buildDirectory, "libperf_counting.so"), {
   counting_dump: { args: [], returns: "void" },
   counting_stop: { args: [], returns: "void" },
 });
-const WARM_UPS = 2;
+/** The codec samples objects at random, and generates code for a shape after a few hundred. One large message has enough. */
+const WARM_UPS = { small: 24, large: 2 };
 
 const tree = await loadTree(process.argv[2]!);
 const probes: (Started & { times: number })[] = [];
 for (const name of process.argv.slice(3)) probes.push({ ...(await PROBES[name]!.start(tree)), times: BRIEF[name]! });
-for (const { batch, times } of probes) for (let i = 0; i < WARM_UPS; i++) await batch(times);
+// Large messages go first, because their shapes could displace those of the small ones.
+for (const { batch, times } of probes.toSorted((a, b) => a.times - b.times))
+  for (let i = 0; i < WARM_UPS[times === 1 ? "large" : "small"]; i++) await batch(times);
 if (symbols.counting_start() !== 0) throw new Error("not running under Callgrind");
 for (const { batch, times } of probes) {
   for (let i = 0; i < BRIEF_BATCHES; i++) {

@@ -58,7 +58,7 @@ export async function profiles(
 
 /**
  * Counts several probes in one process, in seconds instead of minutes. The results repeat on a busy machine, because
- * they leave out the optimizing compilers, other threads, and all but the cheapest batch. @throws CountError
+ * they leave out the optimizing compilers, other threads, and unusual batches. @throws CountError
  */
 export async function countBriefly(
   probes: readonly string[],
@@ -76,13 +76,16 @@ export async function countBriefly(
   const batches = await underCallgrind(job, side, directory, signal);
   const nothing: Profile = { total: 0, functions: new Map() };
   return probes.map(probe =>
-    lowest(batches.splice(0, BRIEF_BATCHES).map(batch => countOf(probe, BRIEF[probe]!, nothing, batch))),
+    typical(batches.splice(0, BRIEF_BATCHES).map(batch => countOf(probe, BRIEF[probe]!, nothing, batch))),
   );
 }
 
-/** Combines counts of one probe into the lowest of the core and the lowest total. */
-export function lowest(counts: readonly Count[]): Count {
-  return { ...counts.toSorted((a, b) => a.core - b.core)[0]!, total: Math.min(...counts.map(({ total }) => total)) };
+/** Takes the lowest total, which has no collection. The core's count can deviate either way, so it takes the median. */
+function typical(counts: readonly Count[]): Count {
+  return {
+    ...counts.toSorted((a, b) => a.core - b.core)[(counts.length - 1) >> 1]!,
+    total: Math.min(...counts.map(({ total }) => total)),
+  };
 }
 
 interface Job {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { SavedFileError } from "../run/saved.ts";
 import { type CountChange, changeOf } from "./change.ts";
-import { type Count, lowest } from "./counting.ts";
+import type { Count } from "./counting.ts";
 
 /** The increases since the last release that need no explanation, in percent. */
 export const RELEASE_BOUNDS = { total: 5, core: 3 } as const;
@@ -35,8 +35,8 @@ function isAccepted({ release, probe, why, total = 0, core = 0 }: Accepted): boo
 }
 
 /**
- * Compares the counts that `both` measures with their bounds. If one is exceeded, it counts again and uses each side's
- * lower result, because a disturbance only adds instructions.
+ * Compares the counts that `both` measures with their bounds. If one is exceeded, it counts both sides again, and the
+ * probe fails only if that repeats. Either side may have been the outlier.
  */
 export async function changesSinceRelease(
   both: () => Promise<[base: Count[], counts: Count[]]>,
@@ -48,7 +48,7 @@ export async function changesSinceRelease(
   if (suspects.length === 0) return changes;
   console.error(`counting again, because of ${suspects.join(", ")}`);
   const [baseAgain, again] = await both();
-  return counts.map((count, i) => judge(lowest([base[i]!, baseAgain[i]!]), lowest([count, again[i]!]), accepted));
+  return changes.map((first, i) => (first.verdict === "more" ? judge(baseAgain[i]!, again[i]!, accepted) : first));
 }
 
 function judge(base: Count, count: Count, accepted: readonly Accepted[]): CountChange {

@@ -22,6 +22,13 @@ test("an increase fails if it exceeds either bound in two counts", async () => {
   expect(await verdictOf([], [900, 210], [900, 210])).toBe("more");
 });
 
+test("one unusually low count of the release fails nothing", async () => {
+  const bases = [185, 200];
+  const countsOf = (core: number): Count[] => [{ probe: "peek", total: 1000, core, functions: {} }];
+  const [change] = await changesSinceRelease(async () => [countsOf(bases.shift()!), countsOf(200)], []);
+  expect(change!.verdict).toBe("same");
+});
+
 test("an accepted increase raises one bound of one probe", async () => {
   expect(await verdictOf([ENTRY], [1190, 200])).toBe("allowed");
   expect(await verdictOf([ENTRY], [1210, 200], [1210, 200])).toBe("more");
