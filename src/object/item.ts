@@ -96,7 +96,7 @@ export class Items {
 
   /** Reserves buffers of these lengths for the first and only item. The caller fills them later. */
   reserve(lengths: readonly number[]): void {
-    const spans = new Uint32Array((lengths.length * Span.size) / 4);
+    const spans = allocateWords(lengths.length * Span.size);
     for (const [i, bytes] of lengths.entries()) setU64(spans, i * Span.size + Span.bytes, bytes);
     this.#point(this.words, Item.buffers, spans);
     this.words[Item.bufferCount >> 2] = lengths.length;

@@ -34,7 +34,7 @@ export function readPlain(decoder: ValueDecoder, depth: number): unknown[] {
   const { bytes, end } = decoder;
   const values: unknown[] = new Array(count);
   const view = count < c.PACKED_MIN ? null : decoder.dataView();
-  const leading = view === null ? 0 : readPlainIntegers(decoder, values);
+  const leading = view === null ? 0 : readPlainIntegers(decoder, view, values);
   let { p } = decoder;
   for (let i = leading; i < count; i++) {
     const lead = p < end ? bytes[p]! : c.ARRAY32;
@@ -99,9 +99,8 @@ function writePlainIntegers(encoder: ValueEncoder, integers: Int32Array, count: 
 }
 
 /** Reads integers into `values`, until it is full or the next item is not one. Returns how many were read. */
-function readPlainIntegers(decoder: ValueDecoder, values: unknown[]): number {
+function readPlainIntegers(decoder: ValueDecoder, view: DataView, values: unknown[]): number {
   const { bytes } = decoder;
-  const view = decoder.dataView();
   const slots = decoder.shapes?.slots.length ?? 0;
   const last = decoder.end - 5;
   let { p } = decoder;
