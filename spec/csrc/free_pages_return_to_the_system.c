@@ -22,6 +22,16 @@ int __wrap_fallocate(int fd, int mode, off_t at, off_t bytes) {
 	return reserves && is_full ? -1 : __real_fallocate(fd, mode, at, bytes);
 }
 
+/* Page faults also allocate, and cannot be made to fail. The core uses them only where the file system reports space. */
+int __real_pm_file_space(int fd, uint64_t *total, uint64_t *available);
+int __wrap_pm_file_space(int fd, uint64_t *total, uint64_t *available);
+int __wrap_pm_file_space(int fd, uint64_t *total, uint64_t *available) {
+	const int r = __real_pm_file_space(fd, total, available);
+	if (is_full)
+		*available = 0;
+	return r;
+}
+
 static void begin(void) {
 	name = fresh_name();
 	WELL(plasmid_open(DIRECTORY, name, &(plasmid_options){.capacity = 64 * MIB}, &store));
