@@ -9,7 +9,7 @@
 #include "base/failpoint.h"
 #include "heap/heap.h"
 #include "object/table/name_index.h"
-#include "object/space/space.h"
+#include "object/space/growth.h"
 #include "platform/cpu/atomic.h"
 #include "platform/files/bytelock.h"
 #include "platform/time/clock.h"

@@ -6,7 +6,7 @@
 #include "base/progress.h"
 #include "platform/cpu/atomic.h"
 #include "recovery/rebuild.h"
-#include "object/space/space.h"
+#include "object/space/growth.h"
 #include "segment/settings/capacity.h"
 
 /* Raises the reserved table sizes to cover the slots in use. A size that is too low would hide entries; one that is too

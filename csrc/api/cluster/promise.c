@@ -8,6 +8,7 @@
 #include "object/table/lookup.h"
 #include "object/table/object_table.h"
 #include "object/lifecycle/promise.h"
+#include "object/space/growth.h"
 #include "object/space/space.h"
 #include "object/holders/token.h"
 #include "platform/time/clock.h"

@@ -38,7 +38,7 @@
 #include "object/table/payload_sum.h"
 #include "object/lanes/recycle.h"
 #include "object/space/reservation.h"
-#include "object/space/space.h"
+#include "object/space/growth.h"
 #include "object/space/space_queue.h"
 #include "api/cluster/server.h"
 #include "api/store.h"

@@ -11,7 +11,7 @@
 #include "object/lanes/recycle.h"
 #include "object/lifecycle/event_log.h"
 #include "object/space/reservation.h"
-#include "object/space/space.h"
+#include "object/space/growth.h"
 #include "object/space/space_queue.h"
 #include "object/table/name_index.h"
 #include "object/table/object_table.h"

@@ -32,27 +32,7 @@ int32_t pm_space_take_extent(pm_client *client, uint32_t granules, uint32_t alig
 /* Allocates an unaligned extent if one is free and has its pages. Never releases the lock. Returns its node, or 0. */
 uint32_t pm_space_try_extent(pm_client *client, uint32_t granules);
 
-/* Grows the table of heap nodes until `spare` nodes are unused, or the table has its maximum size. Errors: NO_SPACE;
- * LOCK_TIMEOUT, with *locked false. */
-int32_t pm_space_reserve_nodes(pm_client *client, uint32_t spare, bool *locked);
-
-/* Allocates the promise tables if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
-int32_t pm_space_reserve_promises(pm_client *client, bool *locked);
-
-/* Allocates the checksum table and enables checksums if needed. Errors: NO_SPACE; LOCK_TIMEOUT, with *locked false. */
-int32_t pm_space_reserve_sums(pm_client *client, bool *locked);
-
-/* Allocates the table of tombstones for this client's lane. Needs no lock. Returns 0 or an error. */
-int32_t pm_space_reserve_tombstones(pm_client *client);
-
 /* Frees a slot and an extent that were allocated but not used. */
 void pm_space_return(pm_client *client, uint32_t slot, uint32_t node);
-
-/* Allocates file space for the given ranges of table entries and heap nodes. Needs no lock. Returns 0 or an error. */
-int32_t pm_space_reserve_tables(pm_client *client, uint32_t entries_from, uint32_t entries_to, uint32_t nodes_from,
-                                uint32_t nodes_to);
-
-/* Allocates file space for the heap's granules [from, to). Returns 0 or an error. */
-int32_t pm_space_commit(const pm_client *client, uint32_t from, uint32_t to);
 
 #endif

@@ -21,6 +21,7 @@
 #include "platform/threads/futex.h"
 #include "base/checksum.h"
 #include "object/space/quota.h"
+#include "object/space/growth.h"
 #include "object/space/space.h"
 #include "spill/files/file_table.h"
 #include "spill/files/compaction.h"
