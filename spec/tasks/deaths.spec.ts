@@ -36,8 +36,10 @@ test("a program that exits without closing its pool leaves no store behind", asy
 
 test("each line that a task prints starts with the task's name and process ID", async () => {
   const program = [process.execPath, join(import.meta.dir, "prints-table.ts"), `prints-${process.pid}`, directory];
-  const child = Bun.spawn(program, { stdio: ["ignore", "pipe", "inherit"] });
-  const lines = (await outputOf(child)).stdout.trimEnd().split("\n");
+  const child = Bun.spawn(program, { stdio: ["ignore", "pipe", "pipe"] });
+  const { stdout, stderr } = await outputOf(child);
+  expect(stderr.match(/^.*three$/gm)).toEqual([expect.stringMatching(/^\(print, pid \d+\) .*Warning: three$/)]);
+  const lines = stdout.trimEnd().split("\n");
   expect(lines).toHaveLength(7);
   for (const line of lines) expect(line).toMatch(/^\(print, pid \d+\) /);
 });

@@ -1,9 +1,11 @@
-/** A program whose task prints several lines at once. */
+/** A program whose task prints several lines at once, and a warning. */
 import { Pool, task } from "../../src/tasks/index.ts";
 
-const print = task(import.meta, "print", () => {
+const print = task(import.meta, "print", async () => {
   console.table([{ a: 1 }]);
   console.log("one\ntwo");
+  process.emitWarning("three");
+  await new Promise(setImmediate);
 });
 
 if (import.meta.main) {

@@ -2,6 +2,7 @@ import { fstatSync } from "node:fs";
 import type { Writable, WritableOptions } from "node:stream";
 import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
 import { now } from "../../runtime/time/clock.ts";
+import { isNative } from "../../runtime/values/is-native.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import { thisNode } from "../protocol/failure.ts";
 import type { FromWorker } from "../protocol/messages.ts";
@@ -84,6 +85,18 @@ export function prefixConsole(onLines: LineListener): void {
     // Under `node --frozen-intrinsics` this has no effect, and lines are printed without a prefix.
     Reflect.set(console, name, method);
   }
+  // Bun's listener bypasses the console. It is wrapped instead of replaced, because it knows the flags for warnings.
+  const printWarning = process.listeners("warning").find(each => each.name === "onWarning" && isNative(each));
+  if (printWarning === undefined) return;
+  process.off("warning", printWarning).on("warning", warning => {
+    const { write } = process.stderr;
+    process.stderr.write = text => prefixingStream(STDERR, onLines).write(text);
+    try {
+      printWarning(warning);
+    } finally {
+      process.stderr.write = write;
+    }
+  });
 }
 
 function processName(): string {
