@@ -43,7 +43,11 @@ describe("errors of encode", () => {
     ["a SharedArrayBuffer", new SharedArrayBuffer(8), ".slice()"],
     ["a view on a SharedArrayBuffer", new Uint8Array(new SharedArrayBuffer(8)), ".slice()"],
     ["a view past the end of its shrunk buffer", outOfBounds(), "has shrunk"],
-    ["an object that inherits from a plain object", Object.create({ a: 1 }), "does not belong to a class"],
+    [
+      "an object that inherits from a plain object",
+      Object.create({ a: 1 }),
+      "an object can't be encoded: its prototype does not belong to a class",
+    ],
     ["a Blob", new Blob(["x"]), "encodeAsync()"],
     ["a native function", Math.max, "native or bound"],
     ["a bound function", named.bind(null), "a native or bound function"],

@@ -1,4 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
+import { Channel } from "../../src/channel/index.ts";
 import { NameTakenError, type OpenOptions, StoreClosedError } from "../../src/index.ts";
 import { cleanUpAfterEach, collected, freshStore, sameStore } from "./fresh.ts";
 
@@ -70,6 +71,15 @@ test("the error of a closed store names the usual reason", () => {
   store.close();
   expect(() => store.put(1)).toThrow(StoreClosedError);
   expect(() => store.put(1)).toThrow("At the top level of a module, `using` closes a store");
+});
+
+test("errors point to the channel that is closed, or that fills the store", () => {
+  const store = freshStore({ capacity: "4MiB" });
+  const channel = Channel.open(store, "frames");
+  channel.trySend(new Uint8Array(3 << 20));
+  expect(() => store.put(new Uint8Array(3 << 20))).toThrow("in channels or other objects 1 (3.0 MiB)");
+  channel.close();
+  expect(() => channel.trySend(1)).toThrow("Open it again with Channel.open()");
 });
 
 test("printing the objects of a store shows their contents", () => {

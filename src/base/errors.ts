@@ -299,7 +299,7 @@ function describeHolders(holders: readonly HolderSummary[]): string {
   const named = [...holders.filter(row => row.pid === 0), ...processes.slice(0, MAX_LISTED_HOLDERS)];
   const clauses: string[] = [];
   for (const row of named) {
-    const [leased, handled] = row.pid === 0 ? ["pinned", "contained"] : ["by views", "by refs"];
+    const [leased, handled] = row.pid === 0 ? ["pinned", "in channels or other objects"] : ["by views", "by refs"];
     const held = [
       row.leasedCount > 0 && `${leased} ${row.leasedCount} (${formatBytes(row.leasedBytes)})`,
       row.handledCount > 0 && `${handled} ${row.handledCount} (${formatBytes(row.handledBytes)})`,
@@ -381,7 +381,7 @@ export class StoreDestroyedError extends withCode(
  */
 export class StoreClosedError extends withCode(
   "ERR_PLASMID_CLOSED",
-  "Open it again with Store.open(). At the top level of a module, `using` closes a store once the module has run: use `const` there.",
+  "Close it only after its last use, or open it again. At the top level of a module, `using` closes a store once the module has run: use `const` there.",
 ) {}
 
 /**

@@ -411,7 +411,8 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
   }
 
   #closedError(): StoreClosedError {
-    return new StoreClosedError(`the channel ${JSON.stringify(this.name)} was closed`, { store: this.#store.name });
+    const what = `the channel ${JSON.stringify(this.name)} was closed`;
+    return new StoreClosedError(what, { store: this.#store.name }, "Open it again with Channel.open().");
   }
 
   #fullError(): ChannelFullError {

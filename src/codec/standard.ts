@@ -175,5 +175,5 @@ function isScalar(key: unknown): boolean {
 
 function nameOf(value: object): string {
   const name: unknown = value.constructor?.name;
-  return typeof name === "string" && name !== "" ? `${name} object` : "an object";
+  return typeof name === "string" && name !== "" && name !== "Object" ? `${name} object` : "an object";
 }

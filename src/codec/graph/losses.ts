@@ -26,7 +26,7 @@ export function warnOfLosses(encoder: EncodeContext, root: unknown, rootPath: st
     if (prototype !== null) checkedPrototypes.add(prototype);
     const reason = lossOf(suspect, encoder);
     if (reason === null) continue;
-    const text = `${describe(suspect).replace(/^Object /, "an ")} is not fully preserved: ${reason}`;
+    const text = `${describe(suspect)} is not fully preserved: ${reason}`;
     // A getter or serializer may return a new object each time.
     const isAlike = (other: object) => Object.getPrototypeOf(other) === prototype && lossOf(other, encoder) === reason;
     warnOnce(

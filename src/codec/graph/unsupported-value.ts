@@ -150,7 +150,8 @@ export function describe(value: unknown): string {
   if (typeof value !== "object" || value === null) return `a ${typeof value}`;
   const tag = Object.prototype.toString.call(value).slice(8, -1);
   const name: unknown = attempt(() => value.constructor?.name);
-  return typeof name === "string" && name !== "" && name !== "Object" ? `${name} object` : `${tag} object`;
+  const type = typeof name === "string" && name !== "" && name !== "Object" ? name : tag;
+  return type === "Object" ? "an object" : `${type} object`;
 }
 
 interface Visit extends Contents {
