@@ -71,16 +71,17 @@ export function peerName({ peerLabel }: Selection, { limit }: Row): string {
 }
 
 /** Describes a speed-up, such as "2.5× faster". It has two significant digits, because runs differ in the third. */
-export function factorText(times: number): string {
+export function factorText(times: number, [better, same, worse] = ["faster", "same speed", "slower"]): string {
   const factor = Number(Math.max(times, 1 / times).toPrecision(2));
-  if (factor === 1) return "same speed";
-  return `${factor.toLocaleString("en", { minimumFractionDigits: factor < 10 ? 1 : 0 })}× ${times > 1 ? "faster" : "slower"}`;
+  if (factor === 1) return same;
+  return `${factor.toLocaleString("en", { minimumFractionDigits: factor < 10 ? 1 : 0 })}× ${times > 1 ? better : worse}`;
 }
 
 // The median of the rounds' ratios and the ratio of the two medians disagree only if the difference is noise.
 function verdictText(row: Row): string {
   const [ofRounds, ofMedians] = [speedUp(row)!, speedUp({ ...row, ratio: undefined })!];
-  return factorText(ofRounds > 1 === ofMedians > 1 ? ofRounds : 1);
+  const times = ofRounds > 1 === ofMedians > 1 ? ofRounds : 1;
+  return row.unit.endsWith("iB") ? factorText(times, ["smaller", "same size", "larger"]) : factorText(times);
 }
 
 function resultTable(rows: readonly RecordedRow[], selections: readonly Selection[]): string {
