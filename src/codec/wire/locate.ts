@@ -2,6 +2,7 @@ import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import * as c from "./constants.ts";
 import { versionOffset } from "./header.ts";
 import { elementStep, formatPath, memberStep, type Step } from "./path.ts";
+import { FIXED_BYTES, LENGTH_BYTES } from "./skip.ts";
 import { readText } from "./text.ts";
 
 /** A long reference to a shape, in the bytes `[start, end)`. */
@@ -80,16 +81,13 @@ function readItem(bytes: Uint8Array, p: number, end: number, context: PathContex
   if (lead < c.NIL) return text(bytes, p + 1, lead & 0x1f, end);
   if (lead >= c.FIRST_SLOT || lead === c.SHAPE) return shapedOrNegative(lead, p, context.references);
   if (c.isExt(lead)) return extension(bytes, p, end, lead, context);
-  const width = SIZE_BYTES[lead];
-  if (width !== undefined) {
-    const size = bigEndian(bytes, p + 1, width);
-    const body = p + 1 + width;
-    if (lead >= c.MAP16) return container(body, size, true);
-    if (lead >= c.ARRAY16) return container(body, size, false);
-    if (lead >= c.STR8) return text(bytes, body, size, end);
-    return { next: body + size, level: null };
-  }
-  return { next: p + 1 + (SCALAR_BYTES[lead] ?? 0), level: null };
+  const width = LENGTH_BYTES[lead - c.NIL]!;
+  const size = bigEndian(bytes, p + 1, width);
+  const body = p + 1 + width;
+  if (lead >= c.MAP16) return container(body, size, true);
+  if (lead >= c.ARRAY16) return container(body, size, false);
+  if (lead >= c.STR8) return text(bytes, body, size, end);
+  return { next: body + size + FIXED_BYTES[lead - c.NIL]!, level: null };
 }
 
 function container(next: number, size: number, keyed: boolean): Item {
@@ -135,34 +133,6 @@ function extension(bytes: Uint8Array, p: number, end: number, lead: number, cont
   if (fields === null || fields.level === null) return { next: body + size, level: null };
   return { next: fields.next, level: { ...fields.level, step: type.step } };
 }
-
-/** Size of the length field, by first byte. */
-const SIZE_BYTES: Readonly<Record<number, number>> = {
-  [c.BIN8]: 1,
-  [c.BIN16]: 2,
-  [c.BIN32]: 4,
-  [c.STR8]: 1,
-  [c.STR16]: 2,
-  [c.STR32]: 4,
-  [c.ARRAY16]: 2,
-  [c.ARRAY32]: 4,
-  [c.MAP16]: 2,
-  [c.MAP32]: 4,
-};
-
-/** Size of a number's payload, by first byte. */
-const SCALAR_BYTES: Readonly<Record<number, number>> = {
-  [c.UINT8]: 1,
-  [c.UINT16]: 2,
-  [c.UINT32]: 4,
-  [c.UINT64]: 8,
-  [c.INT8]: 1,
-  [c.INT16]: 2,
-  [c.INT32]: 4,
-  [c.INT64]: 8,
-  [c.FLOAT32]: 4,
-  [c.FLOAT64]: 8,
-};
 
 function bigEndian(bytes: Uint8Array, p: number, width: number): number {
   let value = 0;
