@@ -1,6 +1,6 @@
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
-import { compile, nestedScope, type ScopeHandle } from "./factory.ts";
+import { type CompiledScope, compile, nestedScope } from "./factory.ts";
 import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
 
 /**
@@ -40,7 +40,7 @@ export class Bindings {
 
 /** A decoded environment, backed by a real JavaScript scope. */
 export class BuiltEnvironment extends Environment {
-  private handle: ScopeHandle | null = null;
+  private handle: CompiledScope | null = null;
   private readonly named: readonly string[];
 
   constructor(names: readonly string[], outer: BuiltEnvironment | null) {
@@ -59,9 +59,8 @@ export class BuiltEnvironment extends Environment {
    */
   build(text: string, strict: boolean): unknown {
     if (this.handle === null && this.outer === null) {
-      const { handle, first } = compile(this.named, text, strict);
-      this.handle = handle;
-      return first;
+      this.handle = compile(this.named, text, strict);
+      return this.handle.first;
     }
     return this.open().evaluate(text, strict);
   }
@@ -70,11 +69,9 @@ export class BuiltEnvironment extends Environment {
     this.open().assign(values);
   }
 
-  private open(): ScopeHandle {
+  private open(): CompiledScope {
     this.handle ??=
-      this.outer === null
-        ? compile(this.named, "null", true).handle
-        : nestedScope(this.named, this.outer as BuiltEnvironment);
+      this.outer === null ? compile(this.named, "null", true) : nestedScope(this.named, this.outer as BuiltEnvironment);
     return this.handle;
   }
 }

@@ -2,15 +2,6 @@ import { capture } from "./capture.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
 import { captureKeyed, captureMethods, captureNamed, computedKey, exported, imported, scope } from "./runtime.ts";
 
-/** Lets outside code read, assign and evaluate inside a scope that was generated for decoded functions. */
-export interface ScopeHandle {
-  /** Evaluates a function's source inside the scope. */
-  evaluate(text: string, strict: boolean): unknown;
-  read(): object;
-  /** Sets all variables, in declaration order. */
-  assign(values: readonly unknown[]): void;
-}
-
 /** The object that the generated code for a scope returns. */
 interface RawScope {
   strict(this: undefined, text: string, parent: unknown): unknown;
@@ -56,20 +47,15 @@ export function isVariableName(name: string): boolean {
  *
  * @throws SyntaxError
  */
-export function compile(
-  names: readonly string[],
-  text: string,
-  strict: boolean,
-): { handle: ScopeHandle; first: unknown } {
-  const raw = run(`return ${scopeSource(names, text, strict)};`);
-  return { handle: new CompiledScope(raw, names), first: raw.first };
+export function compile(names: readonly string[], text: string, strict: boolean): CompiledScope {
+  return new CompiledScope(run(`return ${scopeSource(names, text, strict)};`), names);
 }
 
 /** Creates a scope nested in `outer`. */
 export function nestedScope(
   names: readonly string[],
   outer: { build(text: string, strict: boolean): unknown },
-): ScopeHandle {
+): CompiledScope {
   const source = `($plasmidBase => ${scopeSource(names, "null", true)})`;
   const open = outer.build(source, false) as (base: unknown) => RawScope;
   return new CompiledScope(open(Base), names);
@@ -94,12 +80,18 @@ function run(body: string): RawScope {
   return factory.call(undefined, ...Object.values(injectedHelpers), Parent, Base);
 }
 
-class CompiledScope implements ScopeHandle {
+/** Lets outside code read, assign and evaluate inside a scope that was generated for decoded functions. */
+export class CompiledScope {
   constructor(
     private readonly raw: RawScope & { bind?(value: unknown): void },
     private readonly names: readonly string[],
   ) {}
 
+  get first(): unknown {
+    return this.raw.first;
+  }
+
+  /** Evaluates a function's source inside the scope. */
   evaluate(text: string, strict: boolean): unknown {
     const { raw } = this;
     return (strict ? raw.strict : raw.sloppy).call(undefined, `(${text}\n)`, Parent);
@@ -112,6 +104,7 @@ class CompiledScope implements ScopeHandle {
     return values;
   }
 
+  /** Sets all variables, in declaration order. */
   assign(values: readonly unknown[]): void {
     const at = this.names.indexOf("this");
     if (at >= 0) this.raw.bind!(values[at]);
