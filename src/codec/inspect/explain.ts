@@ -81,27 +81,18 @@ export function explain(value: unknown, options: ExplainOptions = {}): Explanati
   const shared = encoder.buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
   const parts: ExplainedPart[] = [];
   const lines = [`${grouped(message.length)} bytes in the message, ${grouped(shared)} out of band`];
-  collect(root, "$", "$", 0, parts, lines);
+  const collect = (node: TreeNode, path: string, name: string, indent: string): void => {
+    const inner = wrappedChild(node);
+    // A view of a shared buffer is reported as shared.
+    const how = inner?.how === "shared" ? "shared" : node.how;
+    parts.push({ path, type: node.type, how, bytes: node.bytes, shared: node.shared });
+    lines.push(`${indent}${name} ${nodeText({ ...node, how })}`);
+    if (inner?.how === "shared") return;
+    for (const child of node.parts) collect(child, path + child.step, child.step || "·", `${indent}  `);
+    if (node.hidden > 0) lines.push(`${indent}  … ${grouped(node.hidden)} more`);
+  };
+  collect(root, "$", "$", "");
   return new Explanation(message.length, shared, parts, lines);
-}
-
-function collect(
-  node: TreeNode,
-  path: string,
-  name: string,
-  level: number,
-  parts: ExplainedPart[],
-  lines: string[],
-): void {
-  const inner = wrappedChild(node);
-  // A view of a shared buffer is reported as shared.
-  const how = inner?.how === "shared" ? "shared" : node.how;
-  parts.push({ path, type: node.type, how, bytes: node.bytes, shared: node.shared });
-  lines.push(`${"  ".repeat(level)}${name} ${nodeText({ ...node, how })}`);
-  if (inner?.how === "shared") return;
-  for (const child of node.parts)
-    collect(child, path + child.step, child.step === "" ? "·" : child.step, level + 1, parts, lines);
-  if (node.hidden > 0) lines.push(`${"  ".repeat(level + 1)}… ${grouped(node.hidden)} more`);
 }
 
 /** Returns a node's only child if the node merely wraps it, as a view wraps its buffer. */
