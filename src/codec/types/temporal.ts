@@ -33,10 +33,15 @@ const UNITS = [
   "nanoseconds",
 ];
 
-/** The getter used as a brand check, for classes that have no `calendarId`. */
-const FIELDS: Readonly<Record<string, string>> = {
+/** The getter used as a brand check, by class. */
+const BRANDS: Readonly<Record<string, string>> = {
   Instant: "epochMilliseconds",
+  ZonedDateTime: "calendarId",
+  PlainDate: "calendarId",
   PlainTime: "hour",
+  PlainDateTime: "calendarId",
+  PlainYearMonth: "calendarId",
+  PlainMonthDay: "calendarId",
   Duration: "hours",
 };
 
@@ -44,19 +49,10 @@ const kinds = new Map<string, Kind>();
 const kindOfPrototype = new Map<object, Kind>();
 const namespace = (globalThis as unknown as { Temporal?: Record<string, TemporalClass> }).Temporal;
 
-for (const name of [
-  "Instant",
-  "ZonedDateTime",
-  "PlainDate",
-  "PlainTime",
-  "PlainDateTime",
-  "PlainYearMonth",
-  "PlainMonthDay",
-  "Duration",
-]) {
+for (const [name, brand] of Object.entries(BRANDS)) {
   const type = namespace?.[name];
   if (type === undefined) continue;
-  const holds = (value: object) => accepts(getterOf(type.prototype, FIELDS[name] ?? "calendarId"), value);
+  const holds = (value: object) => accepts(getterOf(type.prototype, brand), value);
   const kind = { name, type, holds, ...convertersOf(name, type) };
   kinds.set(name, kind);
   kindOfPrototype.set(type.prototype, kind);
