@@ -1,9 +1,10 @@
 import { processKey } from "../../base/system/process-id.ts";
+import { envelopeOf } from "../../codec/wire/envelope.ts";
 import { Code, Waits } from "../../native/code.ts";
 import { processAt, u64, WaitRow } from "../../native/layout.ts";
 import { REF_WORDS } from "../../native/ref-id.ts";
 import type { Segment, SpillSettings } from "../../native/segment.ts";
-import type { ObjectCodec } from "../../object/object-codec.ts";
+import type { LeasedMessage, ObjectCodec } from "../../object/object-codec.ts";
 import { ObjectRef, unpackRefs } from "../../object/ref.ts";
 import type { Refs } from "../refs.ts";
 import { prefixOfKind, StructureKind } from "../structure-name.ts";
@@ -67,15 +68,16 @@ export class Inspector {
     const { ref, state, references } = info;
     if (state !== "sealed" || references === 0 || references > MAX_INSPECTED_REFS) return [];
     if (this.#codec.busy) return this.#codec.reentrant(() => this.partsOf(info));
-    if (this.#segment.checkLock(this.#segment.byRef.leaseNonblocking(ObjectRef.parse(ref))) < 0) return [];
-    return this.#codec.leasedParts().flatMap(part => this.objectInfo(part) ?? []);
+    const parts = this.#withMessage(ObjectRef.parse(ref), message =>
+      envelopeOf(message.inband)?.parts.flatMap(index => message.references[index] ?? []),
+    );
+    return parts?.flatMap(part => this.objectInfo(part) ?? []) ?? [];
   }
 
   /** The refs in an object, without decoding it, or undefined if it is not in memory. They retain nothing. */
   referencesOf(ref: ObjectRef): ObjectRef[] | undefined {
     if (this.#codec.busy) return this.#codec.reentrant(() => this.referencesOf(ref));
-    const code = this.#segment.byRef.leaseNonblocking(ref);
-    return this.#segment.checkLock(code) < 0 ? undefined : this.#codec.leasedRefs();
+    return this.#withMessage(ref, ({ references }) => [...references]);
   }
 
   /** The first `bytes` of an object's encoded value, as Latin-1. Empty if it is shorter, or not in memory. */
@@ -86,11 +88,19 @@ export class Inspector {
       length < bytes ? "" : Buffer.from(from.buffer, from.byteOffset, bytes).toString("latin1");
     const code = byRef.peek(ref);
     if (code >= 0) return textOf(data, code);
-    if (code !== Code.LARGE || this.#segment.checkLock(byRef.leaseNonblocking(ref)) < 0) return "";
+    if (code !== Code.LARGE) return "";
+    return this.#withMessage(ref, ({ inband }) => textOf(inband, inband.length)) ?? "";
+  }
+
+  // Leases an object for the duration of `read`. Returns undefined if it is not in memory.
+  #withMessage<T>(ref: ObjectRef, read: (message: LeasedMessage) => T): T | undefined {
+    if (this.#segment.checkLock(this.#segment.byRef.leaseNonblocking(ref)) < 0) return undefined;
     const message = this.#codec.leasedMessage();
-    const head = textOf(message.inband, message.inband.length);
-    this.#codec.release(message);
-    return head;
+    try {
+      return read(message);
+    } finally {
+      this.#codec.release(message);
+    }
   }
 
   get isSpaceAwaited(): boolean {
