@@ -521,7 +521,7 @@ export class Store implements Disposable {
   get #following(): Following {
     return getOrInsertComputed(followed, this, () => {
       const { Following } = require("./follow/following.ts") as typeof import("./follow/following.ts");
-      return new Following(this.#internals, this, (name, how) => this.#internals.retiringReader(name, how));
+      return new Following(this.#internals, this);
     });
   }
 

@@ -1,7 +1,6 @@
 import type { Retirement } from "../../base/arrays/retired.ts";
 import { parseDuration } from "../../base/units/duration.ts";
 import { DecodedViews } from "../../codec/tables/decoded-views.ts";
-import type { Segment } from "../../native/segment.ts";
 import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { SharedArrays } from "../../object/shared-arrays.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
@@ -9,15 +8,13 @@ import { MAX_TIMER_MS } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { ClusterNames } from "../cluster-client/cluster-names.ts";
 import { checkObjectName } from "../name.ts";
-import type { Refs } from "../refs.ts";
-import type { WaitQueue } from "../wait/wait-queue.ts";
 import { type Components, Current, type CurrentOptions, type VersionReader } from "./current.ts";
 import { Follower, type FollowOptions } from "./follower.ts";
 import { NameVersions, type Versions } from "./name-versions.ts";
 import { PublishedVersions, type VersionFetcher } from "./published-versions.ts";
 
 type FollowedStore = VersionFetcher & Pick<VersionReader, "get"> & { peek(ref: ObjectRef): unknown };
-type NewRetiringReader = (name: string, retirement: Retirement) => VersionReader;
+type Deps = Components & { retiringReader(name: string, retirement: Retirement): VersionReader };
 /** By their `Retirement`, and then by name. */
 type Currents = Map<number | string, Map<string, Weak<Current>>>;
 
@@ -25,22 +22,15 @@ const newMap = () => new Map<string, Weak<Current>>();
 
 /** Implements `Store.follow` and `Store.current`. */
 export class Following {
-  readonly #components: Components;
-  readonly #segment: Segment;
-  readonly #refs: Refs;
-  readonly #waits: WaitQueue;
+  readonly #deps: Deps;
   readonly #store: FollowedStore;
   readonly #reader: VersionReader;
-  readonly #retiringReader: NewRetiringReader;
   /** All readers of a name that have the same options share one `Current`. */
   readonly #currents: Record<"local" | "published", Currents> = { local: new Map(), published: new Map() };
 
-  constructor(components: Components, store: FollowedStore, retiringReader: NewRetiringReader) {
-    const { segment, codec, refs, waits, resolver } = components;
-    this.#components = components;
-    this.#segment = segment;
-    this.#refs = refs;
-    this.#waits = waits;
+  constructor(deps: Deps, store: FollowedStore) {
+    const { codec, resolver } = deps;
+    this.#deps = deps;
     this.#store = store;
     this.#reader = {
       get: (ref, options) => store.get(ref, options),
@@ -50,14 +40,13 @@ export class Following {
         return { value: codec.recording(views, read), arrays: SharedArrays.of(views) };
       },
     };
-    this.#retiringReader = retiringReader;
   }
 
   /** With `names`, follows the published name. */
   follow(name: string, options: FollowOptions | undefined, names: ClusterNames | undefined): Follower {
     this.#check();
     const versions = this.#versionsOf(name, names, false);
-    return new Follower(this.#store, versions, this.#waits, this.#readerOf(name, retirementOf(options)), options);
+    return new Follower(this.#store, versions, this.#deps.waits, this.#readerOf(name, retirementOf(options)), options);
   }
 
   /** With `names`, tracks the published name. */
@@ -73,7 +62,7 @@ export class Following {
     if (known !== undefined) return known;
     const versions = this.#versionsOf(name, names, true);
     const reader = this.#readerOf(name, retirement);
-    const current = new Current(this.#components, versions, reader, () => {
+    const current = new Current(this.#deps, versions, reader, () => {
       if (currents.get(name)?.deref() === undefined) currents.delete(name);
     });
     currents.set(name, weakRef(current));
@@ -81,20 +70,20 @@ export class Following {
   }
 
   #readerOf(name: string, retirement: Retirement): VersionReader {
-    return retirement.retireAfterMs === Infinity ? this.#reader : this.#retiringReader(name, retirement);
+    return retirement.retireAfterMs === Infinity ? this.#reader : this.#deps.retiringReader(name, retirement);
   }
 
   /** @throws StoreClosedError, StoreDestroyedError. */
   #check(): void {
-    this.#segment.check(this.#segment.byRef.isBound(NO_REF));
+    this.#deps.segment.check(this.#deps.segment.byRef.isBound(NO_REF));
   }
 
   /** @throws BadNameError */
   #versionsOf(name: string, names: ClusterNames | undefined, prefetches: boolean): Versions {
     checkObjectName(name);
-    if (names === undefined) return new NameVersions(this.#segment, this.#refs, name);
+    if (names === undefined) return new NameVersions(this.#deps.segment, this.#deps.refs, name);
     const check = () => this.#check();
-    const wake = () => this.#waits.poll();
+    const wake = () => this.#deps.waits.poll();
     return new PublishedVersions(name, { names, store: this.#store, check, wake, prefetches });
   }
 }
