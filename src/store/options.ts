@@ -232,7 +232,7 @@ export function openSettings(options: OpenOptions & CreationDefaults): OpenSetti
     maxObjects: integerOption(options, "maxObjects", 16, 2 ** 30) || (defaults?.maxObjects ?? 0),
     maxClients: integerOption(options, "maxClients", 1, 1024) || (defaults?.maxClients ?? 0),
     lockTimeoutMs: wholeMsOption(options, "lockTimeout", 1, MAX_TIMEOUT_MS) ?? 0,
-    quota: quotaOf(options),
+    quota: positiveSize("quota", options.quota, "no quota"),
     spill: spillOf(options),
     flags:
       (mustExist ? OpenFlag.EXISTING : 0) |
@@ -257,8 +257,8 @@ function spillOf({ spill }: OpenOptions): SpillSettings | undefined {
   checkDistinct(directories);
   return {
     directories,
-    limit: given.limit === undefined ? 0 : positiveSize("spill.limit", given.limit, "no limit"),
-    fileBytes: given.fileBytes === undefined ? 0 : positiveSize("fileBytes", given.fileBytes, "the default"),
+    limit: positiveSize("spill.limit", given.limit, "no limit"),
+    fileBytes: positiveSize("fileBytes", given.fileBytes, "the default"),
   };
 }
 
@@ -295,12 +295,9 @@ function isInvalidPath(path: unknown): boolean {
   return typeof path !== "string" || !path.startsWith("/") || path.includes("\0") || Buffer.byteLength(path) > 255;
 }
 
-function quotaOf({ quota }: OpenOptions): number {
-  return quota === undefined ? 0 : positiveSize("quota", quota, "no quota");
-}
-
-// Parses a size option into bytes. Rejects 0, which the core would interpret as "use the default".
-function positiveSize(what: string, size: Size, fallback: string): number {
+// Parses a size option into bytes. Rejects an explicit 0, which the core would interpret as "use the default".
+function positiveSize(what: string, size: Size | undefined, fallback: string): number {
+  if (size === undefined) return 0;
   const bytes = parseSize(size, what);
   if (bytes > 0) return bytes;
   throw new InvalidArgumentError(`${what} is ${size}`, {}, `use a positive size, or omit it for ${fallback}`);

@@ -8,7 +8,7 @@ import {
   realpathSync,
   statfsSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
@@ -16,7 +16,7 @@ import { memoryLimit } from "../../base/system/memory.ts";
 import { nearestExisting } from "../../base/system/nearest-existing.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { isInProcess } from "../../native/backend.ts";
-import { inProcessDirectory, inProcessFiles } from "./in-process.ts";
+import { inProcessFiles } from "./in-process.ts";
 
 const TMPFS_MAGIC = 0x01021994;
 const RAMFS_MAGIC = 0x858458f6;
@@ -38,15 +38,11 @@ export function defaultDirectory(): string {
  */
 export function directoryOf(options: { directory?: string } | undefined): string {
   const directory = options?.directory ?? defaultDirectory();
-  if (isInProcess()) return inProcessDirectory(directory);
-  if (typeof directory === "string" && directory.startsWith("/") && !directory.includes("\0")) {
-    return isShared(directory) ? join(directory, `plasmid-${userId()}`) : directory;
-  }
-  throw new InvalidArgumentError(
-    `the directory ${showValue(directory)} is not an absolute path`,
-    {},
-    "use an absolute path, preferably in /dev/shm",
-  );
+  const advice = isInProcess() ? "pass an absolute path" : "use an absolute path, preferably in /dev/shm";
+  if (typeof directory !== "string" || !isAbsolute(directory) || directory.includes("\0"))
+    throw new InvalidArgumentError(`the directory ${showValue(directory)} is not an absolute path`, {}, advice);
+  // For in-process stores, the directory only serves as a namespace, and need not exist.
+  return !isInProcess() && isShared(directory) ? join(directory, `plasmid-${userId()}`) : directory;
 }
 
 const WRITABLE_BY_OTHERS = 0o022;

@@ -1,6 +1,4 @@
-import { isAbsolute } from "node:path";
-import { showValue } from "../../base/arguments.ts";
-import { InvalidArgumentError, NoSpaceError, OutOfMemoryError, PlatformError, SystemError } from "../../base/errors.ts";
+import { NoSpaceError, OutOfMemoryError, PlatformError, SystemError } from "../../base/errors.ts";
 import type { GcMode } from "../../gc/policy.ts";
 import { collectIfDue } from "../../gc/thread.ts";
 import type { OpenSettings } from "../../native/segment.ts";
@@ -56,16 +54,6 @@ export function checkInProcess(name: string, settings: OpenSettings): void {
     "an in-process store cannot spill to disk",
     { store: name },
     "Omit `spill`, or run on Linux.",
-  );
-}
-
-/** Validates the directory. It need not exist, because it only serves as a namespace. */
-export function inProcessDirectory(directory: unknown): string {
-  if (typeof directory === "string" && isAbsolute(directory) && !directory.includes("\0")) return directory;
-  throw new InvalidArgumentError(
-    `the directory ${showValue(directory)} is not an absolute path`,
-    {},
-    "pass an absolute path",
   );
 }
 
