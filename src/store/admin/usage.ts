@@ -3,7 +3,7 @@ import type { Segment } from "../../native/segment.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { CallSites } from "./call-sites.ts";
-import type { HolderRowSummary, HoldSummary } from "./holders.ts";
+import type { HolderRowSummary } from "./holders.ts";
 import { type ObjectInfo, objectsOf } from "./object-info.ts";
 
 /** Totals for the objects that one process holds in one way, such as through leases or through refs. */
@@ -30,15 +30,12 @@ export function usageOf(rows: readonly HolderRowSummary[]): Usage[] {
   const usage: Usage[] = [];
   for (const { leased, handled, draft, ...holder } of rows) {
     const kinds = holder.pid === 0 ? (["pin", "containment", "cache"] as const) : PROCESS_KINDS;
-    for (const [i, sum] of [leased, handled, draft].entries()) {
-      if (sum.count > 0) usage.push(rowOf(holder, kinds[i]!, sum, now));
+    for (const [i, { count, bytes, oldestS }] of [leased, handled, draft].entries()) {
+      const oldestMs = Math.max(0, now - oldestS * 1000);
+      if (count > 0) usage.push({ ...holder, kind: kinds[i]!, count, bytes, oldestMs });
     }
   }
   return usage;
-}
-
-function rowOf(holder: ProcessId, kind: Usage["kind"], sum: HoldSummary, now: number): Usage {
-  return { ...holder, kind, count: sum.count, bytes: sum.bytes, oldestMs: Math.max(0, now - sum.oldestS * 1000) };
 }
 
 /** Returns this process's `Usage` rows, split by the source line that created the objects. */

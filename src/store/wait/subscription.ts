@@ -73,7 +73,8 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
   constructor(segment: Segment, waiting: WaitQueue, options: SubscribeOptions) {
     this.#segment = segment;
     this.#waits = waiting;
-    this.#maxBuffered = bufferOf(options);
+    const { buffer = DEFAULT_BUFFER } = options;
+    this.#maxBuffered = checkInteger(buffer, "buffer", 1, MAX_BUFFER);
     const signal = signalOf(options, segment.name);
     const kinds = kindsOf(options);
     const { core, at } = segment;
@@ -193,10 +194,6 @@ export class Subscription implements AsyncIterableIterator<StoreEvent>, AsyncDis
     this.#segment.core.plasmid_unsubscribe(this.#segment.at, this.#number);
     this.#forget();
   }
-}
-
-function bufferOf({ buffer = DEFAULT_BUFFER }: SubscribeOptions): number {
-  return checkInteger(buffer, "buffer", 1, MAX_BUFFER);
 }
 
 function kindsOf({ kinds }: SubscribeOptions): number {

@@ -1,4 +1,5 @@
 import { fstatSync } from "node:fs";
+import { attempt } from "../../base/attempt.ts";
 import type { Segment } from "../../native/segment.ts";
 import { symbols } from "../../native/symbols.ts";
 import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
@@ -49,12 +50,8 @@ function wakeSockets(): Map<number, WakeSocket> {
 
 /** The identity of the file or socket that a descriptor refers to; empty if it was closed. */
 function identityOf(fd: number): string {
-  try {
-    const { dev, ino } = fstatSync(fd);
-    return `${dev}:${ino}`;
-  } catch {
-    return "";
-  }
+  const stats = attempt(() => fstatSync(fd));
+  return stats === undefined ? "" : `${stats.dev}:${stats.ino}`;
 }
 
 /**
