@@ -1,16 +1,7 @@
 import { spawnSync } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-} from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { dirname, join, relative, sep } from "node:path";
+import { join, relative, sep } from "node:path";
 import { PlatformError } from "../base/errors.ts";
 import { now } from "../runtime/time/clock.ts";
 import { sha256Hasher } from "../runtime/values/hash.ts";
@@ -159,7 +150,6 @@ function compile(sources: string, target: string, library: string, environment: 
         "Install the headers of the C library, or set CC to another compiler.",
       );
     }
-    mkdirSync(dirname(library), { recursive: true });
     // Another process may have built it concurrently. The files are equivalent, so either may win.
     renameSync(join(out, "libplasmid.so"), library);
   } finally {
