@@ -14,7 +14,6 @@ import {
   OpenFlag,
   PeerPin,
   QueuedFlag,
-  ReceiveFlag,
   ScanFlag,
   ServerChange,
   Shortage,
@@ -86,7 +85,6 @@ test.skipIf(COMPILER === null)("every code and flag equals its value in the C he
   for (const [name, code] of Object.entries(Code)) ours[`PLASMID_E_${name}`] = code;
   for (const [name, bit] of Object.entries(ItemFlag)) ours[`PLASMID_ITEM_${name}`] = bit;
   for (const [name, bit] of Object.entries(ExportFlag)) ours[`PLASMID_EXPORT_${name}`] = bit;
-  for (const [name, bit] of Object.entries(ReceiveFlag)) ours[`PLASMID_RECEIVE_${name}`] = bit;
   for (const [name, bit] of Object.entries(QueuedFlag)) ours[`PLASMID_QUEUED_${name}`] = bit;
   for (const [name, bit] of Object.entries(ScanFlag)) ours[`PLASMID_SCAN_${name}`] = bit;
   for (const [name, kind] of Object.entries(Shortage)) ours[`PLASMID_SHORT_OF_${name}`] = kind;

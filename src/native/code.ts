@@ -82,9 +82,6 @@ export const OpenFlag = {
   CONFIRM_VIEWS: 4096,
 } as const;
 
-/** The values of the C enum `plasmid_receive_flag` in plasmid.h. */
-export const ReceiveFlag = { PROGRESS: 1 } as const;
-
 /** The values of the C enum `plasmid_server_change` in plasmid.h. */
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;
 

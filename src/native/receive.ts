@@ -1,5 +1,4 @@
 import { ptr } from "../runtime/core/ffi.ts";
-import { ReceiveFlag } from "./code.ts";
 import { Received, Receive as ReceiveLayout, Span, setU64, u64 } from "./layout.ts";
 import type { Segment } from "./segment.ts";
 
@@ -15,7 +14,7 @@ export interface Destination {
   bytes: number;
 }
 
-/** What to receive, and from where. */
+/** What to receive, and from where. The core's timeouts apply: 3 seconds to connect, and 5 without data. */
 export interface Transfer {
   /** An IPv4 or IPv6 address, or a host name. */
   host: string;
@@ -26,12 +25,6 @@ export interface Transfer {
   destinations: readonly Destination[];
   /** Payload offset at which the response starts; a multiple of `CHUNK_BYTES`. */
   offset?: number;
-  /** Connect timeout in milliseconds. Default: 3,000. */
-  connectMs?: number;
-  /** Idle timeout in milliseconds. Default: 5,000. */
-  idleMs?: number;
-  /** Whether to wake the event loop after each chunk, not only on completion. */
-  progress?: boolean;
 }
 
 /** Encodes memory ranges as an array of `plasmid_span`. */
@@ -88,15 +81,12 @@ export class Receive {
     args[ReceiveLayout.requestBytes / 4] = request.byteLength;
     args[ReceiveLayout.destinationCount / 4] = transfer.destinations.length;
     args[ReceiveLayout.port / 4] = transfer.port;
-    args[ReceiveLayout.connectMs / 4] = transfer.connectMs ?? 0;
-    args[ReceiveLayout.idleMs / 4] = transfer.idleMs ?? 0;
-    args[ReceiveLayout.flags / 4] = transfer.progress === true ? ReceiveFlag.PROGRESS : 0;
     this.#state.fill(0);
     this.#id = this.#segment.check(this.#segment.core.plasmid_receive_begin(this.#segment.at, args));
     return this.#id !== 0;
   }
 
-  /** Returns 0 on success, an error code, or undefined while in progress. The core wakes the event loop on changes. */
+  /** Returns 0 on success, an error code, or undefined while in progress. The core wakes the event loop when done. */
   poll(): number | undefined {
     const code = this.#segment.core.plasmid_receive_poll(this.#segment.at, this.#id, this.#state);
     return code === IN_PROGRESS ? undefined : code;
