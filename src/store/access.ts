@@ -71,7 +71,7 @@ export interface ValueAccess {
   >;
   readonly writer: Pick<Writer, "putAsync" | "putWhenFits" | "tryPut" | "requestedBytes">;
   readonly objectWriter: Pick<ObjectWriter, "tryWriteSmall">;
-  readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessage" | "allocateMessageAsync">;
+  readonly drafts: Pick<Drafts, "allocateBytes" | "allocateMessageAsync">;
   readonly updater: Pick<Updater, "turnFor" | "put" | "updateAsync">;
   readonly resolver: Pick<Resolver, "resolve" | "peekSmall" | "copyOf" | "resolveVersion">;
   cachedObjects(): CachedObjects;

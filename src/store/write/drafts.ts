@@ -115,16 +115,6 @@ export class Drafts implements DraftHome {
   }
 
   /** Allocates a draft with one view over all of the message's buffers, each 64-byte aligned (1 byte to 4 GiB). */
-  allocateMessage(message: MessageLayout, options?: PutOptions): Draft<Uint8Array<ArrayBuffer>> {
-    this.#gc.serveRequest();
-    const bytes = messageBytes(message);
-    this.#reclaimer.reuse.collectAndWait(bytes);
-    const items = messageItems(message, options);
-    const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, bytes, options);
-    return this.#draftOfMessage(token, items, bytes);
-  }
-
-  /** Like `allocateMessage`, but waits asynchronously for space. */
   async allocateMessageAsync(
     message: MessageLayout,
     options: PutOptions,
@@ -141,8 +131,13 @@ export class Drafts implements DraftHome {
     this.#reclaimer.reuse.collect(bytes);
     if (SpaceReclaimer.isOutOfSpace(attempt()))
       await this.#reclaimer.reclaimAsync(attempt, bytes, { timeout: PUT_ASYNC_TIMEOUT_MS, ...wait() });
-    // If no draft was created, the failure was not a lack of space. `allocateMessage` handles or throws it.
-    return draft ?? this.allocateMessage(message, options);
+    // If no draft was created, the failure was not a lack of space. `#begin` handles or throws it.
+    if (draft !== undefined) return draft;
+    this.#gc.serveRequest();
+    this.#reclaimer.reuse.collectAndWait(bytes);
+    const items = messageItems(message, options);
+    const token = this.#begin(this.#core.plasmid_create(this.#at, items.words), items.words, bytes, options);
+    return this.#draftOfMessage(token, items, bytes);
   }
 
   #draftOfMessage(token: number, items: Items, bytes: number): Draft<Uint8Array<ArrayBuffer>> {
@@ -198,7 +193,7 @@ export class Drafts implements DraftHome {
   }
 }
 
-/** Returns the offset of the next buffer in an `allocateMessage` view, given the end of the previous one. */
+/** Returns the offset of the next buffer in an `allocateMessageAsync` view, given the end of the previous one. */
 export function bufferStart(end: number): number {
   return Math.ceil(end / 64) * 64;
 }
@@ -207,7 +202,7 @@ function messageBytes({ buffers }: MessageLayout): number {
   return buffers.reduce((end, length) => bufferStart(end) + length, 0);
 }
 
-function messageItems(message: MessageLayout, options: PutOptions | undefined): Items {
+function messageItems(message: MessageLayout, options: PutOptions): Items {
   const flags = flagsOf(options) | (message.isTransient ? ItemFlag.TRANSIENT : 0);
   const items = new Items([{ ...message, buffers: [], flags, name: nameOf(options) }]);
   items.reserve(message.buffers);
