@@ -28,8 +28,8 @@ export const saveCommand = storeCommand("save", {
 })
   .argument("[store]")
   .argument("[file]")
-  .option("--format-1", "write a file for release 0.2: values in message format 1, and no counters or channels")
-  .option("--format-2", "write a file for release 0.3: plain collections, and no counters or channels")
+  .option("--format-1", "write values in message format 1, and no counters or channels")
+  .option("--format-2", "write values in message format 2, with plain collections, and no counters or channels")
   .action(async (first: string | undefined, second: string | undefined, options: Options) => {
     const [name, file] = parseStoreArguments("FILE", first, second, options);
     const { directory, json, format1, format2 } = options;
