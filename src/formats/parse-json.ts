@@ -1,3 +1,4 @@
+import { attempt } from "../base/attempt.ts";
 import { decodeText } from "../base/text/text-file.ts";
 import { BACKSLASH, JsonParser, MAX_JSON_DEPTH, QUOTE } from "./json-parser.ts";
 
@@ -41,12 +42,7 @@ export function startsAsJsonLines(text: string): boolean {
 }
 
 export function isJsonText(text: string): boolean {
-  try {
-    parseRange(text, 0, text.length);
-    return true;
-  } catch {
-    return false;
-  }
+  return attempt(() => parseRange(text, 0, text.length)) !== undefined;
 }
 
 function parseRange(text: string, start: number, end: number): unknown {

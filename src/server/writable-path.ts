@@ -1,5 +1,6 @@
 import { lstatSync, readlinkSync, type Stats } from "node:fs";
 import { isAbsolute, join } from "node:path";
+import { attempt } from "../base/attempt.ts";
 
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
@@ -11,12 +12,8 @@ const MAX_LINKS = 40;
  * directory and symbolic link in the path, because replacing any of them replaces the file. The file may be missing.
  */
 export function exposureOf(file: string): string | undefined {
-  try {
-    return findExposure(file);
-  } catch {
-    // Opening the file fails too, with a better message.
-    return undefined;
-  }
+  // After an error, opening the file fails too, with a better message.
+  return attempt(() => findExposure(file));
 }
 
 function findExposure(file: string): string | undefined {

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import { MAX_INLINE_BYTES, VIEW_BYTES } from "../binary-views.ts";
@@ -241,12 +242,7 @@ class Node {
     const [runs, values] = children as [StoredArray, StoredArray];
     const ends = viewOf(runs.buffers[1]!);
     const width = elementBytes(this.#children[0]!.#type);
-    let run = 0;
-    for (let last = runs.length - 1; run < last; ) {
-      const middle = (run + last) >>> 1;
-      if (integerAt(ends, middle, width) > start) last = middle;
-      else run = middle + 1;
-    }
+    let run = partitionPoint(runs.length - 1, i => integerAt(ends, i, width) > start);
     for (let from = start; from < end; run++) {
       const to = Math.min(integerAt(ends, run, width), end);
       this.#addSize(to - from);

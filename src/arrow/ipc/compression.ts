@@ -1,4 +1,5 @@
 import { zstdDecompressSync } from "node:zlib";
+import { attempt } from "../../base/attempt.ts";
 import { check, type FlatTable, viewOf } from "./flatbuffers.ts";
 import { decompressLz4 } from "./lz4.ts";
 
@@ -11,14 +12,9 @@ const UNCOMPRESSED = -1n;
 type Codec = (input: Uint8Array, length: number) => Uint8Array;
 
 function decompressZstd(input: Uint8Array, length: number): Uint8Array {
-  let output: Uint8Array | undefined;
-  try {
-    // Unlike Bun.zstdDecompressSync, node:zlib can limit the output size.
-    output = zstdDecompressSync(input, { maxOutputLength: length });
-  } catch {
-    check(false);
-  }
-  check(output.length === length);
+  // Unlike Bun.zstdDecompressSync, node:zlib can limit the output size.
+  const output = attempt(() => zstdDecompressSync(input, { maxOutputLength: length }));
+  check(output?.length === length);
   // A small result is a view of a larger buffer. Copy it, so that the whole buffer does not end up in the store.
   return output.buffer.byteLength === length ? new Uint8Array(output.buffer) : new Uint8Array(output);
 }

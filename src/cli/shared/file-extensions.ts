@@ -1,5 +1,6 @@
 /** The output formats that `plasmid get -o FILE` can infer from the extension of FILE. */
 import { extname } from "node:path";
+import { attempt } from "../../base/attempt.ts";
 import { parseJson, parseJsonLines } from "../../formats/parse-json.ts";
 import { isJson } from "../../formats/write-json.ts";
 import { Failure } from "./command.ts";
@@ -78,10 +79,5 @@ function formatOfBytes(bytes: Buffer, name: string, { format, isText, start }: E
 
 function isFileText(text: string, format: FileFormat | undefined): boolean {
   if (format === undefined) return true;
-  try {
-    (format === "json" ? parseJson : parseJsonLines)(Buffer.from(text));
-    return true;
-  } catch {
-    return false;
-  }
+  return attempt(() => (format === "json" ? parseJson : parseJsonLines)(Buffer.from(text))) !== undefined;
 }

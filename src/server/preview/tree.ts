@@ -1,4 +1,5 @@
 import { types } from "node:util";
+import { isPlainObject } from "../../base/arguments.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
@@ -102,8 +103,7 @@ function containerOf(value: unknown): Container | undefined {
     const { parts } = value;
     return { type: `${value.class.name}, unknown class`, count: parts.length, entries: () => numbered(parts) };
   }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return undefined;
+  if (!isPlainObject(value)) return undefined;
   const keys = Object.keys(value);
   return { type: `object, ${keys.length}`, count: keys.length, entries: () => ownEntries(value, keys) };
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { attempt } from "../../base/attempt.ts";
 import { ObjectNotFoundError } from "../../base/errors.ts";
 import { parseTime, tryParseDuration } from "../../base/units/duration.ts";
 import type { NodeStatus } from "../../cluster/node-service.ts";
@@ -24,12 +25,8 @@ async function readPublication(
   context: ServerContext,
 ): Promise<{ ref: string; replace: boolean }> {
   const body = await readBody(request, MAX_PUBLICATION_BYTES, context.stalls);
-  try {
-    const { ref, replace = false } = JSON.parse(new TextDecoder().decode(body));
-    if (typeof ref === "string" && typeof replace === "boolean") return { ref, replace };
-  } catch {
-    // Fall through to the error below.
-  }
+  const { ref, replace = false } = attempt(() => JSON.parse(new TextDecoder().decode(body))) ?? {};
+  if (typeof ref === "string" && typeof replace === "boolean") return { ref, replace };
   throw badRequest('send {"ref": "plasmid:…", "replace": false}');
 }
 
