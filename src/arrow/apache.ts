@@ -4,7 +4,6 @@ import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { parseFormat, Type } from "./format.ts";
 import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
 import {
-  type Elements,
   type ElementsConstructor,
   emptyArray,
   nameBuffers,
@@ -29,15 +28,11 @@ export interface ApacheArrow {
 }
 
 /** The parts of apache-arrow's `Data` class that are used here. */
-interface Data {
+interface Data extends Pick<Chunk, "length" | "nullCount" | "values" | "typeIds"> {
   readonly type: LibraryType;
-  readonly length: number;
   readonly offset: number;
-  readonly nullCount: number;
   readonly children: readonly Data[];
-  readonly values?: Elements;
-  readonly valueOffsets?: Int32Array | BigInt64Array;
-  readonly typeIds?: Int8Array;
+  readonly valueOffsets?: Chunk["offsets"];
   readonly nullBitmap?: Uint8Array;
   readonly variadicBuffers?: readonly Uint8Array[];
   readonly dictionary?: { readonly data: readonly Data[] };

@@ -4,7 +4,6 @@ import { type Chunk, ChunkWriter } from "./chunk.ts";
 import { isView, parseFormat, Type } from "./format.ts";
 import { commonArgs, describe, type Library, type LibraryField, type LibraryType, TYPE_NAMES } from "./library.ts";
 import {
-  type Elements,
   type ElementsConstructor,
   nameBuffers,
   type StoredArray,
@@ -53,16 +52,9 @@ export interface FlechetteOptions {
 }
 
 /** The parts of flechette's `Batch` class that are used here. */
-interface Batch {
+interface Batch extends Pick<Chunk, "length" | "nullCount" | "validity" | "values" | "offsets" | "sizes" | "typeIds"> {
   readonly type: LibraryType;
-  readonly length: number;
-  readonly nullCount: number;
   readonly children?: readonly Batch[];
-  readonly values?: Elements;
-  readonly offsets?: Int32Array | BigInt64Array;
-  readonly sizes?: Int32Array | BigInt64Array;
-  readonly typeIds?: Int8Array;
-  readonly validity?: Uint8Array;
   readonly data?: readonly Uint8Array[];
   readonly dictionary?: Column;
   value(index: number): unknown;

@@ -20,13 +20,12 @@ const bytesOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView) => new Uin
  */
 export function writeIpc(schema: StoredSchema, batches: readonly StoredBatch[], format: IpcFormat): Uint8Array[] {
   const writer = new Writer();
-  const ids = new Map<StoredField, number>();
-  const header = writeSchema(schema, ids);
+  const header = writeSchema(schema, writer.dictionaryIds);
   const isFile = format === "file";
   if (isFile) writer.add(Buffer.from(MAGIC.padEnd(8, "\0")));
   writer.message(Kind.SCHEMA, header, []);
   for (const { length, columns } of isFile ? mergeDictionaries(schema, batches) : batches)
-    writer.message(Kind.BATCH, ...writer.batch(length, schema.fields, columns, ids));
+    writer.message(Kind.BATCH, ...writer.batch(length, schema.fields, columns));
   writer.add(Int32Array.of(CONTINUATION, 0));
   if (isFile) writer.footer(header);
   return writer.pieces;
@@ -34,6 +33,7 @@ export function writeIpc(schema: StoredSchema, batches: readonly StoredBatch[], 
 
 class Writer {
   readonly pieces: Uint8Array[] = [];
+  readonly dictionaryIds = new Map<StoredField, number>();
   #length = 0;
   /** For each kind of message: the offset, metadata length and body length of each one, for the footer. */
   readonly #blocks = new Map<number, number[]>();
@@ -62,7 +62,6 @@ class Writer {
     length: number,
     fields: readonly StoredField[],
     arrays: readonly StoredArray[],
-    ids: ReadonlyMap<StoredField, number>,
   ): [header: Fields, body: ArrayBufferView[]] {
     const [nodes, regions, variadicCounts]: [number[], number[], number[]] = [[], [], []];
     const body: ArrayBufferView[] = [];
@@ -77,7 +76,7 @@ class Writer {
         if (buffer !== null) body.push(buffer);
       }
       for (const [i, child] of (field.children ?? []).entries()) visit(child, children![i]!);
-      if (dictionary !== undefined) this.#dictionary(field, dictionary, ids);
+      if (dictionary !== undefined) this.#dictionary(field, dictionary);
     };
     for (const [i, field] of fields.entries()) visit(field, arrays[i]!);
     const header: Fields = [
@@ -90,13 +89,13 @@ class Writer {
     return [header, body];
   }
 
-  #dictionary(field: StoredField, chunks: readonly StoredArray[], ids: ReadonlyMap<StoredField, number>): void {
+  #dictionary(field: StoredField, chunks: readonly StoredArray[]): void {
     if (this.#sent.get(field) === chunks) return;
     this.#sent.set(field, chunks);
     const values = field.dictionary!;
     for (const [i, chunk] of (chunks.length > 0 ? joinDeltas(values, chunks) : [emptyArray(values)]).entries()) {
-      const [data, body] = this.batch(chunk.length, [values], [chunk], ids);
-      this.message(Kind.DICTIONARY, [ids.get(field), { table: data }, i > 0], body);
+      const [data, body] = this.batch(chunk.length, [values], [chunk]);
+      this.message(Kind.DICTIONARY, [this.dictionaryIds.get(field), { table: data }, i > 0], body);
     }
   }
 
