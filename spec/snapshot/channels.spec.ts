@@ -8,7 +8,7 @@ import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { SaveFileError } from "../../src/snapshot/format/save-format.ts";
 import { load, save } from "../../src/snapshot/index.ts";
 import { type ChannelRecord, checkRecord, INLINE_BYTES } from "../../src/snapshot/records.ts";
-import { STRUCTURES, StructureLoader } from "../../src/snapshot/structures.ts";
+import { StructureLoader, structureRecords } from "../../src/snapshot/structures.ts";
 import { openMessages } from "../../src/store/store.ts";
 import { StructureKind } from "../../src/store/structure-name.ts";
 import { Counter } from "../../src/sync/index.ts";
@@ -120,7 +120,7 @@ test("records have a limited size, and a message that is stored as an object get
   const sizesFor = async (values: unknown[]) => {
     using jobs = Channel.open(store, "jobs");
     await jobs.sendMany(values);
-    const records = [...STRUCTURES.records(raw).before].filter(record => record !== undefined);
+    const records = [...structureRecords(raw).before].filter(record => record !== undefined);
     jobs.purge();
     return records.map(({ fields }) => (fields as unknown as ChannelRecord).messages.length);
   };
@@ -207,7 +207,7 @@ test("whatever happens between the steps of a save, each message that stays in t
       else job.retry();
     };
     const records: Record<string, unknown>[] = [];
-    for (const record of STRUCTURES.records(raw).before) {
+    for (const record of structureRecords(raw).before) {
       if (record !== undefined) records.push(record.fields);
       for (const step of steps.splice(0, 2)) await act(step);
     }

@@ -205,7 +205,7 @@ export async function loadRecords(
     signal,
     onObject,
     converter,
-    restorer: { restore: (record, number) => room.retry(() => restorer.restore(record, number)) },
+    restore: (record, number) => room.retry(() => restorer.restore(record, number)),
     conflicts: hadAll ? undefined : conflicts,
     growFor: error => room.growFor(error),
     pinned,

@@ -11,7 +11,6 @@ import type { Store } from "../store/store.ts";
 import { PermitQueue } from "../sync/permit-queue.ts";
 import { placeOf, SnapshotFile } from "./file.ts";
 import type { StoreHeader } from "./format/save-format.ts";
-import type { Journal } from "./objects/load-objects.ts";
 
 export const LoadState = {
   NONE: 0,
@@ -197,7 +196,7 @@ export async function takeTurn(store: Store, signal: AbortSignal | undefined, na
 }
 
 /** Records the ids of a file's shared objects in the store, in case the loader dies. Doesn't retain the objects. */
-export class SharedRefs implements Journal, Disposable {
+export class SharedRefs implements Disposable {
   readonly #store: Store;
   readonly #indexes: ReadonlyMap<number, number>;
   readonly #structure: SharedStructure | undefined;
@@ -212,6 +211,7 @@ export class SharedRefs implements Journal, Disposable {
     this.#words = arrayOver(Int32Array, this.#structure?.buffer ?? new ArrayBuffer(0));
   }
 
+  /** Returns a ref that retains the object, unless it has not been stored or is gone. */
   get(number: number): ObjectRef | undefined {
     const at = this.#offsetOf(number);
     return this.#words[at] ? refsOf(this.#store).tryHold(refAt(this.#words, at)) : undefined;

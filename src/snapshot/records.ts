@@ -4,7 +4,7 @@ import { isCount, isIntegerIn } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { type ChannelOptions, MAX_CAPACITY, wordsOf } from "../channel/options.ts";
 import { bytesOfStructure, StructureKind } from "../store/structure-name.ts";
-import { SaveFileError } from "./format/save-format.ts";
+import { SaveFileError, type StructureCounts } from "./format/save-format.ts";
 
 /** A message up to this size, without buffers or refs, is part of its record. */
 export const INLINE_BYTES = 16384;
@@ -50,6 +50,12 @@ export interface SavedMessage {
   delay?: number;
   suspect?: true;
   failure?: Uint8Array;
+}
+
+export function countRecord(fields: Record<string, unknown>, counts: StructureCounts): void {
+  const record = fields as unknown as CounterRecord | ChannelRecord;
+  if (record.type === "counter") counts.counters = (counts.counters ?? 0) + 1;
+  else if (record.messages.length > 0) counts.messages = (counts.messages ?? 0) + record.messages.length;
 }
 
 /** @throws SaveFileError */

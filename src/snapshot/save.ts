@@ -18,7 +18,7 @@ import { messagesOf } from "./messages.ts";
 import { isLarger } from "./objects/conflicts.ts";
 import { type SaveResult, saveStore } from "./objects/save-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
-import { STRUCTURES } from "./structures.ts";
+import { structureRecords } from "./structures.ts";
 
 const LISTED_NAMES = 10;
 
@@ -123,7 +123,7 @@ export async function writeSnapshot(
   const saved = await saveStore(store, to, {
     format,
     header,
-    structures: format === undefined ? STRUCTURES : undefined,
+    structures: format === undefined ? structureRecords : undefined,
     cacheState: () => saveCacheState(store),
     onPause(objects) {
       onProgress?.({ objects, bytes: to.position, totalBytes: Math.max(to.position, used + diskBytes) });

@@ -6,27 +6,22 @@ import { StructureKind } from "../store/structure-name.ts";
 import { COUNTER_LAYOUT, Counter, counterValueOf } from "../sync/counter.ts";
 import { ChannelLoader } from "./channels/load-channel.ts";
 import { channelRecords } from "./channels/save-channels.ts";
-import type { Restorer, StoreHeader, StructureCounts, StructureRecord, Structures } from "./format/save-format.ts";
+import type { StoreHeader, StructureCounts, StructureRecord } from "./format/save-format.ts";
 import { Mark, takeTurn } from "./marks.ts";
-import type { ChannelRecord, CounterRecord } from "./records.ts";
+import { type ChannelRecord, type CounterRecord, countRecord } from "./records.ts";
 
 /** Separate from the lock that `once` takes, because the loader may already hold that one. */
 const LOCK_NAME = "plasmid load channels and counters";
 
-export const STRUCTURES: Structures = {
-  records(store) {
-    const save = Number(fillRandom(new BigUint64Array(1))[0]! >> 12n) + 1;
-    // Channels are saved before objects, so the file has the inputs of every saved job, and the results of every job
-    // that had finished. Counters are saved last, so they cover the ids of all objects and messages in the file.
-    return { before: channelRecords(store, save), after: counterRecords(store, save) };
-  },
-  count: countRecord,
-};
-
-function countRecord(fields: Record<string, unknown>, counts: StructureCounts): void {
-  const record = fields as unknown as CounterRecord | ChannelRecord;
-  if (record.type === "counter") counts.counters = (counts.counters ?? 0) + 1;
-  else if (record.messages.length > 0) counts.messages = (counts.messages ?? 0) + record.messages.length;
+/**
+ * The records that come before the objects, and those after them. Both yield undefined during long stretches without a
+ * record. A record's objects are saved before the next is requested. `store` has been opened with `openMessages`.
+ */
+export function structureRecords(store: Store): Record<"before" | "after", Iterable<StructureRecord | undefined>> {
+  const save = Number(fillRandom(new BigUint64Array(1))[0]! >> 12n) + 1;
+  // Channels are saved before objects, so the file has the inputs of every saved job, and the results of every job
+  // that had finished. Counters are saved last, so they cover the ids of all objects and messages in the file.
+  return { before: channelRecords(store, save), after: counterRecords(store, save) };
 }
 
 /**
@@ -34,7 +29,7 @@ function countRecord(fields: Record<string, unknown>, counts: StructureCounts): 
  * from the same store, or a file that this store saved itself, would duplicate data, so it only restores missing
  * structures. A second file also raises counters to their saved values, so that they don't lag behind its objects.
  */
-export class StructureLoader implements Restorer, Disposable {
+export class StructureLoader implements Disposable {
   /** What has been restored so far. */
   readonly counts: StructureCounts = {};
   readonly #store: Store;
@@ -55,6 +50,10 @@ export class StructureLoader implements Restorer, Disposable {
     this.#signal = signal;
   }
 
+  /**
+   * Call it in the order of the file. `number` counts all of its records, from 1. Returns false if the record was
+   * skipped. If a loader dies during a record, the next loader repeats the call.
+   */
   async restore(record: StructureRecord, number: number): Promise<boolean> {
     const isRestored = await this.#restore(record, number);
     if (isRestored) countRecord(record.fields, this.counts);

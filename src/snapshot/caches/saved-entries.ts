@@ -11,7 +11,6 @@ import { NO_REF, type ObjectRef } from "../../object/ref.ts";
 import { unixMs } from "../../runtime/process/process.ts";
 import { attachmentOf, refsOf, structuresOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import type { Converter } from "../objects/load-objects.ts";
 import { checkState, createTableFor } from "./saved-state.ts";
 
 /** An upper bound on the bytes of an object's name and padding. */
@@ -23,7 +22,7 @@ const MAX_UNCHECKED_BYTES = 1 << 20;
  * Loads a file's entries into a cache that may be in use. Its clock and tables must stay as they are, so each entry is
  * checked against the saved tables, and stored again with this cache's times and sequence number.
  */
-export class SavedEntries implements Converter, Disposable {
+export class SavedEntries implements Disposable {
   readonly #entries: Entries;
   readonly #bytes: EntryBytes;
   readonly #once: boolean;
@@ -82,6 +81,7 @@ export class SavedEntries implements Converter, Disposable {
     return true;
   }
 
+  /** `ref` is a temporary copy of the saved object. Returns false if it is left out. */
   convert(name: string, ref: ObjectRef): boolean {
     const entries = this.#entries;
     return entries.store.lease(refsOf(entries.store).borrow(ref)).useInternally(stored => {
@@ -93,6 +93,7 @@ export class SavedEntries implements Converter, Disposable {
     });
   }
 
+  /** Like `convert`, for a message without buffers or refs. Returns undefined if the caller must use `convert`. */
   convertSmall(name: string, bytes: Buffer, start: number, length: number): boolean | undefined {
     const { store, objects, invalidations } = this.#entries;
     const owner = this.#once ? undefined : objects.find(name);

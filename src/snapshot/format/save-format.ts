@@ -10,7 +10,6 @@ import { PlasmidError } from "../../base/errors.ts";
 import { decode } from "../../codec/index.ts";
 import type { StandardWriter } from "../../codec/standard.ts";
 import { deadCopyOf, type ObjectRef } from "../../object/ref.ts";
-import type { Store } from "../../store/store.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 
@@ -55,7 +54,7 @@ export interface ObjectHeader {
   buffers: number[];
 }
 
-/** A record of a counter or channel; see `Structures`. */
+/** A record of a counter or channel; see `StructureRecord`. */
 export interface StructureHeader {
   structure: Record<string, unknown>;
   /** As for an object. */
@@ -76,22 +75,6 @@ export interface StructureCounts {
   counters?: number;
   /** The number of messages in channels. Absent if there are none. */
   messages?: number;
-}
-
-/** Produces the records for a save. `store` has been opened with `openMessages`. */
-export interface Structures {
-  /**
-   * The records that come before the objects, and those after them. Both yield undefined during long stretches without
-   * a record. A record's objects are saved before the next is requested.
-   */
-  records(store: Store): Record<"before" | "after", Iterable<StructureRecord | undefined>>;
-  count(fields: Record<string, unknown>, counts: StructureCounts): void;
-}
-
-/** Restores the records of one file, in order. `number` counts all records of the file, from 1. */
-export interface Restorer {
-  /** Returns false if the record was skipped. If a loader dies during a record, the next loader repeats the call. */
-  restore(record: StructureRecord, number: number): boolean | Promise<boolean>;
 }
 
 /** The last record. A file without it is truncated. */

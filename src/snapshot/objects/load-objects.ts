@@ -11,11 +11,13 @@ import type { PutOptions } from "../../store/options.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { bufferStart, MAX_VIEW_BYTES, type MessageLayout } from "../../store/write/drafts.ts";
+import type { SavedEntries } from "../caches/saved-entries.ts";
 import type { Pace } from "../format/pace.ts";
 import { isPinned } from "../format/pinned-records.ts";
 import type { RecordReader } from "../format/read-records.ts";
 import { deadRefIn, messageBytes, type ObjectHeader, type StructureHeader } from "../format/save-format.ts";
 import type { SmallRecord } from "../format/small-record.ts";
+import type { SharedRefs } from "../marks.ts";
 import type { Conflicts } from "./conflicts.ts";
 
 export interface ObjectSettings {
@@ -25,29 +27,13 @@ export interface ObjectSettings {
   signal?: AbortSignal | undefined;
   /** Called with each new object. The store retains only those that are pinned or contained in another. */
   onObject?: ((ref: ObjectRef) => void) | undefined;
-  converter?: Converter | undefined;
-  journal?: Journal | undefined;
+  /** Stores some named objects in another form. */
+  converter?: SavedEntries | undefined;
+  /** Records the loaded objects that several records may contain, so that a resumed load need not store them again. */
+  journal?: SharedRefs | undefined;
   conflicts?: Conflicts | undefined;
   /** Makes room after a put has failed. Returns whether to try again. */
   growFor?: (error: unknown) => boolean;
-}
-
-/** Records the loaded objects that several records may contain, so that a resumed load need not store them again. */
-export interface Journal {
-  /** Returns a ref that retains the object, unless it has not been stored or is gone. */
-  get(number: number): ObjectRef | undefined;
-  set(number: number, ref: ObjectRef): void;
-}
-
-/** Stores some named objects in another form. */
-export interface Converter {
-  accepts(name: string): boolean;
-  /** Whether another object of this size may be stored. */
-  hasRoom(bytes: number): boolean;
-  /** `ref` is a temporary copy of the saved object. Returns false if it is left out. */
-  convert(name: string, ref: ObjectRef): boolean;
-  /** Like `convert`, for a message without buffers or refs. Returns undefined if the caller must use `convert`. */
-  convertSmall(name: string, bytes: Buffer, start: number, length: number): boolean | undefined;
 }
 
 /** How long an object waits for space. Most often the store is simply too small. */

@@ -22,10 +22,10 @@ import {
   type StoreHeader,
   type StructureCounts,
   type StructureRecord,
-  type Structures,
   wordOf,
 } from "../format/save-format.ts";
 import { writeSmallRecord } from "../format/small-record.ts";
+import { countRecord } from "../records.ts";
 
 /** Named objects that don't fit a small record are saved in batches of this size, each sorted by slot. */
 const BATCH = 1024;
@@ -55,7 +55,7 @@ export interface SaveSettings {
   /** The newest message format to write. Messages in a later one are converted. */
   format?: number | undefined;
   header?: Partial<StoreHeader>;
-  structures?: Structures | undefined;
+  structures?: (store: Store) => Record<"before" | "after", Iterable<StructureRecord | undefined>>;
   /** Called after the last object. Returns `EndHeader.cache`. */
   cacheState?: () => unknown;
   /** Called between slices. It may throw to stop the save. */
@@ -77,13 +77,11 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
   await to.write(START);
   await saver.record({ ...headerOf(store), ...settings.header });
   const { left, hasUnnamedRoots } = await saver.survey();
-  const { before = [], after = [] } = settings.structures?.records(store) ?? {};
-  const counts: StructureCounts = {};
-  const count = ({ fields }: StructureRecord) => settings.structures!.count(fields, counts);
-  await saver.saveStructures(before, count);
+  const { before = [], after = [] } = settings.structures?.(store) ?? {};
+  await saver.saveStructures(before);
   await saver.saveNamed();
   if (hasUnnamedRoots) await saver.saveUnnamed();
-  await saver.saveStructures(after, count);
+  await saver.saveStructures(after);
   const cache = settings.cacheState?.();
   await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
   await to.flush();
@@ -93,7 +91,7 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
     bytes: to.position,
     skipped: left + missing.size,
     left: left + missing.size,
-    ...counts,
+    ...saver.structureCounts,
     ...(missing.size > 0 && { missing: [...missing] }),
     ...(incomplete.size > 0 && { incomplete: [...incomplete] }),
   };
@@ -118,6 +116,7 @@ class Saver {
   /** The number of object records, and of those among them that stand for dead refs. */
   count = 0;
   deadRefs = 0;
+  readonly structureCounts: StructureCounts = {};
   readonly missing = new Set<string>();
   readonly incomplete = new Set<string>();
   readonly #store: Store;
@@ -200,12 +199,9 @@ class Saver {
     }
   }
 
-  async saveStructures(
-    records: Iterable<StructureRecord | undefined>,
-    onSaved: (record: StructureRecord) => void,
-  ): Promise<void> {
+  async saveStructures(records: Iterable<StructureRecord | undefined>): Promise<void> {
     for (const record of records) {
-      if (record !== undefined && (await this.#saveStructure(record))) onSaved(record);
+      if (record !== undefined && (await this.#saveStructure(record))) countRecord(record.fields, this.structureCounts);
       if (this.#pace.isDue()) await this.#pace.pause();
     }
   }

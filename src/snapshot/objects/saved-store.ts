@@ -9,19 +9,19 @@ import { RecordReader } from "../format/read-records.ts";
 import {
   messageBytes,
   type ObjectHeader,
-  type Restorer,
   SaveFileError,
   START,
   type StoreHeader,
   type StructureHeader,
+  type StructureRecord,
   unknownStartError,
 } from "../format/save-format.ts";
 import { SmallRecord } from "../format/small-record.ts";
 import { ObjectLoader, type ObjectSettings } from "./load-objects.ts";
 
 export interface LoadSettings extends ObjectSettings {
-  /** Without it, counters and channels are left out. */
-  restorer?: Restorer;
+  /** See `StructureLoader.restore`. Without it, counters and channels are left out. */
+  restore?: (record: StructureRecord, number: number) => Promise<boolean>;
   /** The result of `verify`. Without it, all records are loaded in the order of the file. */
   pinned?: PinnedRecords | undefined;
   /** The number of records that earlier loaders have completed, counted across both passes. */
@@ -96,7 +96,7 @@ export class SavedStore {
    * @throws SaveFileError, and the errors of `Store.put`
    */
   async load(store: Store, replace: boolean, settings: LoadSettings = {}): Promise<number> {
-    const { completed = 0, onCompleted, onPause, restorer, pinned } = settings;
+    const { completed = 0, onCompleted, onPause, restore, pinned } = settings;
     let loaded = 0;
     const pace = new Pace(() => onPause?.(loaded));
     using objects = new ObjectLoader(store, this.#records, pace, replace, settings);
@@ -130,7 +130,7 @@ export class SavedStore {
         objects.isOptional = !isKept(header) || settings.converter !== undefined;
         if ("structure" in header) {
           const refs = objects.referencesOf(header);
-          if (!(refs && (await restorer?.restore({ fields: header.structure, objects: refs }, number)))) this.skipped++;
+          if (!(refs && (await restore?.({ fields: header.structure, objects: refs }, number)))) this.skipped++;
         } else if (first + number <= completed) await objects.recall(header, this.#objects);
         else count(await objects.load(header, this.#objects));
         finish(header, first + number);
