@@ -12,27 +12,11 @@ const MIN_BODIES = 4;
 const MAX_TAGS = 1024;
 
 /** A response body that stays valid until the last response using it has closed. */
-class SharedBody {
+interface SharedBody {
   readonly body: Body;
   readonly etag: string;
-  readonly #release: Release;
-  #responses = 0;
-
-  constructor(body: Body, etag: string, release: Release) {
-    this.body = body;
-    this.etag = etag;
-    this.#release = release;
-  }
-
   /** Holds the body until `send` and the promise it returns have finished. */
-  async use(send: (body: Body) => Promise<void> | undefined): Promise<void> {
-    this.#responses++;
-    try {
-      await send(this.body);
-    } finally {
-      if (--this.#responses === 0) this.#release();
-    }
-  }
+  use(send: (body: Body) => Promise<void> | undefined): Promise<void>;
 }
 
 /** Limits the memory used by large request and response bodies. Otherwise each stalled client could hold a copy. */
@@ -57,10 +41,19 @@ export class Bodies {
 
   /** Makes a body available to other requests. The caller must call `use` on the result immediately. */
   share(key: string, body: Body, etag: string, release: Release): SharedBody {
-    const shared = new SharedBody(body, etag, () => {
-      if (this.shared.get(key) === shared) this.shared.delete(key);
-      release();
-    });
+    let responses = 0;
+    const use: SharedBody["use"] = async send => {
+      responses++;
+      try {
+        await send(body);
+      } finally {
+        if (--responses === 0) {
+          if (this.shared.get(key) === shared) this.shared.delete(key);
+          release();
+        }
+      }
+    };
+    const shared = { body, etag, use };
     this.shared.set(key, shared);
     return shared;
   }

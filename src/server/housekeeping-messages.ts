@@ -42,12 +42,6 @@ export type ListRequest =
 /** `memory` is an optional buffer for a large result. */
 export type Listing = ListRequest & { memory: SharedArrayBuffer | undefined };
 
-/** Work offloaded from a request: evicting an object by name or ref, converting one to an earlier format, or a listing. */
-export type HousekeepingRequest =
-  | { store: string; evict: string }
-  | { store: string; convert: string; format: number }
-  | Listing;
-
 /** Messages from the server to the housekeeping thread. `configs` and `sweep` are sent once, at startup. */
 export interface Commands {
   configs: { configs: StoreConfig[] };
@@ -63,6 +57,9 @@ export interface Commands {
 }
 
 export type Command = Message<Commands>;
+
+/** Work offloaded from a request: evicting an object by name or ref, converting one to an earlier format, or a listing. */
+export type HousekeepingRequest = Omit<Commands["evict"], "id"> | Omit<Commands["convert"], "id"> | Listing;
 
 /** A converted message, or a listing as JSON bytes, or just their count if the worker wrote them to the request's shared `memory`. */
 export type Body = Converted | Uint8Array | number;

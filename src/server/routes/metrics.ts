@@ -69,7 +69,7 @@ function addForcedCollections(registry: Registry, stores: ServedStores): void {
   }
 }
 
-function addCluster(registry: Registry, node: NodeService): void {
+function addCluster(registry: Registry, node: NodeService, lineage: LineageStats | undefined): void {
   const add = (name: string, help: string, value: number) => register(registry, `plasmid_cluster_${name}`, help, value);
   const { waiting, running, fetched, failed } = node.fetcher.stats;
   const { sentBytes, receivedBytes } = node.traffic.total;
@@ -86,14 +86,11 @@ function addCluster(registry: Registry, node: NodeService): void {
   add("failed_fetches_total", "Objects that could not be fetched", failed);
   add("received_bytes_total", "Object bytes received from other nodes", receivedBytes);
   add("sent_bytes_total", "Object bytes sent to other nodes", sentBytes);
-}
-
-function addLineage(registry: Registry, { tasks, bytes, recomputed, refused }: LineageStats): void {
-  const add = (name: string, help: string, value: number) => register(registry, `plasmid_cluster_${name}`, help, value);
-  add("lineage_tasks", "Tasks whose results can be recomputed", tasks);
-  add("lineage_bytes", "Memory used for lineage", bytes);
-  add("recomputed_tasks_total", "Tasks that ran again to replace lost results", recomputed);
-  add("unrecoverable_results_total", "Lost results that could not be recomputed", refused);
+  if (lineage === undefined) return;
+  add("lineage_tasks", "Tasks whose results can be recomputed", lineage.tasks);
+  add("lineage_bytes", "Memory used for lineage", lineage.bytes);
+  add("recomputed_tasks_total", "Tasks that ran again to replace lost results", lineage.recomputed);
+  add("unrecoverable_results_total", "Lost results that could not be recomputed", lineage.refused);
 }
 
 function taskMetrics(hosts: ReadonlyMap<string, TaskHost>): Metric[] {
@@ -186,8 +183,7 @@ export async function metricsText(context: ServerContext): Promise<string> {
   const seriesOf = (stat: keyof StoreStats) => all.map(([store, stats]): Series => [{ store }, stats[stat]]);
   for (const [stat, name, help] of STORE_METRICS) register(registry, `plasmid_${name}`, help, seriesOf(stat));
   addForcedCollections(registry, stores);
-  if (node !== undefined) addCluster(registry, node);
-  if (tasks.lineage !== undefined) addLineage(registry, tasks.lineage.stats);
+  if (node !== undefined) addCluster(registry, node, tasks.lineage?.stats);
   for (const [name, help, series] of [...taskMetrics(tasks.hosts), ...(await activityMetrics(context))])
     register(registry, `plasmid_${name}`, help, series);
   // By Prometheus convention, a version is a label of a gauge that is always 1.

@@ -1,4 +1,4 @@
-import { isIntegerIn } from "../../base/arguments.ts";
+import { isCount, isIntegerIn } from "../../base/arguments.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import { DrainPath } from "../../cluster/drain/messages.ts";
 import { RECOVER_PATH, REFERENCED_PATH } from "../../cluster/lineage/messages.ts";
@@ -170,8 +170,7 @@ async function sendPayload(call: ServerCall): Promise<void> {
     !/^[0-9a-f]{32}$/.test(path.id!) ||
     !isIntegerIn(format, 1) ||
     !Number.isSafeInteger(slot) ||
-    !Number.isSafeInteger(from) ||
-    from < 0 ||
+    !isCount(from) ||
     from % CHUNK_BYTES > 0
   )
     throw badRequest("the request needs a valid object id, format, slot and offset");

@@ -177,12 +177,8 @@ function validate(settings: ServeSettings, given: GivenSettings): ServeSettings 
 
 /** Parses the values of `--resources`. */
 export function amountsOf(resources: readonly string[]): Record<string, number> {
-  return Object.fromEntries(
-    resources.map(resource => {
-      const at = resource.lastIndexOf("=");
-      return [resource.slice(0, at), Number(resource.slice(at + 1))];
-    }),
-  );
+  const pairs = resources.map(resource => resource.split("="));
+  return Object.fromEntries(pairs.map(([name, amount]) => [name, Number(amount)]));
 }
 
 function checkCluster(
