@@ -1,4 +1,4 @@
-import { el, failure } from "./elements.ts";
+import { el, failure, table } from "./elements.ts";
 
 /** Must match the row height in style.css. */
 const ROW_HEIGHT = 36;
@@ -33,7 +33,6 @@ export class WindowTable<Row> {
   readonly #drawn = new Map<number, HTMLElement>();
   readonly #above = el("tr", { class: "spacer", "aria-hidden": "true" });
   readonly #below = el("tr", { class: "spacer", "aria-hidden": "true" });
-  readonly #body = el("tbody", {}, this.#above, this.#below);
   readonly #table: HTMLElement;
   #after: { cursor?: string } = {};
   #isAll = false;
@@ -41,17 +40,11 @@ export class WindowTable<Row> {
 
   constructor(options: Options<Row>) {
     this.#options = options;
-    const head = el(
-      "tr",
-      { "aria-rowindex": "1" },
-      ...options.columns.map(column => el("th", { scope: "col" }, column)),
-    );
-    this.#table = el("table", { "aria-rowcount": "-1" }, el("thead", {}, head), this.#body);
-    this.element = el(
-      "div",
-      { class: "scroll window", tabindex: "0", role: "region", "aria-label": options.name },
-      this.#table,
-    );
+    this.element = table(options.name, options.columns, [], "window");
+    this.#table = this.element.querySelector("table")!;
+    this.#table.setAttribute("aria-rowcount", "-1");
+    this.#table.querySelector("tr")!.setAttribute("aria-rowindex", "1");
+    this.#table.querySelector("tbody")!.append(this.#above, this.#below);
     this.element.addEventListener("scroll", () => this.#draw());
     new ResizeObserver(() => this.#draw()).observe(this.element);
     void this.#load();
