@@ -85,10 +85,16 @@ async function follow(names: string[], options: Options): Promise<void> {
 
 async function textOf(names: string[], options: Options): Promise<string> {
   if (options.cluster) return await clusterText(options);
-  if (options.cache) return formatCaches(names, options);
+  const { cache, directory } = options;
+  const isCache = (store: string) => cacheNameOf(store) !== undefined;
+  // With --cache, a name may be that of a cache or of its store.
+  const stores =
+    names.length > 0
+      ? names.map(name => (cache && !isCache(name) ? storeNameOf(name) : name))
+      : Store.list({ directory });
+  const format = cache ? cacheLines : linesOf;
   const lines: string[] = [];
-  const listed = names.length > 0 ? names : Store.list({ directory: options.directory });
-  withEachStore(listed, options.directory, store => lines.push(...linesOf(store, options)));
+  withEachStore(cache ? stores.filter(isCache) : stores, directory, store => lines.push(...format(store, options)));
   return lines.join("\n");
 }
 
@@ -140,27 +146,12 @@ function columns(pid: string, kind: string, count: string, size: string, age: st
   return `  ${pid.padStart(8)}  ${kind.padEnd(11)} ${count.padStart(9)} ${size.padStart(10)}  ${age}`;
 }
 
-/** Formats the statistics of caches as tables or JSON Lines. `names` are cache or store names; empty means all. */
-function formatCaches(names: readonly string[], options: Options): string {
-  const stores =
-    names.length > 0
-      ? names.map(name => (cacheNameOf(name) === undefined ? storeNameOf(name) : name))
-      : Store.list({ directory: options.directory });
-  const texts: string[] = [];
-  const caches = stores.filter(name => cacheNameOf(name) !== undefined);
-  withEachStore(caches, options.directory, store => {
-    const text = formatCache(store, options.json);
-    if (text !== undefined) texts.push(text);
-  });
-  return texts.join("\n");
-}
-
-function formatCache(store: Store, json: true | undefined): string | undefined {
+function cacheLines(store: Store, { json }: Options): string[] {
   const stats = cacheStatsOf(store);
-  if (stats === undefined) return undefined;
+  if (stats === undefined) return [];
   const name = cacheNameOf(store.name)!;
   const { total, processes, evicted, bytes, capacity } = stats;
-  if (json) return jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) });
+  if (json) return [jsonText({ name, bytes, capacity, evicted, total, processes: Object.fromEntries(processes) })];
   const row = (what: string, counters: CacheCounters) => [
     what,
     ...COUNTER_NAMES.map(counter => String(counters[counter])),
@@ -170,5 +161,5 @@ function formatCache(store: Store, json: true | undefined): string | undefined {
     ["  process", ...COUNTER_NAMES],
     [row("total", total), ...rows].map(([first, ...rest]) => [`  ${first}`, ...rest]),
   );
-  return `${printable(name)}: ${formatBytes(bytes)} of ${formatBytes(capacity)}, ${evicted} values evicted\n${table}`;
+  return [`${printable(name)}: ${formatBytes(bytes)} of ${formatBytes(capacity)}, ${evicted} values evicted`, table];
 }
