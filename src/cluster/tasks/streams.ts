@@ -14,9 +14,8 @@ import {
   STREAM_BLOCK_MS,
   STREAM_TTL_MS,
 } from "../timeouts.ts";
-import type { Offer } from "./state-machine/events.ts";
+import { isOffer, type Offer } from "./state-machine/events.ts";
 import { nodeStream } from "./state-machine/state.ts";
-import { isOffer } from "./task-messages.ts";
 
 /** All nodes read as one consumer. Entries need no acknowledgement, so Redis keeps nothing per node. */
 const GROUP = ["GROUP", "nodes", "node"] as const;

@@ -12,7 +12,7 @@ import {
   MAX_RESULTS,
 } from "../../tasks/protocol/messages.ts";
 import { validator } from "../objects/protocol-error.ts";
-import type { Batch, Message, Offer } from "./state-machine/events.ts";
+import type { Batch, Message } from "./state-machine/events.ts";
 
 /** The URL path of each kind of message. */
 export const TaskPath = {
@@ -52,17 +52,6 @@ export const ASK_DETAILS = "\0details";
 const isStrings = is.array(is.string);
 const isNumbers = is.array(is.count);
 const isBytes = is.instanceOf<Uint8Array>(Uint8Array);
-
-export const isOffer = is.object<Offer>({
-  owner: is.string,
-  id: is.count,
-  lane: is.string,
-  priority: is.number,
-  cpus: is.optional(is.count),
-  resources: is.optional(is.record(is.number)),
-  isOverflow: is.optional(is.boolean),
-  isStuck: is.optional(is.boolean),
-});
 
 /** The call in a `Grant`. See `TaskCall` for the fields. */
 export type SentCall = is.Shape<typeof isSentCall>;

@@ -29,7 +29,7 @@ export function stillPending(store: Store, results: readonly RefWords[]): RefWor
   return store.closed ? [] : results.filter(words => pendingOf(store).isPending(refAt(words)));
 }
 
-interface Canceller {
+export interface Canceller {
   readonly store: Store;
   cancel(result: ObjectRef): void;
 }

@@ -5,6 +5,7 @@ import type { ObjectRef } from "../../object/ref.ts";
 import { pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { findPool } from "./current.ts";
+import type { Canceller } from "./signals.ts";
 
 /** A generator yields at most this many values between two points where it may pause for its reader to catch up. */
 export const MAX_GROUP_LENGTH = 16;
@@ -124,10 +125,6 @@ export function resumeStream(store: Store, checkpoint: ObjectRef, shouldContinue
   } catch (error) {
     if (!(error instanceof ObjectLostError || error instanceof FreedError)) throw error;
   }
-}
-
-interface Canceller {
-  cancel(result: ObjectRef): void;
 }
 
 const unread = new FinalizationRegistry(

@@ -2,15 +2,12 @@
  * A hot reload does not close the pools that are open. `bun --hot` evaluates all modules again, including this one. Vite
  * and Next.js evaluate only those of the application.
  */
+
 import { hotReloads, keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { whenTasksReload } from "../client/task.ts";
+import type { Scheduler } from "../scheduler/scheduler.ts";
 
-interface Workers {
-  /** Replaces each worker once it has finished its current tasks. */
-  replaceWorkers(): void;
-  /** Retires all workers, and starts new ones only on demand. */
-  rest(): void;
-}
+type Workers = Pick<Scheduler, "replaceWorkers" | "rest">;
 
 /** This thread's open pools, with the paths of their stores. */
 const pools = keptAcrossReloads("hosts", () => new Map<Workers, string>());

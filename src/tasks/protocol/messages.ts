@@ -317,18 +317,28 @@ export const MAX_RESULTS = 10_000;
 export const isRefWords = (value: unknown): value is RefWords =>
   Array.isArray(value) && value.length === REF_WORDS && value.every(word => word === (word | 0));
 
-export const isJobOptions = is.object<JobOptions>({
+/** How the host schedules and retries one call of a task. */
+export type JobOptions = is.Shape<typeof jobOptions>;
+const jobOptions = is.object({
   idempotent: is.boolean,
+  /** Maximum number of retries. */
   retries: is.count,
   timeoutMs: is.optional(is.count),
+  /** Only in messages: see `sentOptions`. */
   beforeYield: is.optional(is.object({ idempotent: is.boolean, retries: is.count })),
   retryDelayMs: is.optional(is.count),
+  /** The caller may cancel the call through a signal, which stops it by force if necessary. */
   hasSignal: is.optional(is.boolean),
+  /** Sent only because earlier calls may be waiting for it. It copies its arguments, so that it can free their space. */
   isSurplus: is.optional(is.boolean),
+  /** Default: that of the submitting task, or 0. */
   priority: is.optional(is.where(is.number, Number.isFinite)),
+  /** The number of workers to reserve. Default: 1. */
   cpus: is.optional(is.count),
+  /** The amounts of named resources to reserve. */
   resources: is.optional(is.record(is.where(is.number, amount => amount > 0))),
 });
+export const isJobOptions: is.Schema<JobOptions> = jobOptions;
 
 /** Hides a generator's retries from hosts of 0.3, which would also run it again after it has yielded values. */
 export function sentOptions(options: JobOptions, isStream: boolean | undefined): JobOptions {
@@ -525,25 +535,4 @@ export interface ActorRules {
   readonly restarts?: number;
   readonly concurrency?: number;
   readonly detached?: boolean;
-}
-
-/** How the host schedules and retries one call of a task. */
-export interface JobOptions {
-  readonly idempotent: boolean;
-  /** Maximum number of retries. */
-  readonly retries: number;
-  /** Only in messages: see `sentOptions`. */
-  readonly beforeYield?: { readonly idempotent: boolean; readonly retries: number };
-  readonly retryDelayMs?: number;
-  readonly timeoutMs?: number;
-  /** The caller may cancel the call through a signal, which stops it by force if necessary. */
-  readonly hasSignal?: boolean;
-  /** Sent only because earlier calls may be waiting for it. It copies its arguments, so that it can free their space. */
-  readonly isSurplus?: boolean | undefined;
-  /** Default: that of the submitting task, or 0. */
-  readonly priority?: number;
-  /** The number of workers to reserve. Default: 1. */
-  readonly cpus?: number;
-  /** The amounts of named resources to reserve. */
-  readonly resources?: Readonly<Record<string, number>>;
 }

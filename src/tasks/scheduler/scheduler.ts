@@ -18,7 +18,7 @@ import { isCancelled } from "../state-machine/cancel.ts";
 import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
 import { isAway, isFinal, isOnWorker, Job } from "../state-machine/job.ts";
 import { handle } from "../state-machine/machine.ts";
-import { State } from "../state-machine/state.ts";
+import { type Config, State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
 import type { ClusterQueue, Executor } from "./executor.ts";
@@ -37,19 +37,10 @@ const loadPlanner = () => require("./planner.ts") as typeof import("./planner.ts
 
 const DISPATCH: Event = { type: "dispatch" };
 
-/** The options of a pool besides its maximum number of workers. */
-export interface SchedulerOptions {
-  /** The number of workers that stay when the pool is idle. Default: all. */
-  readonly minWorkers?: number | undefined;
-  /** See `Config`. */
-  readonly maxWorkers?: number | undefined;
-  /** How long any further worker may be idle, in milliseconds. */
-  readonly idleMs?: number | undefined;
-  /** The amounts of named resources. */
-  readonly resources?: Readonly<Record<string, number>> | undefined;
-  readonly maxTasksPerWorker?: number | undefined;
-  /** Limit on a worker's private memory, in bytes. */
-  readonly maxMemory?: number | undefined;
+type Limits = Pick<Config, "minWorkers" | "maxWorkers" | "idleMs" | "resources" | "maxTasksPerWorker" | "maxMemory">;
+
+/** The options of a pool besides its maximum number of workers. By default, all workers stay when it is idle. */
+export interface SchedulerOptions extends Partial<Limits> {
   /** Processes to use for the first workers. The scheduler removes those that it takes from the array. */
   readonly spawned?: SpawnedWorker[];
 }

@@ -28,7 +28,7 @@ export interface Config {
   readonly idleMs: number;
   readonly resources: Amounts;
   readonly maxTasksPerWorker: number;
-  /** In bytes. */
+  /** Limit on a worker's private memory, in bytes. */
   readonly maxMemory: number;
   /** How long a task with a timeout may wait for its module, in milliseconds. */
   readonly importMs: number;

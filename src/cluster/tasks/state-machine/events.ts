@@ -1,5 +1,6 @@
 /** The inputs and outputs of the task queue's state machine, and the messages that two of them exchange. */
 
+import * as is from "../../../rpc/schema.ts";
 import type { JobOptions, Printed } from "../../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../../tasks/protocol/task-call.ts";
 import type { ActorShare, Amounts } from "../../../tasks/state-machine/budgets.ts";
@@ -29,18 +30,21 @@ export interface Member {
 }
 
 /** A stream entry, which says that one of the owner's groups has tasks. The owner picks them when a bid arrives. */
-export interface Offer extends Requirements {
-  readonly owner: string;
-  readonly id: number;
+export type Offer = is.Shape<typeof isOffer>;
+export const isOffer = is.object({
+  owner: is.string,
+  id: is.count,
   /** The name of the `Group`. */
-  readonly lane: string;
+  lane: is.string,
   /** The highest priority in the group. */
-  readonly priority: number;
+  priority: is.number,
+  cpus: is.optional(is.count),
+  resources: is.optional(is.record(is.number)),
   /** The tasks are queued for a busy node, so only an idle one should bid. Release 0.3 omits it. */
-  readonly isOverflow?: boolean | undefined;
+  isOverflow: is.optional(is.boolean),
   /** See `Group`. Release 0.5 ignores it. */
-  readonly isStuck?: boolean;
-}
+  isStuck: is.optional(is.boolean),
+});
 
 /** One attempt of a task. The state machine reads only these fields of the call, and the host adds what it needs. */
 export interface Grant {
