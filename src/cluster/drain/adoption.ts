@@ -12,9 +12,9 @@ import {
   toRefList,
   unpackRemoteRefs,
 } from "../../store/remote/remote-refs.ts";
+import type { NodeService } from "../node-service.ts";
 import { MAX_REFS } from "../objects/messages.ts";
 import { ADOPTION_HOLD_MS, ADOPTION_SLICE_MS } from "../timeouts.ts";
-import type { NodeDeps } from "./deps.ts";
 import {
   type AdoptReply,
   checkAdoptRequest,
@@ -32,10 +32,10 @@ interface Hold {
 
 /** Answers a draining node: takes over its objects and names, and follows those that move elsewhere. */
 export class Adoption {
-  readonly #node: NodeDeps;
+  readonly #node: NodeService;
   readonly #holds = new Map<string, Hold>();
 
-  constructor(node: NodeDeps) {
+  constructor(node: NodeService) {
     this.#node = node;
   }
 

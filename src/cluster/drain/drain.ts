@@ -2,9 +2,9 @@ import { pause, race } from "../../base/async/race.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
 import type { EventLog } from "../directory/membership-log.ts";
+import type { NodeService } from "../node-service.ts";
 import { ACTOR_PLACEMENT_MS, DRAIN_POLL_MS } from "../timeouts.ts";
 import { Adoption } from "./adoption.ts";
-import type { NodeDeps } from "./deps.ts";
 import { HandOver, NO_PROGRESS, type Progress } from "./hand-over.ts";
 import { DrainFailure } from "./placement.ts";
 
@@ -38,7 +38,7 @@ export interface DrainStatus extends Progress {
 export class Drain {
   /** Answers the drains of other nodes. */
   readonly adoption: Adoption;
-  readonly #node: NodeDeps;
+  readonly #node: NodeService;
   readonly #tasks: DrainedTasks;
   readonly #log: EventLog;
   #state: DrainStatus["state"] = "active";
@@ -48,7 +48,7 @@ export class Drain {
   #cancel = new AbortController();
   #running: Promise<void> = Promise.resolve();
 
-  constructor(node: NodeDeps, tasks: DrainedTasks, log: EventLog) {
+  constructor(node: NodeService, tasks: DrainedTasks, log: EventLog) {
     this.adoption = new Adoption(node);
     this.#node = node;
     this.#tasks = tasks;

@@ -10,9 +10,9 @@ import {
   toRefList,
   toRemoteRefList,
 } from "../../store/remote/remote-refs.ts";
+import type { NodeService } from "../node-service.ts";
 import { isOlderRelease, ObjectSearch } from "../objects/moves/object-search.ts";
 import { ClusterProtocolError } from "../objects/protocol-error.ts";
-import type { NodeDeps } from "./deps.ts";
 import { Inventory, type Item } from "./inventory.ts";
 import { checkAdoptReply, checkSurvey, DrainPath, type Survey } from "./messages.ts";
 import { assign, bytesOf, DrainFailure, type Target } from "./placement.ts";
@@ -50,7 +50,7 @@ interface Placed {
  */
 export class HandOver implements Disposable {
   readonly progress: Progress = { ...NO_PROGRESS };
-  readonly #node: NodeDeps;
+  readonly #node: NodeService;
   readonly #signal: AbortSignal;
   readonly #search: ObjectSearch;
   readonly #placed = new Map<string, Placed>();
@@ -62,7 +62,7 @@ export class HandOver implements Disposable {
   /** The nodes that replied to the last survey. */
   #surveys = new Map<string, Survey>();
 
-  constructor(node: NodeDeps, signal: AbortSignal) {
+  constructor(node: NodeService, signal: AbortSignal) {
     this.#node = node;
     this.#signal = signal;
     this.#search = new ObjectSearch(node.peers);

@@ -3,9 +3,9 @@ import type { RefId } from "../../native/ref-id.ts";
 import { ObjectRef, parsedOriginOf, weakCopyOf } from "../../object/ref.ts";
 import { inspectorOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import { type RefList, type RemoteRef, refCount, refIn, refKey, remoteRef } from "../../store/remote/remote-refs.ts";
+import type { NodeService } from "../node-service.ts";
 import { isKeeper } from "../objects/names/name-keepers.ts";
 import { DRAIN_SLICE_MS } from "../timeouts.ts";
-import type { NodeDeps } from "./deps.ts";
 
 /** A local object that must outlive this node. */
 export interface Item {
@@ -40,14 +40,14 @@ export class Inventory {
   readonly named: string[] = [];
   /** The number of channels and counters. Unlike locks and limits, they hold data. */
   structureCount = 0;
-  readonly #node: NodeDeps;
+  readonly #node: NodeService;
 
-  constructor(node: NodeDeps) {
+  constructor(node: NodeService) {
     this.#node = node;
   }
 
   /** Lists the objects in `needs`, the pinned objects, and those with published names. */
-  static async take(node: NodeDeps, needs: readonly RefList[]): Promise<Inventory> {
+  static async take(node: NodeService, needs: readonly RefList[]): Promise<Inventory> {
     const { messages: store, names: published } = node;
     const inventory = new Inventory(node);
     const slice = new TimeSlice(DRAIN_SLICE_MS);
