@@ -12,7 +12,7 @@ import type { EndingActor } from "../../tasks/host/actors.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
-import type { ActorCommand, MethodCall, TaskCall } from "../../tasks/protocol/task-call.ts";
+import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
 import {
   ACTOR_NODE_BACKOFF_MS,
@@ -29,6 +29,7 @@ import { bestNodeFor } from "./locality.ts";
 import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
 import type { Guest } from "./state-machine/events.ts";
+import { isQuiet } from "./state-machine/machine.ts";
 import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
 import {
   ASK_DETAILS,
@@ -43,10 +44,10 @@ import { TaskQueue } from "./task-queue.ts";
 
 /** Connects a node's task host to the cluster: its tasks to the queue, and its actor calls to other nodes. */
 export class ClusterTasks implements Placement {
+  readonly actorCalls: ActorCalls;
   readonly #deps: TaskDeps;
   readonly #queue: TaskQueue;
   readonly #bundles = new ModuleBundles();
-  readonly #actorCalls: ActorCalls;
   readonly #actorService: ActorService;
   readonly #timer: Timeout;
   #isClosed = false;
@@ -57,13 +58,13 @@ export class ClusterTasks implements Placement {
     const guestCode = new GuestCode(deps, this.#bundles);
     this.#deps = deps;
     this.#queue = new TaskQueue({ ...deps, taskNode, guestCode, place: job => this.#place(job) });
-    this.#actorCalls = new ActorCalls(deps);
+    this.actorCalls = new ActorCalls(deps);
     this.#actorService = new ActorService(deps);
     node.onActorLost = name => host.loseActorName(name);
     this.#timer = startInterval(() => {
       this.#queue.update();
       this.#actorService.update();
-      void this.#actorCalls.update();
+      void this.actorCalls.update();
     }, NODE_POLL_MS);
   }
 
@@ -75,7 +76,7 @@ export class ClusterTasks implements Placement {
 
   /** Whether no task or leaving actor of another node is here, and all messages about them have been delivered. */
   get isQuiet(): boolean {
-    return this.#queue.isQuiet && !this.#queue.guests.hasLeavingActors;
+    return isQuiet(this.#queue.state) && !this.#queue.guests.hasLeavingActors;
   }
 
   /** Call it after the host has closed. Sends the last reports, and lets peers request results until the time `end`. */
@@ -92,10 +93,6 @@ export class ClusterTasks implements Placement {
 
   get node(): string {
     return this.#deps.node.number;
-  }
-
-  get otherWorkers(): number {
-    return this.#queue.otherWorkers;
   }
 
   nameOf(node: string): string {
@@ -140,7 +137,7 @@ export class ClusterTasks implements Placement {
     // First wait for the local calls that compute its arguments, because the job should run where their results are.
     const ends = [...(call.needs ?? []), ...(call.near === undefined ? [] : [call.near])]
       .filter(ref => refsOf(store).originOf(ref)?.node === this.node && pendingOf(store).isPending(ref))
-      .map(ref => this.#actorCalls.ended(ref) ?? scheduler.ended(ref));
+      .map(ref => this.actorCalls.ended(ref) ?? scheduler.ended(ref));
     if (ends.length === 0) this.#submit(store, job);
     else void Promise.all(ends).then(() => gateOf(store).run(store => this.#submit(store, job)));
   }
@@ -168,11 +165,11 @@ export class ClusterTasks implements Placement {
   }
 
   isPlacing(owner: number): boolean {
-    return this.#queue.isLocating(owner);
+    return this.#queue.state.locating.has(owner);
   }
 
   onEnd(job: Job, isKept: boolean): void {
-    if (this.#queue.has(job)) this.#queue.emit({ type: "closed", job, isKept });
+    if (this.#queue.state.tasks.has(job)) this.#queue.emit({ type: "closed", job, isKept });
     // A subtask may have been submitted, and granted to another node, after its client had gone.
     if (job.parent !== undefined && this.#deps.host.clients.hasEnded(job.owner)) this.onDisconnect(job.owner);
   }
@@ -214,16 +211,8 @@ export class ClusterTasks implements Placement {
     return this.#deps.node.directory.releaseActor(name);
   }
 
-  callActor(actor: ActorAddress, call: MethodCall): void {
-    this.#actorCalls.call(actor, call);
-  }
-
   command(job: Job, body: ActorCommand): void {
     this.#queue.emit({ type: "command", job, body });
-  }
-
-  cancelCall(result: ObjectRef): void {
-    this.#actorCalls.cancel(result);
   }
 
   async endActor({ number, node }: ActorAddress): Promise<void> {
@@ -257,7 +246,7 @@ export class ClusterTasks implements Placement {
   readonly handlers: Handlers<Omit<TaskRequests, CommonPath>, [peer: string, store: Store], unknown> = {
     [TaskPath.BATCH]: (batch, peer) => this.#queue.receive(peer, batch),
     [TaskPath.BUNDLE]: ({ module, version }) => this.#bundleOf(module, version),
-    [TaskPath.DONE]: (calls, peer, store) => this.#actorCalls.finish(store, peer, calls),
+    [TaskPath.DONE]: (calls, peer, store) => this.actorCalls.finish(store, peer, calls),
     [TaskPath.STATES]: (calls, peer) => this.#actorService.states(peer, calls),
     [TaskPath.CANCEL]: (calls, peer, store) => this.#actorService.cancel(store, peer, calls),
     [TaskPath.RESUME]: ({ gate, goesOn }, _, store) => resumeStream(store, ObjectRef.parse(gate), goesOn),

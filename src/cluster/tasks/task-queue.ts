@@ -42,9 +42,10 @@ export interface QueueDeps extends TaskDeps {
 
 /** Drives the state machine: feeds it events, and performs its effects. */
 export class TaskQueue implements ClusterQueue {
+  /** For reading only. */
+  readonly state: State;
   readonly guests: Guests;
   readonly #deps: QueueDeps;
-  readonly #state: State;
   readonly #streams: Streams;
   readonly #stopListening: () => void;
   /** The effects being performed. Events that they cause append theirs, so that all stay in order. */
@@ -73,7 +74,7 @@ export class TaskQueue implements ClusterQueue {
       settleMs: node.directory.timeoutMs,
       scaleUpMs: deps.scaleUpMs,
     };
-    this.#state = new State(config, host.scheduler.state);
+    this.state = new State(config, host.scheduler.state);
     this.guests = new Guests(deps, deps.guestCode, this.emit);
     this.#streams = new Streams(node, { queue: taskNode.queue, log, onChange: () => this.update() });
     taskNode.onProblem = () => this.update();
@@ -81,24 +82,6 @@ export class TaskQueue implements ClusterQueue {
     this.#stopListening = node.peers.onMembership(event => this.#onMembership(event));
     for (const id of node.peers.ids()) this.#onMembership({ type: "joined", node: node.peers.recordOf(id)! });
     this.onDispatch();
-  }
-
-  /** See `isQuiet` in the state machine. */
-  get isQuiet(): boolean {
-    return isQuiet(this.#state);
-  }
-
-  has(job: Job): boolean {
-    return this.#state.tasks.has(job);
-  }
-
-  /** For reading only. */
-  get state(): State {
-    return this.#state;
-  }
-
-  isLocating(client: number): boolean {
-    return this.#state.locating.has(client);
   }
 
   withdraw(job: Job): void {
@@ -110,7 +93,7 @@ export class TaskQueue implements ClusterQueue {
   }
 
   hold(job: Job): void {
-    if (this.has(job)) this.emit({ type: "closed", job, isKept: false });
+    if (this.state.tasks.has(job)) this.emit({ type: "closed", job, isKept: false });
   }
 
   resume(job: Job): void {
@@ -123,16 +106,16 @@ export class TaskQueue implements ClusterQueue {
   };
 
   async receive(node: string, batch: Batch): Promise<BatchReply> {
-    const next = (this.#state.dialogs.get(node)?.receivedCount ?? 0) + 1;
+    const next = (this.state.dialogs.get(node)?.receivedCount ?? 0) + 1;
     // Report false for a duplicate batch, because it is no longer known whether its values were stored.
     this.#isStored = batch.sequence === next;
     for (const message of batch.messages) {
       if (message.type !== "cancel") continue;
-      const job = this.#state.dialogs.get(node)?.guests.get(message.number)?.job;
+      const job = this.state.dialogs.get(node)?.guests.get(message.number)?.job;
       if (job !== undefined) job.cancelledBy ??= message.by;
     }
     this.emit({ type: "received", node, batch });
-    const reply = { session: dialogIdFor(this.#state, node), isStored: this.#isStored };
+    const reply = { session: dialogIdFor(this.state, node), isStored: this.#isStored };
     // The other node holds its results only briefly after this reply.
     if (this.#remoteResults.length > 0)
       await this.#deps.node.held.reportNeeded(this.#deps.node.messages, this.#remoteResults.splice(0));
@@ -142,7 +125,7 @@ export class TaskQueue implements ClusterQueue {
   /** Checks whether this node can exchange tasks, and tells the state machine and the other nodes of a change. */
   update(): void {
     const { node, taskNode, log } = this.#deps;
-    const state = this.#state;
+    const state = this.state;
     if (this.#isClosed) return;
     if (!node.directory.isAvailable) this.#streams.fail();
     const { isUp, missingCommands } = this.#streams;
@@ -163,10 +146,10 @@ export class TaskQueue implements ClusterQueue {
   /** Delivers the last messages, until the time `end` at the latest, and leaves the streams. */
   async close(end: number): Promise<void> {
     do await sleep(PEER_RETRY_MS / 10);
-    while (!this.isQuiet && now() < end);
+    while (!isQuiet(this.state) && now() < end);
     this.#isClosed = true;
     // A report may have arrived even if its reply has not.
-    for (const { node, batch } of this.#state.sending) this.#holdResults(node, batch?.messages ?? [], false);
+    for (const { node, batch } of this.state.sending) this.#holdResults(node, batch?.messages ?? [], false);
     this.#tick?.cancel();
     this.#stopListening();
     await this.#streams.close();
@@ -174,7 +157,7 @@ export class TaskQueue implements ClusterQueue {
 
   #onMembership(event: MembershipEvent): void {
     const { id } = event.node;
-    const { members } = this.#state;
+    const { members } = this.state;
     if (event.type === "left") {
       // "joined" follows at once. Removing the node until then would fail the tasks that wait for it.
       if (event.reason === "restarted") return;
@@ -200,7 +183,7 @@ export class TaskQueue implements ClusterQueue {
 
   #handle(event: Event): void {
     if (this.#isClosed) return;
-    const effects = handle(this.#state, event, now());
+    const effects = handle(this.state, event, now());
     if (this.#effects !== undefined) {
       for (const effect of effects) this.#effects.push(effect);
       return;

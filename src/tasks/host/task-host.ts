@@ -81,8 +81,6 @@ export interface Placement extends OtherNodes {
   hasExecutable(version: string): boolean;
   /** Resumes or stops a generator that is paused on another node. */
   resumeStream(node: string, checkpoint: string, goesOn: boolean): void;
-  /** The number of workers on all other nodes. */
-  readonly otherWorkers: number;
   /** This node's ID. */
   readonly node: string;
   nameOf(node: string): string;
@@ -93,11 +91,10 @@ export interface Placement extends OtherNodes {
   readonly queues: Iterable<JobQueue>;
   /** Finds a named actor on any node. @throws (rejects) DirectoryUnavailableError, NodeUnavailableError */
   findActor(name: string): Promise<FoundActor | undefined>;
-  callActor(actor: ActorAddress, call: MethodCall): void;
+  /** The calls of actors on other nodes. `cancel` ignores any other result. */
+  readonly actorCalls: { call(actor: ActorAddress, call: MethodCall): void; cancel(result: ObjectRef): void };
   /** Passes a command to the node that has been granted an actor's job. */
   command(job: Job, command: ActorCommand): void;
-  /** Cancels the call with this result, if it was sent to an actor on another node. */
-  cancelCall(result: ObjectRef): void;
   endActor(actor: ActorAddress): Promise<void>;
 }
 
@@ -309,7 +306,7 @@ export class TaskHost {
 
   cancel(store: Store, result: ObjectRef): void {
     if (!this.scheduler.cancel(store, result) && !this.actorRegistry.cancel(store, result))
-      this.placement?.cancelCall(result);
+      this.placement?.actorCalls.cancel(result);
   }
 
   /** See `Actors.create`. */
@@ -337,7 +334,7 @@ export class TaskHost {
   callActor(actor: ActorAddress, call: MethodCall): void {
     if (this.#isRemote(actor)) {
       this.observer?.onActorCall(call.method, call.result);
-      this.placement!.callActor(actor, call);
+      this.placement!.actorCalls.call(actor, call);
     } else {
       this.actorRegistry.call(actor.number, call);
     }
@@ -378,7 +375,7 @@ export class TaskHost {
     submit: ({ submit, hasNewCode }, store, sender) => {
       if (hasNewCode) this.#served?.expire();
       for (; sender.taken < submit.length; sender.taken++) this.#accept(store, submit[sender.taken]!, sender);
-      const otherWorkers = this.placement?.otherWorkers;
+      const otherWorkers = this.scheduler.queue?.otherWorkers;
       sender.client.send({ taken: submit.length, ...(otherWorkers !== undefined && { otherWorkers }) });
       this.clients.watch();
     },

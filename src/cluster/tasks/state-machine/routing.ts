@@ -100,17 +100,12 @@ export function route(state: State, task: Task, isFirst = false): void {
   } else if (fitsHere && !avoids(state, job, state.config.node)) {
     giveToScheduler(state, task);
   } else {
-    const nodes = nodesFor(state, job);
+    const nodes = [...state.members.values()].filter(member => canTake(state, member, job)).map(({ id }) => id);
     if (nodes.length > 0) state.transition(task, "offered", groupFor(state, job, nodes, false), isFirst);
     else park(state, task);
   }
   if (task.group !== undefined && failures !== undefined && failures.until > state.now)
     task.group.rerouteAt = Math.min(task.group.rerouteAt, failures.until);
-}
-
-// The nodes that may be granted the job now.
-function nodesFor(state: State, job: Job): string[] {
-  return [...state.members.values()].filter(member => canTake(state, member, job)).map(({ id }) => id);
 }
 
 /** Routes all waiting tasks again in their order, after the choice of nodes has changed. */
