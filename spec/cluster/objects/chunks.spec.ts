@@ -20,6 +20,7 @@ for (const first of SIZES) {
         for (const from of [0, SIZE, 2 * SIZE].filter(from => from <= all.length)) {
           const chunks = [...chunksOf(parts, from, SIZE)].map(chunk => chunk.slice());
           expect(Buffer.compare(Buffer.concat(chunks), all.subarray(from))).toBe(0);
+          expect(chunks.length).toBe(Math.ceil((all.length - from) / SIZE));
           expect(chunks.slice(0, -1).every(({ length }) => length === SIZE)).toBe(true);
         }
       }

@@ -3,35 +3,21 @@ import { SUM_BYTES } from "../messages.ts";
 
 /** Splits a payload into chunks. Only chunks that span two or more sources are copied. */
 export function* chunksOf(sources: readonly Uint8Array[], from = 0, size = CHUNK_BYTES): Generator<Uint8Array, void> {
-  let source = 0;
+  const pieces: Uint8Array[] = [];
+  const takeChunk = () => (pieces.length === 1 ? pieces.pop()! : Buffer.concat(pieces.splice(0)));
+  let filled = 0;
   let at = from;
-  while (source < sources.length && at >= sources[source]!.length) at -= sources[source++]!.length;
-  while (source < sources.length) {
-    const current = sources[source]!;
-    if (current.length - at >= size || source === sources.length - 1) {
-      const end = Math.min(current.length, at + size);
-      if (end > at) yield current.subarray(at, end);
-      at = end;
-      if (at === current.length) {
-        source++;
-        at = 0;
-      }
-      continue;
-    }
-    const chunk = new Uint8Array(size);
-    let filled = 0;
-    while (filled < size && source < sources.length) {
-      const piece = sources[source]!.subarray(at, at + size - filled);
-      chunk.set(piece, filled);
-      filled += piece.length;
+  for (const source of sources) {
+    while (at < source.length) {
+      const piece = source.subarray(at, at + size - filled);
+      pieces.push(piece);
       at += piece.length;
-      if (at === sources[source]!.length) {
-        source++;
-        at = 0;
-      }
+      filled = (filled + piece.length) % size;
+      if (filled === 0) yield takeChunk();
     }
-    yield chunk.subarray(0, filled);
+    at -= source.length;
   }
+  if (filled > 0) yield takeChunk();
 }
 
 /** Number of objects whose checksums are cached. They take 8 KiB per GiB of payload. */
