@@ -108,12 +108,7 @@ export class WorkerProcess implements Executor {
       assignments[number] = assignment;
     }
     const tasks = this.#tasks.slice(knownCount);
-    const message = more.length > 0 ? { run, tasks, more } : { run, tasks };
-    this.#child.send(
-      (stamps ?? assignments)
-        ? { ...message, ...(stamps && { stamps }), ...(assignments && { assignments }) }
-        : message,
-    );
+    this.#child.send({ run, tasks, more: more.length > 0 ? more : undefined, stamps, assignments });
     if (this.#sent.size === 1 && attachmentOf(this.#store).waits.usesPoller) this.#child.expectReply();
   }
 
@@ -275,14 +270,7 @@ export class WorkerProcess implements Executor {
       this.#known.size,
     );
     if (this.#lastTask === this.#tasks.length)
-      this.#tasks.push({
-        module,
-        task,
-        ...(code && { code }),
-        ...(each && { each }),
-        ...(file && { file }),
-        relocation,
-      });
+      this.#tasks.push({ module, task, code: code || undefined, each: each || undefined, file, relocation });
     return this.#lastTask;
   }
 }
