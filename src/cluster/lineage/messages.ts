@@ -1,8 +1,8 @@
 /** The messages with which nodes find lost results, and the errors for those that cannot be recomputed. */
 
 import type { Origin } from "../../object/ref.ts";
-import { LinkError } from "../../rpc/link-error.ts";
 import * as is from "../../rpc/schema.ts";
+import { isOlderRelease } from "../objects/moves/object-search.ts";
 import type { Peers } from "../objects/peers/peers.ts";
 import { validator } from "../objects/protocol-error.ts";
 import type { Refusal } from "./graph.ts";
@@ -84,6 +84,5 @@ export async function askForUses(peers: Peers, peer: string, ids: readonly strin
 
 // Nodes of earlier releases don't know these messages, so `fallback` is used as their reply.
 function orIfUnknown(reply: Promise<unknown>, fallback: () => unknown): Promise<unknown> {
-  const isUnknown = (error: unknown) => error instanceof LinkError && error.code === "ERR_PLASMID_ROUTE";
-  return reply.catch(error => (isUnknown(error) ? fallback() : Promise.reject(error)));
+  return reply.catch(error => (isOlderRelease(error) ? fallback() : Promise.reject(error)));
 }

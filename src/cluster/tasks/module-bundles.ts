@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import { attempt } from "../../base/attempt.ts";
 import { procDirectory } from "../../base/system/procfs.ts";
 import { graphOf } from "../../tasks/code/version.ts";
 
@@ -144,14 +145,7 @@ async function build(module: string, version: string): Promise<string> {
 
 /** Returns the root directory of the copy of this package that contains `file`. */
 export function packageDirectoryOf(file: string): string {
-  let directory = dirname(file);
-  while (dirname(directory) !== directory) {
-    try {
-      if (JSON.parse(readFileSync(join(directory, "package.json"), "utf8")).name === PACKAGE) return directory;
-    } catch {
-      // No readable package.json here; try the parent.
-    }
-    directory = dirname(directory);
-  }
-  return directory;
+  const directory = dirname(file);
+  const name = attempt(() => JSON.parse(readFileSync(join(directory, "package.json"), "utf8")).name);
+  return name === PACKAGE || dirname(directory) === directory ? directory : packageDirectoryOf(directory);
 }

@@ -313,16 +313,13 @@ export function sentActor(sent: string, key: string): Actor<ActorType> {
   const module = localPathOf(sent);
   const known = definedActors.find(module, key);
   if (known !== undefined) return known;
-  const fail = (): never => {
-    const what = `the class of actor "${withoutFingerprints(key)}" is not defined in this process`;
-    throw new InvalidArgumentError(what, {}, `import ${module} to use it here, or create an actor`);
-  };
   return new Actor(
     module,
     { key },
     class {
       constructor() {
-        fail();
+        const what = `the class of actor "${withoutFingerprints(key)}" is not defined in this process`;
+        throw new InvalidArgumentError(what, {}, `import ${module} to use it here, or create an actor`);
       }
     },
   );

@@ -1,4 +1,5 @@
 import { checkInteger } from "../../base/arguments.ts";
+import { runSteps } from "../../base/async/steps.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, StoreDestroyedError } from "../../base/errors.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
@@ -369,10 +370,8 @@ export class Actors {
   }
 
   #findContainer(store: Store, ref: ObjectRef, needed: ObjectRef[], depth: number): ObjectRef | undefined {
-    for (const steps = inspectorOf(store).containerSteps(ref); ; ) {
-      const { done, value } = steps.next();
-      if (done) return value.map(container => this.#findRetainer(store, container, needed, depth + 1)).find(Boolean);
-    }
+    const containers = runSteps(inspectorOf(store).containerSteps(ref));
+    return containers.map(container => this.#findRetainer(store, container, needed, depth + 1)).find(Boolean);
   }
 
   #invalid(what: string, advice: string): InvalidArgumentError {

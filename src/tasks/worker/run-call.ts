@@ -239,12 +239,8 @@ function storeResults(
   }
 }
 
-async function outcomeOf(store: Store, pending: FailingCall, outcome: Promise<Outcome>): Promise<Outcome> {
-  try {
-    return await outcome;
-  } catch (error) {
-    return fail(store, pending, error);
-  }
+function outcomeOf(store: Store, pending: FailingCall, outcome: Promise<Outcome>): Promise<Outcome> {
+  return outcome.catch(error => fail(store, pending, error));
 }
 
 // Stores each value in its result. The first result is stored last, because it signals that the task is done.
