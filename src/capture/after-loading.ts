@@ -1,3 +1,5 @@
+import { attempt } from "../base/attempt.ts";
+
 /** An application that loads no new file for this long has probably finished starting. */
 const QUIET_MS = 500;
 
@@ -28,10 +30,7 @@ export class AfterLoading {
     this.#clearTimeout(this.#timer);
     this.#timer = undefined;
     process.off("exit", this.#run);
-    try {
-      this.#work();
-    } catch {
-      // Ignore the error; the next run of the application redoes the work.
-    }
+    // After an error, the next run of the application redoes the work.
+    attempt(this.#work);
   };
 }

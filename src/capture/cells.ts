@@ -76,11 +76,7 @@ class Groups {
 }
 
 function nearest(scope: Scope | null, created: ReadonlyMap<Scope, Cell>): Cell | null {
-  for (let item = scope; item !== null; item = item.upper) {
-    const cell = created.get(item);
-    if (cell !== undefined) return cell;
-  }
-  return null;
+  return scope === null ? null : (created.get(scope) ?? nearest(scope.upper, created));
 }
 
 function depth(scope: Scope): number {

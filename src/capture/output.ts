@@ -20,10 +20,6 @@ export function stripDocComments(text: string, transpiler: Bun.Transpiler): stri
   // Skip modules that may use macros, because the check below transpiles the module, which would run them.
   if (/\bmacro\b/.test(text)) return text;
   const shorter = text.replace(DOCUMENTATION, comment => (HAS_EFFECT.test(comment) ? comment : blank(comment)));
-  try {
-    // The pattern can also match inside a string, so check that the transpiled code is unchanged.
-    return transpiler.transformSync(shorter) === transpiler.transformSync(text) ? shorter : text;
-  } catch {
-    return text;
-  }
+  // The pattern can also match inside a string, so check that the transpiled code is unchanged.
+  return attempt(() => transpiler.transformSync(shorter) === transpiler.transformSync(text)) ? shorter : text;
 }

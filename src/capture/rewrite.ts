@@ -1,5 +1,6 @@
 import type { AnyNode, Class, Function as FunctionNode, Node, ObjectExpression, Property } from "acorn";
 import type { Variable } from "eslint-scope";
+import { attempt } from "../base/attempt.ts";
 import type { Edit } from "../codec/functions/edits.ts";
 import { getOrInsert } from "../runtime/values/maps.ts";
 import { type Cell, cellsOf, startOf } from "./cells.ts";
@@ -50,12 +51,8 @@ export function rewrite(text: string, path: string, runtime: string | null): str
   if (!HOLDS_CODE.test(text)) return null;
   // On Node.js, another loader can make the parser fail to load. That must not be cached as a result for this file.
   if (runtime === null) parseModule("", false);
-  let module: Module;
-  try {
-    module = parseModule(text, /x$/.test(path));
-  } catch {
-    return null;
-  }
+  const module = attempt(() => parseModule(text, /x$/.test(path)));
+  if (module === undefined) return null;
   if (runtime !== null && !isModule(module, path)) return null;
   const closures = closuresOf(module);
   const edits = new Rewriter(module, closures).edits();

@@ -44,15 +44,9 @@ export function stripTypes(node: Node): Node | null {
 }
 
 function stripValue(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(stripElement).filter(item => item !== DROPPED);
+  // Holes in arrays and patterns are null, and are preserved.
+  if (Array.isArray(value)) return value.flatMap(item => (isNode(item) ? (stripTypes(item) ?? []) : [item]));
   return isNode(value) ? stripTypes(value) : value;
-}
-
-const DROPPED = Symbol("dropped");
-
-/** Strips the types from one element of a node list. Holes in arrays and patterns are preserved. */
-function stripElement(value: unknown): unknown {
-  return isNode(value) ? (stripTypes(value) ?? DROPPED) : value;
 }
 
 function variable(node: Loose): Node | null {
