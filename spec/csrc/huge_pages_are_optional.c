@@ -5,13 +5,37 @@
 
 #include "allocated.h"
 
+#include "platform/memory/huge_pages.h"
+
 #define COLLAPSE 25
+#define TICK_NS 1000u
 #define PUTS 120u /* of 1 MiB, which grow the heap by 56 huge pages */
 
 static plasmid_store *store;
 static const char *disabled_file = "none", *disabled_text;
 static uint32_t collapses, delay_ms;
 static int refusal;
+static __thread uint64_t now_ns; /* the simulated time, or 0 to use the real clock */
+
+/* The core times its calls, and would take a preempted one for a slow one. */
+int __real_clock_gettime(clockid_t clock, struct timespec *time);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *time);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *time) {
+	if (clock != CLOCK_MONOTONIC || now_ns == 0)
+		return __real_clock_gettime(clock, time);
+	now_ns += TICK_NS;
+	*time = (struct timespec){.tv_sec = (time_t)(now_ns / 1000000000u), .tv_nsec = (long)(now_ns % 1000000000u)};
+	return 0;
+}
+
+bool __real_pm_huge_page_allocate(void *at, enum pm_huge_purpose purpose);
+bool __wrap_pm_huge_page_allocate(void *at, enum pm_huge_purpose purpose);
+bool __wrap_pm_huge_page_allocate(void *at, enum pm_huge_purpose purpose) {
+	now_ns = TICK_NS;
+	const bool is_huge = __real_pm_huge_page_allocate(at, purpose);
+	now_ns = 0;
+	return is_huge;
+}
 
 /* The kernel is not asked, so that the result does not depend on the machine. */
 int __real_madvise(void *at, size_t bytes, int advice);
@@ -23,8 +47,7 @@ int __wrap_madvise(void *at, size_t bytes, int advice) {
 	CHECK(((const uint8_t *)at - client->base) % (2 * MIB) == 0 && bytes == 2 * MIB);
 	CHECK(pm_load(&client->records[client->slot].reserving) == 1); /* set only while the lock is released */
 	collapses++;
-	if (delay_ms > 0)
-		wait_ms(delay_ms);
+	now_ns += delay_ms * 1000000ull;
 	errno = refusal;
 	return refusal == 0 ? 0 : -1;
 }
