@@ -3,25 +3,23 @@
  * rows/, and row.ts explains its columns. To run some rows: `bun test spec/libraries/libraries.spec.ts -t Luxon`.
  */
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
-import { cpSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { installNode } from "../../scripts/node/install.ts";
 import { environmentOf } from "../frameworks/server.ts";
 import { TestFolder } from "../server/serve.ts";
-import { freePort } from "../support/directory.ts";
 import { linkForNode } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { once } from "./row.ts";
-import { POSTGRES } from "./rows/databases.ts";
+import { POSTGRES, POSTGRES_ADDRESS_FILE } from "./rows/databases.ts";
 import { ROWS } from "./rows/index.ts";
 import { type Peer, startPeer } from "./start-peer.ts";
 
 setDefaultTimeout(300_000);
 
 const resources = new AsyncDisposableStack();
-const postgresPort = freePort();
 let project: string;
 let bun: Peer;
 let node: Peer;
@@ -33,7 +31,7 @@ beforeAll(async () => {
   const install = await run([process.execPath, "install", "--frozen-lockfile", "--ignore-scripts"], { cwd: project });
   if (install.code !== 0) throw new Error(install.output);
   await linkForNode(project);
-  const env = { ...environmentOf(resources.use(new TestFolder()).path), PGPORT: String(postgresPort) };
+  const env = environmentOf(resources.use(new TestFolder()).path);
   bun = resources.use(await startPeer([process.execPath, "--no-install"], project, env));
   node = resources.use(await startPeer([await installNode()], project, env));
 });
@@ -50,9 +48,10 @@ const startPostgres = once(async () => {
     insert into users values
       (1, 'Ada', '2024-02-29 12:00Z', '{a,b}', '{"dark": true}', 'png'), (2, 'Bo', '2025-01-01 00:00Z', '{}', '{}', '')`);
   const { PGLiteSocketServer } = load("@electric-sql/pglite-socket");
-  const server = new PGLiteSocketServer({ db, host: "127.0.0.1", port: postgresPort, maxConnections: 8 });
+  const server = new PGLiteSocketServer({ db, host: "127.0.0.1", port: 0, maxConnections: 8 });
   await server.start();
   resources.defer(() => server.stop());
+  writeFileSync(join(project, POSTGRES_ADDRESS_FILE), server.getServerConn());
 });
 
 const ADVICE = /toObject|toJSON|toJS|registerSerializer|\bregister(?=\()|plain object/;

@@ -1,4 +1,5 @@
 /** Results of database drivers and ORMs. */
+import { readFileSync } from "node:fs";
 import { Cache } from "plasmid-store/cache";
 import {
   byRegister,
@@ -13,19 +14,22 @@ import {
 } from "../row.ts";
 import { rejection } from "./errors.ts";
 
-const URL = `postgres://postgres:postgres@127.0.0.1:${process.env.PGPORT}/postgres`;
+/** In the project. The server starts after the peers, and a port chosen in advance could be taken by then. */
+export const POSTGRES_ADDRESS_FILE = "postgres-address";
+
+const url = (): string => `postgres://postgres:postgres@${readFileSync(POSTGRES_ADDRESS_FILE, "utf8")}/postgres`;
 const SELECT = "select * from users order by id";
 
 async function postgres(query: (sql: Untyped) => unknown): Promise<Untyped> {
   const module = load("postgres");
   // PGlite has a single session, in which the names of prepared statements would collide.
-  const sql = (module.default ?? module)(URL, { max: 1, prepare: false });
+  const sql = (module.default ?? module)(url(), { max: 1, prepare: false });
   await using _ = { [Symbol.asyncDispose]: () => sql.end() };
   return await query(sql);
 }
 
 async function pg(query: (client: Untyped) => unknown): Promise<Untyped> {
-  const client = new (load("pg").Client)(URL);
+  const client = new (load("pg").Client)(url());
   await client.connect();
   await using _ = { [Symbol.asyncDispose]: () => client.end() };
   return await query(client);
@@ -44,7 +48,7 @@ function drizzle(client: unknown): unknown {
 
 async function sequelize(query: (model: Untyped) => unknown): Promise<unknown> {
   const { Sequelize, ARRAY, DATE, TEXT } = load("sequelize");
-  const db = new Sequelize(URL, { logging: false });
+  const db = new Sequelize(url(), { logging: false });
   await using _ = { [Symbol.asyncDispose]: () => db.close() };
   return await query(db.define("user", { name: TEXT, joined: DATE, tags: ARRAY(TEXT) }, { timestamps: false }));
 }
@@ -61,7 +65,7 @@ async function typeorm(): Promise<unknown> {
   const { DataSource, EntitySchema } = load("typeorm");
   const columns = { id: { type: "int", primary: true }, name: { type: "text" } };
   const entities = [new EntitySchema({ name: "User", target: User, tableName: "users", columns })];
-  const source = await new DataSource({ type: "postgres", url: URL, entities }).initialize();
+  const source = await new DataSource({ type: "postgres", url: url(), entities }).initialize();
   await using _ = { [Symbol.asyncDispose]: () => source.destroy() };
   return await source.getRepository(User).find();
 }
