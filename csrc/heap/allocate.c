@@ -63,8 +63,8 @@ static inline bool splits_from_back(const pm_extent *nodes, uint32_t node, uint3
 	return nodes[nodes[node].next].size > nodes[nodes[node].prev].size;
 }
 
-/* Allocates from a free extent that is in a bin. If the request is small, the unused remainder is set aside to serve
- * the next small requests (the "designated victim", or dv). Otherwise the remainder goes back to a bin. */
+/* Allocates from a free extent that is in a bin. If the request is small, the remainder becomes the designated
+ * victim. Otherwise it goes back to a bin. */
 static uint32_t take_from_bin(pm_heap *heap, pm_extent *nodes, uint32_t node, uint32_t size, uint32_t align) {
 	uint32_t rest = node;
 	verify_neighbours(heap, nodes, node); /* splits_from_back reads the neighbours */

@@ -100,7 +100,7 @@ export class ObjectWriter {
     return reclaimer.reclaim(() => putItems(segment, items, sizes.length, condition), total, largest);
   }
 
-  /** Makes one attempt to store an object whose parts, if any, are stored. Throws unless it `ignores` the failure. */
+  /** Makes one attempt to store an object whose parts, if any, are stored. An ignored failure returns undefined. */
   tryWrite(object: EncodedObject, ignores: "full" | "any failure" = "full", isBare = false): ObjectRef | undefined {
     const { segment, reclaimer } = this.#deps;
     reclaimer.reuse.collect(payloadBytes(object));
