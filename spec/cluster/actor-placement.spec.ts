@@ -327,3 +327,27 @@ test.skipIf(withoutDirectory)(
   },
   120_000,
 );
+
+test.skipIf(withoutDirectory)(
+  "a drain lists an actor that has stopped because its owner was paused",
+  async () => {
+    await using cluster = await startCluster([1], { timeouts: FAST_DEATH });
+    const [home, host] = cluster.nodes as [TestNode, TestNode];
+    await using _pool = await connect(home);
+    await using model = await Model.create({ args: [newFile()], ...GPU, restarts: 3, name: "big" });
+    const drain = () => drainRequest(host, "POST").then(() => drainResult(host));
+    expect((await drain()).actors).toMatchObject([{ name: "big" }]);
+
+    home.server.child.kill("SIGSTOP");
+    try {
+      await host.server.logged("node died");
+      await until(async () => (await drain()).actors[0]?.state === "unconfirmed");
+    } finally {
+      home.server.child.kill("SIGCONT");
+    }
+    await until(async () => (await drain()).actors[0]?.state === "waiting");
+    await drainRequest(host, "DELETE");
+    expect(await model.place()).toMatchObject({ node: "n1" });
+  },
+  120_000,
+);

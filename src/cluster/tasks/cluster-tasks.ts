@@ -31,6 +31,7 @@ import { HeldResults } from "./results.ts";
 import type { Guest } from "./state-machine/events.ts";
 import { isQuiet } from "./state-machine/machine.ts";
 import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
+import { isHosting } from "./state-machine/runner.ts";
 import {
   ASK_DETAILS,
   type BundleReply,
@@ -50,6 +51,8 @@ export class ClusterTasks implements Placement {
   readonly #bundles = new ModuleBundles();
   readonly #actorService: ActorService;
   readonly #timer: Timeout;
+  /** The actors that were here when the drain began. One that cannot move still stops if its owner is cut off. */
+  #drainedActors: Guest[] = [];
   #isClosed = false;
 
   constructor(given: Omit<TaskDeps, "peers" | "held">, taskNode: TaskNode) {
@@ -70,6 +73,7 @@ export class ClusterTasks implements Placement {
 
   /** While it drains, a node takes no tasks from other nodes, and returns those that have not started. */
   setDraining(isDraining: boolean): void {
+    this.#drainedActors = isDraining ? [...this.#queue.state.guests].filter(isHosting) : [];
     this.#queue.emit({ type: "drain", isDraining });
     this.#queue.update();
   }
@@ -118,8 +122,13 @@ export class ClusterTasks implements Placement {
       const { id = "unknown", name, detached: isDetached } = job!.call.actor!.plan;
       return { id, type: withoutFingerprints(job!.call.task), name, isDetached, state: "unconfirmed" };
     };
-    const owners = [...Map.groupBy(this.#queue.state.moves.keys(), ({ client }) => client.owner)];
-    return (await Promise.all(owners.map(([node, guests]) => ask(node).catch(() => guests.map(unconfirmed))))).flat();
+    const { members, moves } = this.#queue.state;
+    const stopped = new Set([...moves.keys(), ...this.#drainedActors.filter(guest => !isHosting(guest))]);
+    const byOwner = Map.groupBy(stopped, ({ client }) => client.owner);
+    // Any node may own an actor that stopped here before the drain.
+    const nodes = [...new Set([...byOwner.keys(), ...members.keys()])].filter(node => node !== this.node);
+    const answers = nodes.map(node => ask(node).catch(() => byOwner.get(node)?.map(unconfirmed) ?? []));
+    return (await Promise.all(answers)).flat();
   }
 
   place(call: TaskCall, owner: number, parent: number | undefined): void {
