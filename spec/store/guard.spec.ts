@@ -487,6 +487,14 @@ test("a write causes only one warning if the process opened the store twice", as
   expect(warnings.length).toBe(1);
 });
 
+test("a loop that writes to each of its inputs gets only 64 warnings", async () => {
+  const store = freshStore();
+  for (let i = 0; i < 100; i++) store.peek(store.put(new Uint8Array(40_000)))![0] = 1;
+  await Bun.sleep(0);
+  expect(warnings).toHaveLength(64);
+  expect(warnings.at(-1)).toContain("Further writes are not reported");
+});
+
 test("after writes to many objects at once, 16 warnings name one object each, and one counts the others", async () => {
   const store = freshStore();
   const refs = Array.from({ length: 100 }, () => store.put(new Uint8Array(40_000)));

@@ -2,6 +2,9 @@ import { StrayRow } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import { nameOfBytes } from "../name.ts";
 
+/** A loop that edits each of its inputs in place would otherwise flood the log. */
+const MAX_WARNINGS = 64;
+
 function warn(text: string): void {
   process.emitWarning(text, "PlasmidWarning");
 }
@@ -11,6 +14,7 @@ export class WriteWarnings {
   readonly #segment: Segment;
   readonly #privatized: Uint32Array;
   #seen = 0;
+  #count = 0;
 
   constructor(segment: Segment) {
     this.#segment = segment;
@@ -28,7 +32,10 @@ export class WriteWarnings {
     // Read the count first, so that the next call picks up any warning that arrives in between.
     this.#seen = this.#privatized[0]!;
     const row = new Uint32Array(StrayRow.size / 4);
-    while (core.plasmid_next_write_fault(at, row) === 1) emit(this.#message(row));
+    while (core.plasmid_next_write_fault(at, row) === 1) {
+      if (++this.#count > MAX_WARNINGS) continue;
+      emit(this.#message(row) + (this.#count === MAX_WARNINGS ? ". Further writes are not reported" : ""));
+    }
   }
 
   #message(row: Uint32Array): string {
