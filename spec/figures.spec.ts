@@ -6,6 +6,7 @@ import { BEGIN, END, withFigures } from "../perf/history/figures.ts";
 import { type Floor, floorProblems, readFloors } from "../perf/history/floors.ts";
 import { CHARTS, PAGES, publish, publishBlocker, publishedRun, publishedRunWith } from "../perf/history/published.ts";
 import { headlineRows, memoryRows } from "../perf/history/showcase.ts";
+import { speedUp } from "../perf/run/speed-up.ts";
 import { exactly } from "../perf/stats/sample.ts";
 import { root } from "../scripts/paths.ts";
 import { temporaryTree } from "./scripts/tree.ts";
@@ -73,7 +74,13 @@ test("publishing writes the pages and the charts, or nothing if the run lacks a 
 });
 
 test.each([0.001, 0.5, 1, 2, 5000])("the chart's bars stay inside it if every speed-up is %d", times => {
-  const chart = speedChartOf({ ...run, rows: run.rows.map(row => ({ ...row, ratio: exactly(times) })) });
+  const rows = run.rows.map(row => {
+    const limit = row.limit && { ...row.limit, measured: exactly(1) };
+    // Depending on the unit, this is `times` or its inverse.
+    const median = speedUp({ ...row, limit, measured: exactly(times), ratio: undefined }) ?? times;
+    return { ...row, limit, measured: exactly(median), ratio: exactly(times) };
+  });
+  const chart = speedChartOf({ ...run, rows });
   const bars = [...chart.matchAll(/<rect class="(faster|slower)" x="(\d+)" y="\d+" width="(\d+)"/g)];
   expect(bars).toHaveLength(headlineRows(run.rows).length);
   for (const [, side, x, width] of bars) {

@@ -1,6 +1,5 @@
 /** Draws the README's SVG bar charts. */
-import { speedUp } from "../run/speed-up.ts";
-import { captionOf, factorText, pagesText, peerName } from "./figures.ts";
+import { captionOf, factorText, pagesText, peerName, shownSpeedUp } from "./figures.ts";
 import type { Recording } from "./recording.ts";
 import { headlineRows, memoryRows } from "./showcase.ts";
 
@@ -32,7 +31,7 @@ export function speedChartOf(recording: Recording): string {
   const results = headlineRows(recording.rows).map(([selection, row]) => ({
     label: selection.label.replaceAll("`", ""),
     peer: peerName(selection, row) + pagesText(selection),
-    times: speedUp(row)!,
+    times: shownSpeedUp(row),
   }));
   const logs = results.map(({ times }) => Math.log(times));
   const [min, max] = [Math.min(0, ...logs), Math.max(Math.LN2, ...logs)];

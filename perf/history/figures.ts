@@ -77,10 +77,14 @@ export function factorText(times: number, [better, same, worse] = ["faster", "sa
   return `${factor.toLocaleString("en", { minimumFractionDigits: factor < 10 ? 1 : 0 })}× ${times > 1 ? better : worse}`;
 }
 
-// The median of the rounds' ratios and the ratio of the two medians disagree only if the difference is noise.
-function verdictText(row: Row): string {
+/** The median of the rounds' ratios and the ratio of the two medians disagree only if the difference is noise. */
+export function shownSpeedUp(row: Row): number {
   const [ofRounds, ofMedians] = [speedUp(row)!, speedUp({ ...row, ratio: undefined })!];
-  const times = ofRounds > 1 === ofMedians > 1 ? ofRounds : 1;
+  return ofRounds > 1 === ofMedians > 1 ? ofRounds : 1;
+}
+
+function verdictText(row: Row): string {
+  const times = shownSpeedUp(row);
   return row.unit.endsWith("iB") ? factorText(times, ["smaller", "same size", "larger"]) : factorText(times);
 }
 
