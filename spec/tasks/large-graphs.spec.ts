@@ -2,11 +2,12 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { type ConnectedPool, Pool, TaskCancelledError } from "../../src/tasks/index.ts";
+import { MAX_PAUSE_MS } from "../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { scaled } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
-import { timeoutsEnv } from "../support/timeouts.ts";
-import { until } from "../support/until.ts";
+import { ownTimeouts, timeoutsEnv } from "../support/timeouts.ts";
+import { FOREVER_MS, until } from "../support/until.ts";
 import { counted, LEAF_BYTES, lastOf, leaf, meeting, merge, number } from "./reduction-tasks.ts";
 import { fold, leaves, reduce, reduceWaiting, reductions, sumBelow } from "./reductions.ts";
 
@@ -100,6 +101,25 @@ longOnly(test)(
     expect(await pool.get(root)).toBe(sumBelow(24));
   },
   60_000,
+);
+
+longOnly(test)(
+  "a graph whose submission outlasts the pause does not cost the next graph its pause",
+  async () => {
+    using _timeouts = ownTimeouts({ quietCallerMs: FOREVER_MS });
+    await using pool = await open("slow-caller", 2);
+    for (const stallMs of [MAX_PAUSE_MS, 0]) {
+      const { done } = pool.progress();
+      const level = leaves(COUNT);
+      await until(() => pool.progress().done > done);
+      // Without a pause, the leaves fill the store meanwhile.
+      await Bun.sleep(1000);
+      const root = fold(level);
+      Bun.sleepSync(stallMs);
+      expect(await pool.get(root)).toBe(sumBelow(COUNT));
+    }
+  },
+  120_000,
 );
 
 longOnly(test)(

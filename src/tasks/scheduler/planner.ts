@@ -58,6 +58,8 @@ class Group {
   quietPolls = 0;
   /** Set while large tasks wait for the caller to submit their consumers. */
   pause: { readonly since: number; readonly profile: Profile; isFutile: boolean } | undefined;
+  /** The task whose pause ran out while the caller was still submitting. */
+  overrun: Profile | undefined;
   smallResults = 0;
   /** The polls since a job succeeded. */
   stalledPolls = 0;
@@ -227,6 +229,11 @@ export class Planner {
     if (isDue) this.#checkPause(group);
     const sorts = isDue && plan.isStale;
     if (sorts) this.#sort(group);
+    // The caller was only slow, and has now submitted the consumers. Its next graph needs a pause too.
+    if (sorts && group.overrun !== undefined && !this.#stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)) {
+      group.overrun.pauseAt = 0;
+      group.overrun = undefined;
+    }
     const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
     const budget = (BUDGET_SHARE * this.#stored.room) / this.#groups.size;
     const released = group.pause ? [] : plan.release({ budget, window: workers * 2 ** (1 + group.widenings) });
@@ -286,7 +293,8 @@ export class Planner {
     if (pause === undefined) return;
     group.pause = undefined;
     const { profile, isFutile, since } = pause;
-    if (isFutile || now() - since >= MAX_PAUSE_MS)
+    group.overrun = now() - since >= MAX_PAUSE_MS ? profile : undefined;
+    if (isFutile || group.overrun !== undefined)
       profile.pauseAt = now() + backoffDelay(FUTILE_PAUSE_BACKOFF_MS, profile.futilePauses++);
     else profile.futilePauses = 0;
     if (latest.parent === undefined) this.#allow(latest.owner, 0);
