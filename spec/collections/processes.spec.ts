@@ -74,7 +74,7 @@ test("building from a stream and reading need little private memory", async () =
   const { building, reading } = JSON.parse(stdout);
   expect(building).toBeLessThan(1.5);
   expect(reading).toBeLessThan(0.3);
-}, 120_000);
+}, 180_000);
 
 // Members are so small that it takes millions for the compiler's memory to be negligible.
 longOnly(

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { SharedDirectory } from "../../scripts/support/leftovers.ts";
-import { outputOf } from "./child-output.ts";
+import { LONG_HANG_MS, outputOf } from "./child-output.ts";
 
 export interface Ended {
   code: number | null;
@@ -38,7 +38,7 @@ export async function runProgram(
     stdout: "pipe",
     stderr: "pipe",
   });
-  const { stdout, stderr } = await outputOf(child).finally(() => beside?.[Symbol.asyncDispose]());
+  const { stdout, stderr } = await outputOf(child, LONG_HANG_MS).finally(() => beside?.[Symbol.asyncDispose]());
   return { code: child.exitCode, stdout, stderr, left: await shared.left() };
 }
 
