@@ -16,6 +16,7 @@ import {
 } from "../../src/tasks/index.ts";
 import { ACTOR_STOP_GRACE_MS, ARGUMENT_SPACE_TIMEOUT_MS, RETRY_DELAY_MS } from "../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
+import { collected } from "../store/fresh.ts";
 import { scaled } from "../support/long.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
@@ -151,6 +152,9 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
   });
 
   test("the calls that a task has made are sent before its result appears", async () => {
+    // The worker would wait only 100 ms for this process to collect the refs of earlier tests.
+    const ownRefs = () => pool.store.holders().find(({ pid }) => pid === process.pid)?.handledCount ?? 0;
+    await collected(() => ownRefs() < MAX_OBJECTS / 16);
     await using params = await Params.create();
     const gate = newFile();
     const waiting = params.wait(gate);
