@@ -5,6 +5,7 @@
 
 #include "object/holders/holder_bits.h"
 #include "object/lifecycle/lifecycle.h"
+#include "process/notifier.h"
 #include "segment/lock/lock.h"
 #include "promised.h"
 
@@ -75,7 +76,15 @@ int __wrap_sched_yield(void) {
 	return 0;
 }
 
-/* Starts counting. The notifier thread may hold the lock at the same time. */
+/* The notifier thread is stopped, because a caller need not yield if that thread has already taken the lock. */
+static plasmid_store *open_store(void) {
+	plasmid_options options = {.capacity = 512u << 20, .max_objects = REFS + PROMISES + 1000};
+	plasmid_store *store;
+	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	pm_notifier_stop(store->client);
+	return store;
+}
+
 static void reset_steps(void) {
 	wakes = turns = 0;
 	waking = NULL;
@@ -89,8 +98,7 @@ static void check_steps(const char *what, uint32_t count) {
 	printf("%s: %u sections, at most %u steps in one, %u turns after %u wakes\n", what, all, longest, turns, wakes);
 	CHECK(longest > 0 && longest <= MAX_STEPS);
 	CHECK(all > count / MAX_STEPS);
-	/* The last section does not yield, and the notifier thread may run some sections. */
-	CHECK(turns >= wakes / 2);
+	CHECK(turns + 1 >= wakes); /* the last section does not yield */
 	reset_steps();
 }
 
@@ -165,9 +173,7 @@ static void promise_many(plasmid_store *store) {
 int main(void) {
 	uint32_t count = scaled(REFS) / PUT_AT_ONCE * PUT_AT_ONCE, handles;
 	name = fresh_name();
-	plasmid_options options = {.capacity = 512u << 20, .max_objects = REFS + PROMISES + 1000};
-	plasmid_store *store;
-	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	plasmid_store *store = open_store();
 	plasmid_ref *refs = put_numbers(store, count);
 	plasmid_item list = {.inband = (uint64_t)(uintptr_t) "list",
 	                     .inband_bytes = 4,
@@ -191,7 +197,7 @@ int main(void) {
 	check_steps("close", count);
 	release(contexts, handles);
 
-	WELL(plasmid_open(DIRECTORY, name, &options, &store));
+	store = open_store();
 	free_during_get(store, list.ref);
 	promise_many(store);
 	WELL(plasmid_close(store));
