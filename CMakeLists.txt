@@ -92,10 +92,12 @@ set(stepped death_at_every_instruction_is_recovered death_at_every_instruction_o
     lock_free_calls_survive_any_interruption truncation_under_the_lock_ends_the_call a_lane_excludes_the_lock
     a_batch_is_seen_whole_or_not_at_all)
 set(no_housekeeping -Wl,--wrap=pm_housekeeping_when_due) # see spec/csrc/stepper.h
+set(no_delays ENVIRONMENT LD_PRELOAD=) # scripts/test/thread-delays.c would add instructions at random
 foreach(source IN LISTS test_sources)
   get_filename_component(name ${source} NAME_WE)
   if(name IN_LIST stepped)
     add_core_test(${name} stepper_tests ${source})
+    set_tests_properties(${name} PROPERTIES ${no_delays})
     target_link_options(test_${name} PRIVATE ${no_housekeeping})
   elseif(name IN_LIST main)
     add_core_test(${name} main_tests ${source})
@@ -122,6 +124,8 @@ target_link_options(test_huge_pages_are_optional PRIVATE -Wl,--wrap=madvise -Wl,
 target_link_options(test_stray_pages_return_to_the_system PRIVATE -Wl,--wrap=fallocate)
 target_link_options(test_a_store_may_have_terabytes PRIVATE -Wl,--wrap=pm_file_reserve -Wl,--wrap=pm_bulk_reserve -Wl,--wrap=pm_file_space)
 target_link_options(test_a_structure_on_its_way_to_disk_may_change PRIVATE -Wl,--wrap=pwrite)
+target_link_options(test_the_io_thread_restores_objects PRIVATE -Wl,--wrap=pm_file_open)
+target_link_options(test_an_awaited_object_is_not_evicted PRIVATE -Wl,--wrap=pm_wait_register)
 # This one loads the library at run time, as Bun does.
 add_dependencies(test_fault_handler_allocates_nothing plasmid)
 target_compile_definitions(test_fault_handler_allocates_nothing PRIVATE PLASMID_LIBRARY="$<TARGET_FILE:plasmid>")
@@ -177,7 +181,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_link_options(test_planted_bug PRIVATE ${no_housekeeping})
   set_target_properties(test_planted_bug PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
   add_test(NAME a_planted_bug_is_found COMMAND test_planted_bug "seal")
-  set_tests_properties(a_planted_bug_is_found PROPERTIES LABELS stepper_tests WILL_FAIL TRUE TIMEOUT 300)
+  set_tests_properties(a_planted_bug_is_found PROPERTIES LABELS stepper_tests WILL_FAIL TRUE TIMEOUT 300 ${no_delays})
 
   # The programs and libraries that `bun perf` needs.
   add_custom_target(perf_tools)

@@ -3,7 +3,8 @@ import { basename } from "node:path";
 import { buildCore } from "../build/setup.ts";
 import { excerpt, run } from "../command.ts";
 import { type Preset, root } from "../paths.ts";
-import { type Environment, quick, shellLine } from "./environment.ts";
+import { threadDelaysFor } from "./delays.ts";
+import { delayed, type Environment, quick, shellLine } from "./environment.ts";
 import { countOf, withJUnitReport } from "./junit.ts";
 import type { Failure, Outcome } from "./report.ts";
 import { ALL_CORES, machine } from "./slots.ts";
@@ -63,13 +64,14 @@ export function runCTest(
 
 async function ctest(tree: readonly string[], selection: readonly string[], env: Environment): Promise<Outcome> {
   const command = ["ctest", ...tree, ...selection, "--no-tests=error", "-j", String(GROUP_CORES)];
+  const variables = { ...env, ...(await threadDelaysFor(delayed)) };
   // Raise the output limit: ctest keeps only the start of a long output, but a failed check prints at the end.
   const {
     code,
     output,
     cases = [],
   } = await withJUnitReport(file =>
-    run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env }),
+    run([...command, "--test-output-size-failed", "10000000", "--output-junit", file], { env: variables }),
   );
   // Record only the variant that `check` runs.
   if (env === quick) {
@@ -82,7 +84,7 @@ async function ctest(tree: readonly string[], selection: readonly string[], env:
       name: test.name,
       // Only ctest's status line shows the signal or timeout.
       output: `${new RegExp(`^.*Test +#\\d+: ${test.name} .*$`, "m").exec(output)?.[0] ?? ""}\n${excerpt(test.output)}`,
-      rerun: shellLine(env, ["ctest", ...tree, ...selecting([test.name])]),
+      rerun: shellLine(variables, ["ctest", ...tree, ...selecting([test.name])]),
     }));
   if (code !== 0 && failures.length === 0) failures.push({ name: "ctest", output: excerpt(output) });
   return { passed: countOf(cases, "passed"), skipped: countOf(cases, "skipped"), failures };

@@ -11,6 +11,7 @@
 #include "segment/lock/lock.h"
 #include "platform/cpu/atomic.h"
 #include "base/racy.h"
+#include "process/notifier.h"
 
 /* The children open stores, and the thread sanitizer does not support new threads after a fork. */
 #ifdef __SANITIZE_THREAD__
@@ -76,7 +77,7 @@ static void a_dead_ones_lock_is_never_given_on_as_it_is(void) {
 	plasmid_store *store = open_store(name);
 	pm_client *client = store->client;
 	pm_client_record *record = &client->records[client->slot];
-	wait_ms(20); /* the notifier thread checks the record once, then sleeps */
+	pm_notifier_stop(client); /* it would notice the changed record too */
 	pm_store(&client->super->lock, pm_lock_word(5, 0));
 	pm_store(&record->epoch, record->epoch + 1);
 	CHECK(plasmid_put_small(store, 3) == PLASMID_E_CLOSED);

@@ -2,12 +2,10 @@
  * No process mistakes the new client for the old one. */
 #include <signal.h>
 
-#include "support.h"
+#include "stopped_owner.h"
 
 #include "segment/client/client.h"
 #include "platform/cpu/atomic.h"
-
-#define HELD_MS 600
 
 static int32_t open_for(const char *name, uint32_t lock_timeout_ms, plasmid_store **store) {
 	plasmid_options options = {.capacity = 8u << 20, .lock_timeout_ms = lock_timeout_ms};
@@ -16,7 +14,7 @@ static int32_t open_for(const char *name, uint32_t lock_timeout_ms, plasmid_stor
 
 static plasmid_store *open_store(const char *name) {
 	plasmid_store *store;
-	WELL(open_for(name, 0, &store));
+	WELL(open_for(name, HANG_MS, &store));
 	return store;
 }
 
@@ -35,19 +33,14 @@ static void await(int from) {
 	CHECK(read(from, &byte, 1) == 1);
 }
 
-/* Holds the lock for a while, like a stopped owner. */
-static pid_t holder(const char *name, int *pipes) {
-	CHECK(pipe(pipes) == 0);
-	pid_t child = fork();
+/* Holds the lock until it gets SIGCONT. */
+static pid_t holder(const char *name) {
+	pid_t child = fork_beside_threads();
 	if (child == 0) {
-		plasmid_store *store = open_store(name);
-		tell(pipes[1]);
-		WELL(plasmid_test_hold_lock(store, HELD_MS));
-		tell(pipes[1]);
+		stop_with_the_lock(open_store(name));
 		pause();
 	}
-	await(pipes[0]);
-	wait_ms(50);
+	await_stop(child);
 	return child;
 }
 
@@ -60,10 +53,10 @@ static void end(pid_t child) {
 static void joins_under_the_lock(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name);
-	int pipes[2], done[2];
-	pid_t first = holder(name, pipes);
+	int done[2];
+	pid_t first = holder(name);
 	CHECK(pipe(done) == 0);
-	pid_t second = fork();
+	pid_t second = fork_beside_threads();
 	if (second == 0) {
 		open_store(name);
 		tell(done[1]);
@@ -74,7 +67,7 @@ static void joins_under_the_lock(void) {
 		wait_ms(1);
 	wait_ms(20);
 	CHECK(pm_load(&record->state) == PM_CLIENT_FREE);
-	await(pipes[0]);
+	CHECK(kill(first, SIGCONT) == 0);
 	await(done[0]);
 	CHECK(pm_load(&record->state) == PM_CLIENT_ACTIVE);
 	end(second);
@@ -86,8 +79,7 @@ static void joins_under_the_lock(void) {
 static void sees_that_the_store_ends(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name);
-	int pipes[2];
-	pid_t first = holder(name, pipes), second = fork();
+	pid_t first = holder(name), second = fork_beside_threads();
 	if (second == 0) {
 		plasmid_item item;
 		WELL(draft(open_store(name), &item));
@@ -97,6 +89,7 @@ static void sees_that_the_store_ends(void) {
 		wait_ms(1);
 	wait_ms(20);
 	pm_store(&store->client->super->destroyed, PM_DESTROYED);
+	CHECK(kill(first, SIGCONT) == 0);
 	int status;
 	CHECK(waitpid(second, &status, 0) == second && status == 0);
 	end(first);
@@ -107,22 +100,22 @@ static void sees_that_the_store_ends(void) {
 /* A client that could not reap its slot's dead client must leave the record unchanged, so that the next client notices it. */
 static void leaves_the_dead_to_the_next(void) {
 	const char *name = fresh_name();
-	int pipes[2], made[2];
+	int made[2];
 	plasmid_item item;
 	plasmid_ref lost;
 	plasmid_store *store;
 	CHECK(pipe(made) == 0);
-	pid_t dead = fork();
+	pid_t dead = fork_beside_threads();
 	if (dead == 0) {
 		WELL(draft(open_store(name), &item));
 		CHECK(write(made[1], &item.ref, sizeof lost) == sizeof lost);
 		pause();
 	}
 	CHECK(read(made[0], &lost, sizeof lost) == sizeof lost);
-	pid_t first = holder(name, pipes);
+	pid_t first = holder(name);
 	end(dead);
 	CHECK(open_for(name, 50, &store) == PLASMID_E_LOCK_TIMEOUT);
-	await(pipes[0]);
+	CHECK(kill(first, SIGCONT) == 0);
 	store = open_store(name);
 	CHECK(plasmid_state(store, REF(lost)) == PLASMID_E_LOST);
 	WELL(plasmid_check(store));

@@ -65,13 +65,24 @@ static void a_loop_finds_it(plasmid_store *producer, plasmid_store *store) {
 typedef struct blocked {
 	const char *name;
 	plasmid_store *store;
-	uint32_t opened, awake, read, over;
+	uint32_t registered, awake, read, over;
 } blocked;
+
+/* Set once this thread has registered the name that it waits for. */
+static __thread uint32_t *registered;
+
+void __real_pm_wait_register(pm_client *client, uint32_t hash);
+void __wrap_pm_wait_register(pm_client *client, uint32_t hash);
+void __wrap_pm_wait_register(pm_client *client, uint32_t hash) {
+	__real_pm_wait_register(client, hash);
+	if (registered != NULL)
+		pm_store(registered, 1);
+}
 
 static void *block(void *argument) {
 	blocked *at = argument;
 	at->store = open_store(at->name);
-	pm_store(&at->opened, 1);
+	registered = &at->registered;
 	CHECK(plasmid_block_name(at->store, set_name(at->store, "blocked"), 30000) == 0);
 	pm_store(&at->awake, 1);
 	while (pm_load(&at->read) == 0)
@@ -92,9 +103,7 @@ static void a_thread_that_blocks_finds_it(const char *name, plasmid_store *produ
 	pthread_t thread;
 	blocked at = {.name = name};
 	CHECK(pthread_create(&thread, NULL, block, &at) == 0);
-	await_word(&at.opened);
-	await_word(&at.store->client->records[at.store->client->slot].blocked);
-	wait_ms(20); /* the thread counts as blocked before it registers its name */
+	await_word(&at.registered);
 	CHECK(plasmid_watch_name(loop, set_name(loop, "blocked")) == 1);
 	put(producer, "blocked", 100);
 	await_word(&at.awake);

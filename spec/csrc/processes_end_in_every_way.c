@@ -6,7 +6,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 
-#include "support.h"
+#include "stopped_owner.h"
 
 #include "segment/client/client.h"
 #include "platform/cpu/atomic.h"
@@ -154,8 +154,7 @@ static void fill_and_die(void) {
 		data[0] = (uint8_t)i;
 		WELL(plasmid_put_many(store, &item, 1));
 	}
-	say();
-	plasmid_test_hold_lock(store, 600000);
+	stop_with_the_lock(store);
 }
 
 static void recover(void) {
@@ -170,8 +169,7 @@ static void recoveries_die_one_after_the_other(void) {
 	uint32_t deaths = 0;
 	plasmid_stats stats;
 	pid_t first = start(fill_and_die);
-	hear(1);
-	wait_ms(20);
+	await_stop(first);
 	end(first);
 	for (uint32_t i = 0; i < 25; i++) {
 		int status;
@@ -196,8 +194,7 @@ static void recoveries_die_one_after_the_other(void) {
 
 static void hold_and_go_on(void) {
 	plasmid_store *store = open_store(0);
-	say();
-	WELL(plasmid_test_hold_lock(store, 100));
+	stop_with_the_lock(store);
 	WELL(plasmid_put_small(store, 64));
 	WELL(plasmid_check(store));
 	WELL(plasmid_close(store));
@@ -208,10 +205,7 @@ static void a_stopped_owner_is_waited_for_within_bounds_and_goes_on(void) {
 	plasmid_store *store = open_store(50), *other;
 	plasmid_options options = {.flags = PLASMID_OPEN_EXISTING, .lock_timeout_ms = 50};
 	pid_t owner = start(hold_and_go_on);
-	hear(1);
-	await_lock(store);
-	CHECK(kill(owner, SIGSTOP) == 0);
-	wait_ms(150);
+	await_stop(owner);
 	CHECK(plasmid_put_small(store, 64) == PLASMID_E_LOCK_TIMEOUT);
 	CHECK(plasmid_reap(store) == 0);
 	pid_t opener = fork_beside_threads();

@@ -6,6 +6,8 @@
 
 #include "spilling.h"
 
+#include "platform/cpu/atomic.h"
+
 #define OBJECTS 120u
 #define WORDS 4000u
 #define THREADS 3u
@@ -13,6 +15,19 @@
 
 static spilling s;
 static plasmid_ref refs[OBJECTS];
+static char aside[160]; /* a second name of the FIFO */
+static uint32_t is_opening;
+
+/* Reports an open of a FIFO, and makes it succeed even if the test has removed its name by then. */
+int __real_pm_file_open(int dir_fd, const char *path, int flags);
+int __wrap_pm_file_open(int dir_fd, const char *path, int flags);
+int __wrap_pm_file_open(int dir_fd, const char *path, int flags) {
+	struct stat info;
+	if (stat(path, &info) != 0 || !S_ISFIFO(info.st_mode))
+		return __real_pm_file_open(dir_fd, path, flags);
+	pm_store(&is_opening, 1);
+	return __real_pm_file_open(dir_fd, aside, flags);
+}
 
 static void spill_all(plasmid_store *store) {
 	WELL(plasmid_drain(store));
@@ -78,7 +93,7 @@ static void an_order_keeps_its_object_until_it_is_looked_at(void) {
 
 /* The file of a freed object is removed during the read. The result must be "freed", not "lost". */
 static void what_is_freed_while_it_is_read_is_not_lost(void) {
-	char path[1024] = "", aside[160];
+	char path[1024] = "";
 	plasmid_store *store = initialize(1);
 	snprintf(aside, sizeof aside, "%s-aside", s.folders[0]);
 	CHECK(spilling_files(&s, path) == 1 && unlink(path) == 0);
@@ -86,7 +101,8 @@ static void what_is_freed_while_it_is_read_is_not_lost(void) {
 	CHECK(mkfifo(path, 0600) == 0 && link(path, aside) == 0);
 	int32_t order = begin(store, 0);
 	CHECK(order > 0);
-	wait_ms(50);
+	while (pm_load(&is_opening) == 0)
+		wait_ms(1);
 	WELL(plasmid_free(store, REF(refs[0])));
 	int writer = -1;
 	for (uint32_t turn = 0; turn < 5000 && writer < 0; turn++, wait_ms(1))
