@@ -646,10 +646,6 @@ PLASMID_API int32_t plasmid_spill_options(plasmid_store *store, uint64_t *sizes)
 #define PLASMID_LENT_BYTES 16777216u /* from this size on, a transfer is zero-copy and its connection is not reused */
 #define PLASMID_BODY_BYTES 512u      /* maximum size of the error body that plasmid_receive_poll returns */
 
-enum plasmid_receive_flag {
-	PLASMID_RECEIVE_PROGRESS = 1 /* wake the event loop after each chunk, not only on completion */
-};
-
 /* Describes a payload to receive. Addresses are in this process. */
 typedef struct plasmid_receive {
 	uint64_t host;              /* 0: address of a NUL-terminated IPv4 address, IPv6 address or host name */
@@ -661,7 +657,7 @@ typedef struct plasmid_receive {
 	uint32_t port;              /* 40: the peer's TCP port */
 	uint32_t connect_ms;        /* 44: connect timeout; pass 0 for the default of 3,000 */
 	uint32_t idle_ms;           /* 48: timeout while no data arrives; pass 0 for the default of 5,000 */
-	uint32_t flags;             /* 52: enum plasmid_receive_flag */
+	uint32_t flags;             /* 52: unused; pass 0 */
 } plasmid_receive;
 
 typedef struct plasmid_received {

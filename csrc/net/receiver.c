@@ -31,9 +31,8 @@ typedef struct order {
 	uint32_t state;
 	int32_t code;
 	pm_receive_user *user;
-	uint64_t number;       /* sequence number; the oldest order runs first */
-	void *memory;          /* one allocation: the destinations, followed by the request */
-	bool wake_on_progress; /* wake the requesting store after each chunk, not only when the download ends */
+	uint64_t number; /* sequence number; the oldest order runs first */
+	void *memory;    /* one allocation: the destinations, followed by the request */
 	uint16_t port;
 	char host[PM_HOST_BYTES];
 	char detail[512];
@@ -140,7 +139,7 @@ static order *oldest(uint32_t *waiting) {
 
 static bool proceed(void *context) {
 	const order *entry = context;
-	return entry->user->notify(entry->user, entry->wake_on_progress);
+	return entry->user->notify(entry->user, false);
 }
 
 /* Resolves a download's host name. Returns false if the download was abandoned meanwhile. Called with the mutex held;
@@ -295,7 +294,6 @@ static int32_t fill(order *entry, const plasmid_receive *spec, uint64_t bytes) {
 		memcpy(memory, (const void *)(uintptr_t)spec->destinations, span_bytes);
 	memcpy(memory + span_bytes, (const void *)(uintptr_t)spec->request, spec->request_bytes);
 	*entry = (order){.state = WAITING, .number = pool.count++, .memory = memory, .port = (uint16_t)spec->port};
-	entry->wake_on_progress = (spec->flags & PLASMID_RECEIVE_PROGRESS) != 0;
 	snprintf(entry->host, sizeof entry->host, "%s", (const char *)(uintptr_t)spec->host);
 	entry->transfer = (pm_transfer){
 			.request = memory + span_bytes,
