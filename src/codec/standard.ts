@@ -1,5 +1,6 @@
 import { effectivePrototypeOf, isObjectPrototype, isRevoked, REVOKED } from "./classes/unsupported-reasons.ts";
 import { stringsExceed } from "./graph/string-bytes.ts";
+import { describe } from "./graph/unsupported-value.ts";
 import { isArrayPrototype } from "./registry/extras.ts";
 import { lostPrototypeReason } from "./types/builtin-objects.ts";
 import { membersOf } from "./types/collections.ts";
@@ -114,9 +115,12 @@ export class StandardWriter {
       if (prototype === EngineDate.prototype) return this.writeDate(value as Date, p);
     } catch (error) {
       if (!(error instanceof TypeError)) throw error;
-      this.refuse(nameOf(value), "it has the prototype of this class, but not its data, or its buffer is detached");
+      this.refuse(describe(value), "it has the prototype of this class, but not its data, or its buffer is detached");
     }
-    return this.refuse(nameOf(value), ArrayBuffer.isView(value) ? "send its bytes, or Array.from()" : "copy its data");
+    return this.refuse(
+      describe(value),
+      ArrayBuffer.isView(value) ? "send its bytes, or Array.from()" : "copy its data",
+    );
   }
 
   private writeDate(value: Date, p: number): number {
@@ -171,9 +175,4 @@ export class StandardWriter {
 
 function isScalar(key: unknown): boolean {
   return key === null || ["string", "number", "boolean", "bigint"].includes(typeof key);
-}
-
-function nameOf(value: object): string {
-  const name: unknown = value.constructor?.name;
-  return typeof name === "string" && name !== "" && name !== "Object" ? `${name} object` : "an object";
 }
