@@ -820,9 +820,8 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Use 2 while processes of 0.3 read collections from the
-   * store, and 1 for a Python package older than 0.3. Versions of a collection share their bytes only in format 3.
-   * Default: `PLASMID_MESSAGE_FORMAT`, or 3.
+   * The newest message format that this Store writes. Lower it only for readers of older releases. Versions of a
+   * collection share their bytes only in format 3. Default: `PLASMID_MESSAGE_FORMAT`, or 3.
    */
   format?: StoredFormat;
   /**

@@ -47,7 +47,7 @@ export interface EncoderOptions {
   /** Receives the value's SharedArrayBuffers, for a decoder in the same process. Default: none, which rejects them. */
   shared?: SharedArrayBuffer[];
   /**
-   * The newest message format to write. Format 1 is larger and slower, but releases before 0.3 can read it. A message
+   * The newest message format to write. Format 1 is larger and slower, but every release can read it. A message
    * that gains nothing from format 2 has format 1 anyway. Default: 2.
    */
   format?: MessageFormat;
