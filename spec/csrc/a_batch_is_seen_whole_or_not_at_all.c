@@ -87,7 +87,7 @@ static bool survives_death(const segment_view *view) {
 	int status;
 	snprintf(image, sizeof image, "%s-image", s.name);
 	int parent = copy_segment(view, image, PARENT);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		uint32_t fresh = 0;

@@ -194,7 +194,7 @@ static void the_store_has_them_for_all(void) {
 	char byte = 0;
 	CHECK(pipe(ready) == 0 && pipe(go) == 0);
 	snprintf(s.name, sizeof s.name, "%s", fresh_name());
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		store = spilling_open(&s);

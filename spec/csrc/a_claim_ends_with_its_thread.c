@@ -163,7 +163,7 @@ static __attribute__((unused)) void a_killed_owner_has_no_claim(void) {
 	int pipes[2], status;
 	uint8_t byte = 0;
 	CHECK(pipe(pipes) == 0);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		party owner = join();

@@ -75,7 +75,7 @@ static void kill_after(uint32_t mode, void (*act)(party *)) {
 	int pipes[2], status;
 	uint8_t byte = 0;
 	CHECK(pipe(pipes) == 0);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		party dead = open_channel(mode);

@@ -83,7 +83,7 @@ static void drops_a_handle(void) {
 static int in_child(void (*what)(void), char *said, size_t size) {
 	int status, ends[2];
 	CHECK(pipe(ends) == 0);
-	pid_t child = fork_beside_threads();
+	pid_t child = fork();
 	if (child == 0) {
 		dup2(ends[1], STDERR_FILENO);
 		what();

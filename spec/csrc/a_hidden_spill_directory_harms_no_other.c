@@ -90,7 +90,7 @@ static void spilling_works(void) {
 /* Runs `what` in a process that has an empty spill directory, which `fill` may fill. Returns false if that is forbidden. */
 static bool in_private_directory(void (*fill)(void), void (*what)(void)) {
 	int status;
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
@@ -133,7 +133,7 @@ static void another_namespace_recreates_it(void) {
 	for (uint32_t i = 0; i < OBJECTS; i++)
 		WELL(plasmid_free(store, REF(refs[i])));
 	shell("rm -r %s", own, NULL);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	if (pid == 0) {
 		CHECK(unshare(CLONE_NEWNS) == 0);
 		store = spilling_open(&s);

@@ -35,7 +35,7 @@ static void await(int from) {
 
 /* Holds the lock until it gets SIGCONT. */
 static pid_t holder(const char *name) {
-	pid_t child = fork_beside_threads();
+	pid_t child = fork();
 	if (child == 0) {
 		stop_with_the_lock(open_store(name));
 		pause();
@@ -56,7 +56,7 @@ static void joins_under_the_lock(void) {
 	int done[2];
 	pid_t first = holder(name);
 	CHECK(pipe(done) == 0);
-	pid_t second = fork_beside_threads();
+	pid_t second = fork();
 	if (second == 0) {
 		open_store(name);
 		tell(done[1]);
@@ -79,7 +79,7 @@ static void joins_under_the_lock(void) {
 static void sees_that_the_store_ends(void) {
 	const char *name = fresh_name();
 	plasmid_store *store = open_store(name);
-	pid_t first = holder(name), second = fork_beside_threads();
+	pid_t first = holder(name), second = fork();
 	if (second == 0) {
 		plasmid_item item;
 		WELL(draft(open_store(name), &item));
@@ -105,7 +105,7 @@ static void leaves_the_dead_to_the_next(void) {
 	plasmid_ref lost;
 	plasmid_store *store;
 	CHECK(pipe(made) == 0);
-	pid_t dead = fork_beside_threads();
+	pid_t dead = fork();
 	if (dead == 0) {
 		WELL(draft(open_store(name), &item));
 		CHECK(write(made[1], &item.ref, sizeof lost) == sizeof lost);

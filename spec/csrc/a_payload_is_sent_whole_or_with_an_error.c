@@ -296,7 +296,7 @@ static void a_forked_child_keeps_no_connection(void) {
 	wait_ms(5);
 	int stay[2];
 	CHECK(pipe(stay) == 0);
-	pid_t child = fork_beside_threads();
+	pid_t child = fork();
 	if (child == 0) {
 		char byte;
 		CHECK(plasmid_send_poll(store, (uint32_t)order, &sent) == PLASMID_E_FORKED);

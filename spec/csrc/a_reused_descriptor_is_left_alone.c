@@ -219,7 +219,7 @@ static void a_living_owner_keeps_its_lock(void) {
 	strcpy(name, fresh_name());
 	CHECK(pipe2(said, O_CLOEXEC) == 0 && pipe2(gate, O_CLOEXEC) == 0);
 	plasmid_store *store = open_store();
-	pid_t owner = fork_beside_threads();
+	pid_t owner = fork();
 	if (owner == 0) {
 		hold_the_lock_without_descriptors();
 		_exit(0);

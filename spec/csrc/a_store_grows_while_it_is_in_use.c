@@ -71,7 +71,7 @@ static uint64_t length_of(const char *name) {
 /* Runs `what` in a separate process, and waits for it to exit normally. */
 static void in_child(void (*what)(const char *name), const char *name) {
 	int status;
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		what(name);
@@ -199,7 +199,7 @@ static void a_limited_process_prevents_growth(void) {
 	WELL(put(store, 1, MIB, NULL));
 	int ready[2];
 	CHECK(pipe(ready) == 0);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
@@ -395,7 +395,7 @@ static void killed_processes_harm_no_other(void) {
 	pid_t pids[3];
 	for (uint32_t turn = 0; turn < 12; turn++) {
 		for (uint32_t i = 0; i < 3; i++) {
-			pids[i] = fork_beside_threads();
+			pids[i] = fork();
 			CHECK(pids[i] >= 0);
 			if (pids[i] == 0) {
 				CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);

@@ -262,7 +262,7 @@ static void a_forked_child_receives_for_itself(void) {
 	node_answer(&server, how);
 	int32_t order = begin_receive(store, &server, &to, 1, 0, 0);
 	wait_ms(5);
-	pid_t child = fork_beside_threads();
+	pid_t child = fork();
 	if (child == 0) {
 		CHECK(plasmid_receive_poll(store, (uint32_t)order, &state) == PLASMID_E_FORKED);
 		CHECK(plasmid_receive_end(store, (uint32_t)order) == 0);

@@ -32,7 +32,7 @@ static void end(void) {
 /* Runs a short program, which puts nothing if `mib` is 0. Returns the store's memory afterwards, in MiB. */
 static uint64_t publish(uint32_t mib, bool is_sweep_due, bool closes) {
 	int status;
-	const pid_t pid = fork_beside_threads();
+	const pid_t pid = fork();
 	if (pid == 0) {
 		open_store();
 		stop_housekeeping(store);
@@ -70,7 +70,7 @@ static void overlapping_programs_share_the_sweeps(void) {
 	int status;
 	begin();
 	WELL(plasmid_close(store));
-	const pid_t neighbour = fork_beside_threads();
+	const pid_t neighbour = fork();
 	if (neighbour == 0) {
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		open_store();

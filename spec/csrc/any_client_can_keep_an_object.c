@@ -47,7 +47,7 @@ static plasmid_item put_transient(plasmid_store *store) {
 static pid_t start_holder(uint32_t slot, plasmid_ref *shared) {
 	int pipes[2];
 	CHECK(pipe(pipes) == 0);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);

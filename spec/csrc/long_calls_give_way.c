@@ -90,7 +90,7 @@ static void a_death_in_a_gap_leaves_all_or_none(const char *name, uint32_t all_g
 #endif
 	for (fatal_gap = 2; fatal_gap <= all_gaps; fatal_gap++) {
 		int status;
-		pid_t pid = fork_beside_threads();
+		pid_t pid = fork();
 		if (pid == 0) {
 			WELL(plasmid_open(DIRECTORY, name, &(plasmid_options){.capacity = 0}, &store));
 			in_gap = die;

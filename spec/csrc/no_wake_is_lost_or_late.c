@@ -284,7 +284,7 @@ static void pending_wake_ups_arrive(bool loop, bool stopped) {
 	pthread_t teller;
 	const char *name = fresh_name();
 	CHECK(pipe(go) == 0);
-	pid_t binder = fork_beside_threads();
+	pid_t binder = fork();
 	CHECK(binder >= 0);
 	if (binder == 0)
 		bind_late(name, go[0], stopped);
@@ -336,7 +336,7 @@ static void a_wait_makes_an_idle_notifier_scan_for_deaths(void) {
 	plasmid_ref ref;
 	const char *name = fresh_name();
 	CHECK(pipe(ref_pipe) == 0);
-	pid_t maker = fork_beside_threads();
+	pid_t maker = fork();
 	CHECK(maker >= 0);
 	if (maker == 0)
 		make_draft(name, ref_pipe[1]);
@@ -390,7 +390,7 @@ static void a_death_is_seen_in_time(enum nuisance kind) {
 	const char *name = fresh_name();
 	CHECK(pipe(ref_pipe) == 0);
 	/* Fork before this process has threads: otherwise a child could not start its own under TSan. */
-	pid_t maker = fork_beside_threads();
+	pid_t maker = fork();
 	CHECK(maker >= 0);
 	if (maker == 0)
 		make_draft(name, ref_pipe[1]);

@@ -10,6 +10,7 @@
 
 #include "segment/client/client.h"
 #include "platform/cpu/atomic.h"
+#include "process/notifier.h"
 #include "recovery/reap.h"
 
 /* The children open stores, and the thread sanitizer does not support new threads after a fork. */
@@ -56,7 +57,7 @@ static pid_t goes(pid_t pid, void (*what)(void)) {
 }
 
 static pid_t start(void (*what)(void)) {
-	return goes(fork_beside_threads(), what);
+	return goes(fork(), what);
 }
 
 /* The child gets the pid after `last`, unless another process or thread takes it first. Returns -1 if a pid can't be
@@ -98,9 +99,7 @@ static void finish(plasmid_store *store) {
 /* ---- under the lock ---------------------------------------------------------------------------------- */
 
 static void hold_the_lock(void) {
-	plasmid_store *store = open_store(0);
-	say();
-	plasmid_test_hold_lock(store, 600000);
+	stop_with_the_lock(open_store(0));
 }
 
 static void wait_and_put(void) {
@@ -108,11 +107,6 @@ static void wait_and_put(void) {
 	say();
 	WELL(plasmid_put_small(store, 64));
 	WELL(plasmid_check(store));
-}
-
-static void await_lock(const plasmid_store *store) {
-	while (pm_load(&store->client->super->lock) == 0)
-		wait_ms(1);
 }
 
 static void many_find_a_dead_owner_and_one_recovers(void) {
@@ -127,10 +121,9 @@ static void many_find_a_dead_owner_and_one_recovers(void) {
 		ends_well(waiting[i]);
 	for (int turn = 1; turn <= 5; turn++) {
 		pid_t holder = start(hold_the_lock);
-		hear(1);
-		await_lock(store);
+		await_stop(holder);
 		for (int i = 0; i < RECOVERERS; i++) {
-			waiting[i] = fork_beside_threads();
+			waiting[i] = fork();
 			if (waiting[i] == 0)
 				wait_and_put();
 			if (waiting[i] == 0)
@@ -208,7 +201,7 @@ static void a_stopped_owner_is_waited_for_within_bounds_and_goes_on(void) {
 	await_stop(owner);
 	CHECK(plasmid_put_small(store, 64) == PLASMID_E_LOCK_TIMEOUT);
 	CHECK(plasmid_reap(store) == 0);
-	pid_t opener = fork_beside_threads();
+	pid_t opener = fork();
 	if (opener == 0) {
 		int32_t r = plasmid_open(DIRECTORY, name, &options, &other);
 		char pid[32];
@@ -219,6 +212,7 @@ static void a_stopped_owner_is_waited_for_within_bounds_and_goes_on(void) {
 	ends_well(opener);
 	CHECK(kill(owner, SIGCONT) == 0);
 	ends_well(owner);
+	pm_notifier_stop(store->client); /* it could hold the lock for longer than the short timeout */
 	WELL(plasmid_put_small(store, 64));
 	CHECK(store->client->super->recovered == 0 && store->client->super->reaped == 0);
 	finish(store);
@@ -291,7 +285,7 @@ static int child_pid[2];
 static void start_a_program(void) {
 	plasmid_store *store = open_store(0);
 	WELL(plasmid_put_small(store, 64));
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	if (pid == 0) {
 		execlp("sleep", "sleep", "60", (char *)NULL);
 		_exit(1);
@@ -411,7 +405,7 @@ static void places_of_the_dead_are_taken_again(void) {
 		for (int i = 0; i < 15; i++)
 			pids[i] = start(hold_things);
 		hear(15);
-		pid_t late = fork_beside_threads();
+		pid_t late = fork();
 		if (late == 0) {
 			plasmid_options options = {.flags = PLASMID_OPEN_EXISTING};
 			plasmid_store *none;

@@ -129,7 +129,7 @@ static void a_dead_writer_leaves_the_promise(void) {
 	uint32_t token;
 	int status;
 	plasmid_ref ref = promise(store, 10, ELSEWHERE, &token);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		plasmid_store *other;

@@ -164,7 +164,7 @@ static void fault_of_nobody(void) {
 	int status;
 	install(chaining);
 	replaced(chaining);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	if (pid == 0) {
 		close(STDERR_FILENO); /* a sanitizer would print a long report */
 		*nowhere = 1;

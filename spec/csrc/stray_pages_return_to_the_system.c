@@ -68,7 +68,7 @@ static void use_the_tables(void) {
 /* Returns false if the child ran to its end. */
 static bool is_killed_at(uint32_t call, void (*work)(void)) {
 	int status;
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		open_store();

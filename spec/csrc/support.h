@@ -3,6 +3,8 @@
 #ifndef SPEC_SUPPORT_H
 #define SPEC_SUPPORT_H
 
+#include <dirent.h>
+#include <pthread.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -94,17 +96,37 @@ static inline void wait_ms(uint32_t ms) {
 	nanosleep(&t, NULL);
 }
 
-/* Call before a multithreaded process forks. A starting or exiting thread holds an ASan lock, which would stay locked
- * forever in the child. That hung about one run in twenty. */
+#ifdef __SANITIZE_ADDRESS__
+static uint32_t running_threads(void) {
+	uint32_t count = 0;
+	DIR *threads = opendir("/proc/self/task");
+	if (threads == NULL)
+		return 0;
+	for (const struct dirent *thread; (thread = readdir(threads)) != NULL;) {
+		char path[300], state;
+		snprintf(path, sizeof path, "/proc/self/task/%s/stat", thread->d_name);
+		FILE *file = thread->d_name[0] == '.' ? NULL : fopen(path, "re");
+		if (file == NULL)
+			continue;
+		count += fscanf(file, "%*d (%*[^)]) %c", &state) == 1 && (state == 'R' || state == 'D');
+		fclose(file);
+	}
+	closedir(threads);
+	return count;
+}
+#endif
+
+/* A starting or exiting thread holds an ASan lock, which would stay locked forever in a forked child. The wait is
+ * bounded, because some tests have threads that never sleep. */
 static inline void let_threads_settle(void) {
 #ifdef __SANITIZE_ADDRESS__
-	wait_ms(3);
+	for (uint32_t ms = 0; ms < 200 && running_threads() > 1; ms++)
+		wait_ms(1);
 #endif
 }
 
-static inline pid_t fork_beside_threads(void) {
-	let_threads_settle();
-	return fork();
+__attribute__((constructor)) static void settle_before_each_fork(void) {
+	pthread_atfork(let_threads_settle, NULL, NULL);
 }
 
 #endif

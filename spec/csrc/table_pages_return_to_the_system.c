@@ -244,7 +244,7 @@ static void on_a_small_file_system(void (*test)(void)) {
 	snprintf(path, sizeof path, "/tmp/plasmid-tables-%d", (int)getpid());
 	directory = path;
 	CHECK(mkdir(path, 0700) == 0);
-	const pid_t pid = fork_beside_threads();
+	const pid_t pid = fork();
 	if (pid == 0) {
 		if (unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
 		    mount("none", path, "tmpfs", 0, "size=8m,mode=0700") == 0)

@@ -100,7 +100,7 @@ static void the_end_of_the_server_fails_its_requests(void) {
 	CHECK(pipe(to_child) == 0 && pipe(to_parent) == 0);
 	CHECK(plasmid_server(store, PLASMID_SERVER_RESIGN) == getpid());
 	CHECK(plasmid_watch(store, REF(ref)) == PLASMID_E_NODE_UNAVAILABLE);
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	if (pid == 0) {
 		WELL(plasmid_open(DIRECTORY, name, &options, &other));
 		WELL(plasmid_server(other, PLASMID_SERVER_JOIN));

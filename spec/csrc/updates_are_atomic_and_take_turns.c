@@ -53,7 +53,7 @@ static void increment(plasmid_store *store, uint32_t times, uint32_t flags) {
 }
 
 static pid_t start(void (*run)(void)) {
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);

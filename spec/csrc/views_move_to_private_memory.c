@@ -226,7 +226,7 @@ static void nothing_else_is_lost(enum keeper by) {
 	pid_t other = 0;
 	if (by >= BY_LEASE_ELSEWHERE) {
 		CHECK(pipe(ready) == 0 && pipe(done) == 0);
-		other = fork_beside_threads();
+		other = fork();
 		if (other == 0) {
 			close(done[1]);
 			hold_elsewhere(by == BY_LEASE_ELSEWHERE, ready[1], done[0]);

@@ -54,7 +54,7 @@ static plasmid_stats stats_of(plasmid_store *store) {
 }
 
 static pid_t start(void (*run)(uint32_t number), uint32_t number) {
-	pid_t pid = fork_beside_threads();
+	pid_t pid = fork();
 	CHECK(pid >= 0);
 	if (pid == 0) {
 		CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
