@@ -201,7 +201,7 @@ export class Planner {
   }
 
   #add(group: Group, job: Job): Step | undefined {
-    const { task, args, needs, consumes, directRefs = Infinity, stream, each } = job.call;
+    const { task, args, needs, consumes, directRefs = Infinity, stream, each, onEnd } = job.call;
     // A generator runs along with its reader.
     if (isFinal(job.state) || stream) return undefined;
     const step = new Step(task, job.priority);
@@ -214,7 +214,8 @@ export class Planner {
       if (input !== undefined && (input.state === "ended" || group.jobs.has(input)))
         step.read(input, !areDirect && !direct.has(ref.slot));
     }
-    if (step.inputs.length > 0 || this.#isLarge(task)) group.quietPolls = 0;
+    // The results of `run` and `map` get no consumers, so steady calls of those must not prolong a pause.
+    if (step.inputs.length > 0 || (this.#isLarge(task) && onEnd === undefined && !each)) group.quietPolls = 0;
     if (step.inputs.length > 0 && group.pause !== undefined) group.pause.isFutile = false;
     group.plan.add(step);
     group.jobs.set(step, job);
