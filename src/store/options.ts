@@ -122,8 +122,9 @@ export interface OpenOptions {
    */
   identity?: boolean;
   /**
-   * The newest message format that this Store writes. Lower it only for readers of older releases. Versions of a
-   * collection share their bytes only in format 3. Default: `PLASMID_MESSAGE_FORMAT`, or 3.
+   * The newest message format that this Store writes. Lower it only for readers of older releases, as "Upgrading" in
+   * the manual describes. Versions of a collection share their bytes only in format 3.
+   * Default: `PLASMID_MESSAGE_FORMAT`, or 3.
    */
   format?: StoredFormat;
   /**
