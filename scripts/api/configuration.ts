@@ -67,8 +67,8 @@ export function configurationPage(entries: readonly DeclaredEntry[]): string {
     wrap(`\`plasmid serve --config FILE\` reads TOML. The keys are [its options](cli.md#plasmid-serve) without the leading
       dashes, plus \`stores\`. An option that can be repeated takes an array. Unknown keys are errors.`),
     block(EXAMPLE, "toml"),
-    wrap(`The command line overrides variables, which override the file. \`--print-config\` shows each value and where it
-      came from. SIGHUP reloads the tokens, the TLS certificate and ${reloadable.join(", ")}; other changes need a restart.`),
+    wrap(`\`--print-config\` shows each value and [where it came from](cli.md#plasmid-serve).
+      SIGHUP reloads the tokens, the TLS certificate and ${reloadable.join(", ")}; other changes need a restart.`),
   ]);
 }
 
