@@ -37,6 +37,7 @@ const fillers: Record<string, () => void | Promise<void>> = {
   queues: fillQueues,
   limits: fillLimits,
   tail: fillTail,
+  values: fillValues,
 };
 await fillers[name]!();
 
@@ -309,6 +310,33 @@ async function fillTail(): Promise<void> {
   const { tables } = store.peek<typeof map>("articles")![internal.ENTRIES].stack;
   if (!tables[1]!.layout.slice || !tables.at(-2)!.isLayer || !tables.at(-1)!.isSmallLayer)
     throw new Error("the map lacks slices, a layer or a tail");
+  process.kill(process.pid, "SIGKILL");
+}
+
+/** The kinds of value that 0.6 added to the format. Saves a snapshot beside the store, and is then killed. */
+async function fillValues(): Promise<void> {
+  const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const [store, withCode] = [Store.open(name, small), Store.open(name, { ...small, code: true })];
+  const form = new FormData();
+  for (const tag of ["a", "b"]) form.append("tag", tag);
+  const url = new URL("https://example.com/?page=1");
+  const cart = {
+    net: 10,
+    get gross() {
+      return 2 * this.net;
+    },
+  };
+  class Price {
+    static rate = 3;
+    net = 5;
+    gross(): number {
+      return Price.rate * this.net;
+    }
+  }
+  store.put({ form, url, query: url.searchParams }, { name: "data", pin: "name" });
+  withCode.put(cart, { name: "cart", pin: "name" });
+  withCode.put({ price: new Price(), isArray: Array.isArray }, { name: "code", pin: "name" });
+  await save(store, join(directory, "values.save"));
   process.kill(process.pid, "SIGKILL");
 }
 

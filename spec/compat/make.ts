@@ -49,6 +49,10 @@ if (release.isAtLeast("0.5")) {
   writeStore("tail");
   write("tail.save", readFileSync(join(stores.path, "tail.save")));
 }
+if (release.isAtLeast("0.6")) {
+  writeStore("values");
+  write("values.save", readFileSync(join(stores.path, "values.save")));
+}
 
 async function writeBundle(): Promise<void> {
   const built = await Bun.build({

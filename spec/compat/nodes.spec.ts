@@ -254,14 +254,13 @@ for (const release of LATER_RELEASES) {
             });
           }
           if (!release.isAtLeast("0.5")) return;
-          // Each lists the other, although only this version announces what is in use.
+          // Each lists the other, although 0.5 does not announce what is in use.
           const [old, current] = await Promise.all(
             pairs.map(async ([own]) => (await own.server.fetch("/v1/cluster")).json()),
           );
           expect(old).toMatchObject({ nodes: [{ isSelf: true }, { state: "active" }] });
-          expect(current).toMatchObject({
-            nodes: [{ isSelf: true }, { resources: { old: { used: null, total: 1 } } }],
-          });
+          const used = release.isAtLeast("0.6") ? expect.any(Number) : null;
+          expect(current).toMatchObject({ nodes: [{ isSelf: true }, { resources: { old: { used, total: 1 } } }] });
         }, 60_000);
 
         longOnly(test)(

@@ -16,7 +16,7 @@ import { Counter, Lock, RateLimiter, Semaphore } from "../../src/sync/index.ts";
 import { Tensor } from "../../src/tensor/index.ts";
 import { FAST_DEATH } from "../cluster/cluster.ts";
 import { TestFolder } from "../server/serve.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { cleanUpAfterEach, directory, freshStore, sameStore } from "../store/fresh.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
 import { longOnly } from "../support/long-only.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -446,5 +446,21 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     }
     expectModel();
     store.check();
+  });
+
+  if (!release.isAtLeast("0.6")) return;
+
+  test.each(sources)("FormData, search parameters, getters and a class with data are read from %s", async (_, open) => {
+    type Cart = { net: number; gross: number };
+    const store = await open("values");
+    const { form, url, query } = store.peek<{ form: FormData; url: URL; query: URLSearchParams }>("data")!;
+    query.set("page", "2");
+    expect([form.getAll("tag"), url.search]).toEqual([["a", "b"], "?page=2"]);
+    expect(store.peek<Cart>("cart")).toEqual({ net: 10, gross: 20 });
+
+    const withCode = sameStore(store, { code: true });
+    expect(Object.assign(withCode.peek<Cart>("cart")!, { net: 20 }).gross).toBe(40);
+    const { price, isArray } = withCode.peek<{ price: { gross(): number }; isArray: unknown }>("code")!;
+    expect([price.gross(), isArray]).toEqual([15, Array.isArray]);
   });
 });
