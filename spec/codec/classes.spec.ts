@@ -192,6 +192,19 @@ describe("a registered serializer", () => {
     deregisterSerializer(other);
   });
 
+  test("needs a `name` when its class has none", () => {
+    const anonymous = (() => class {})();
+    const shadowed = Object.defineProperty(class {}, "name", { value: () => "a static method" });
+    for (const type of [anonymous, shadowed]) {
+      const serializer = { serialize: () => 0, deserialize: () => new type() };
+      expect(() => registerSerializer(type, serializer)).toThrow(/class has no name.*registerSerializer\(type, \{ name:/);
+      expect(() => registerSerializer(type, { ...serializer, name: "" })).toThrow(/name is "".*\{ name:/);
+      registerSerializer(type, { ...serializer, name: "Nameless" });
+      expect(ROUND(new type())).toBeInstanceOf(type);
+      deregisterSerializer(type);
+    }
+  });
+
   test("gets an error about incomplete objects when it reads a containing object too early", () => {
     class Row {
       constructor(readonly table: { rows: Row[]; names?: string[] }) {}
