@@ -197,7 +197,9 @@ describe("a registered serializer", () => {
     const shadowed = Object.defineProperty(class {}, "name", { value: () => "a static method" });
     for (const type of [anonymous, shadowed]) {
       const serializer = { serialize: () => 0, deserialize: () => new type() };
-      expect(() => registerSerializer(type, serializer)).toThrow(/class has no name.*registerSerializer\(type, \{ name:/);
+      expect(() => registerSerializer(type, serializer)).toThrow(
+        /class has no name.*registerSerializer\(type, \{ name:/,
+      );
       expect(() => registerSerializer(type, { ...serializer, name: "" })).toThrow(/name is "".*\{ name:/);
       registerSerializer(type, { ...serializer, name: "Nameless" });
       expect(ROUND(new type())).toBeInstanceOf(type);

@@ -25,8 +25,18 @@ class Secret {
     return [Secret, [this.#n]];
   }
 }
+class Job extends EventEmitter {
+  log: string[] = [];
+}
+function leave(this: Job) {
+  this.log.push("leave");
+  this.off("step", leave);
+}
+function stay(this: Job) {
+  this.log.push("stay");
+}
 register("Point", Point);
-registerModule("app", { Tags, Named, Failure, Secret });
+registerModule("app", { Tags, Named, Failure, Secret, Job, leave, stay });
 registerSerializer(Intl.Locale, { serialize: String, deserialize: tag => new Intl.Locale(tag) });
 
 function thrown(work: () => unknown): unknown {
@@ -90,6 +100,14 @@ const VALUES: Record<string, [value: unknown, facts?: (value: any) => unknown]> 
     entry => [entry.name, entry.isDirectory(), entry.parentPath],
   ],
   classes: [[new Point(), new Tags(["a"]), Point]],
+  emitter: [
+    new Job({ captureRejections: true }).on("step", leave).on("step", stay),
+    async (job: Job) => {
+      job.once("step", () => Promise.reject(new Error("late"))).emit("step");
+      const [error] = await EventEmitter.once(job, "error");
+      return [job, error.message, job.listenerCount("step"), job.removeAllListeners().eventNames()];
+    },
+  ],
   custom: [
     [new Secret(7), new Intl.Locale("de")],
     ([secret, locale]) => [secret[Symbol.for("plasmid.reduce")](), locale.language],

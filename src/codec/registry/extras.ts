@@ -1,6 +1,7 @@
 // Finds what an object has beyond its base type. `with-extras.ts` encodes that.
 
 import * as types from "node:util/types";
+import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { isRuntimeDetail } from "../../runtime/values/native-class.ts";
 import type { Callable } from "../classes/callable.ts";
@@ -89,7 +90,7 @@ export function inheritedKeysOf(
 /** Returns the own keys that the base type does not write, except for the omitted ones. */
 export function extraKeys(value: object, base: Leaf | Composite | null, allowed: TypeOptions): (string | symbol)[] {
   return allExtraKeys(value, base).filter(key => {
-    if (!isOmitted(value, key, allowed)) return true;
+    if (!isOmitted(value, key, allowed)) return portableKey(value, key) !== null;
     allowed.suspects.set(key, value);
     return false;
   });

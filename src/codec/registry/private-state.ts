@@ -1,4 +1,5 @@
 import * as types from "node:util/types";
+import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
@@ -63,7 +64,10 @@ export function unregistrableReason(value: object, type: Callable): string | nul
   const isFunction = (part: object) =>
     typeof part === "function" && part !== type && nameOf(part as Callable) === undefined;
   const hasUniqueKey = Object.getOwnPropertySymbols(value).some(
-    key => symbolReason(key) !== null && Object.getOwnPropertyDescriptor(value, key)!.enumerable,
+    key =>
+      portableKey(value, key) === key &&
+      symbolReason(key) !== null &&
+      Object.getOwnPropertyDescriptor(value, key)!.enumerable,
   );
   const reason = uncopiedStateReason(value, type);
   if (reason !== null || value instanceof Error || !(hasUniqueKey || holds(value, isFunction))) return reason;
@@ -80,7 +84,7 @@ function holds(root: object, test: (part: object) => boolean): boolean {
     const keys = typeof object === "function" || Array.isArray(object) ? ["0"] : Object.keys(object);
     for (const key of keys.slice(0, MAX_SEARCHED - reached.size)) {
       const member: unknown = Object.getOwnPropertyDescriptor(object, key)?.value;
-      if (isObject(member)) reached.add(member);
+      if (isObject(member) && portableKey(object, key) !== null) reached.add(member);
     }
   }
   return false;

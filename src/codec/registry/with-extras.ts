@@ -1,3 +1,4 @@
+import { CAPTURE_REJECTIONS, portableKey, restoreEmitter } from "../../runtime/values/emitters.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
 import type { DecodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
@@ -70,7 +71,7 @@ export const withExtras: Composite = {
       const member = memberOf(value, key, descriptor);
       if (member === NONE) continue;
       flags += flagsOf(descriptor);
-      members.push(key, member);
+      members.push(portableKey(value, key) ?? key, member);
     }
     return [value, type, level, flags, ...members];
   },
@@ -111,7 +112,8 @@ export const withExtras: Composite = {
         // A decoder that only converts the message defines none, and passes the list on.
         if (accessors?.length !== 0) continue;
       }
-      if (!define(object, key, accessors?.includes(key) ? NONE : value, bits)) return false;
+      if (key === CAPTURE_REJECTIONS) restoreEmitter(object, value === true);
+      else if (!define(object, key, accessors?.includes(key) ? NONE : value, bits)) return false;
     }
     return setIntegrityLevel(object, level);
   },

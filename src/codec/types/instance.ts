@@ -1,3 +1,4 @@
+import { portableKey } from "../../runtime/values/emitters.ts";
 import type { Callable } from "../classes/callable.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
@@ -22,7 +23,7 @@ export const instance: Composite<Record<string, unknown>> = {
 
   fields(value) {
     const fields: unknown[] = [null, constructorOf(value)];
-    for (const key of Object.keys(value)) fields.push(key, value[key]);
+    for (const key of Object.keys(value)) if (portableKey(value, key) !== null) fields.push(key, value[key]);
     return fields;
   },
 

@@ -1,4 +1,4 @@
-import { Blob as NodeBlob } from "node:buffer";
+import { Blob as NodeBlob, File as NodeFile } from "node:buffer";
 import * as types from "node:util/types";
 
 const TESTS = Object.entries({
@@ -31,15 +31,25 @@ export function wrongReceiverTest(_method: unknown): (value: object) => boolean 
 /** Reading the global `Headers` loads the HTTP client, which takes longer than loading this package. */
 export const isHeadersLazy: boolean = true;
 
+let blobKeys: readonly symbol[] | undefined;
+
 /** Slices and Blobs of files also have an own `constructor`. */
 export function isBlobState(blob: Blob, key: string | symbol): boolean {
   if (typeof key === "string") return key === "constructor" && blob.constructor === NodeBlob;
-  return (
-    Symbol.keyFor(key) === undefined && /^(kHandle|kLength|kType|kNotCloneable|state)$/.test(key.description ?? "")
-  );
+  blobKeys ??= Object.getOwnPropertySymbols(new NodeFile([], ""));
+  // Only the Blob of a file has the last one, and there may be no file to open.
+  return blobKeys.includes(key) || (Symbol.keyFor(key) === undefined && key.description === "kNotCloneable");
 }
 
-/** Unique symbols hold the nanoseconds of `fs.Stats` in Node.js 26, and the names of never-indexed HTTP/2 headers. */
+let statsKeys: readonly symbol[] | undefined;
+
+/**
+ * Unique symbols hold the nanoseconds of `fs.Stats` in Node.js 26, and the names of never-indexed HTTP/2 headers. The
+ * description only selects what to load, because the application's symbols may have the same.
+ */
 export function isRuntimeDetail(key: symbol): boolean {
-  return /^((kP|p)artial(A|M|C|Birth)timeNs|sensitiveHeaders)$/.test(key.description ?? "");
+  if (key.description === "sensitiveHeaders") return key === process.getBuiltinModule("node:http2").sensitiveHeaders;
+  if (key.description?.endsWith("timeNs") !== true) return false;
+  statsKeys ??= Object.getOwnPropertySymbols(process.getBuiltinModule("node:fs").statSync("/"));
+  return statsKeys.includes(key);
 }
