@@ -35,6 +35,20 @@ test("Bun and Node.js read each other's values", async () => {
   }
 }, 60_000);
 
+test.each([
+  ["Bun", process.execPath],
+  ["Node.js", node],
+])(
+  "on %s, the stack of a codec error reaches the application's call",
+  async (_, runtime) => {
+    copyFileSync(join(import.meta.dir, "stacks-peer.ts"), join(project.path, "stacks.mts"));
+    const task = 'import { task } from "plasmid-store/tasks"; export const echo = task(import.meta, "echo", x => x);';
+    writeFileSync(join(project.path, "stacks-task.mjs"), task);
+    await run(runtime, "--no-warnings", "stacks.mts");
+  },
+  60_000,
+);
+
 describe("on Node.js", () => {
   test("the codec does not load the HTTP client", () =>
     onNode(`

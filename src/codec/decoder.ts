@@ -20,6 +20,7 @@ import { readWideText } from "./types/scalars.ts";
 import { failSlice, readBin } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
 import { envelopeOf } from "./wire/envelope.ts";
+import { withCallerStack } from "./wire/errors.ts";
 import type { PathContext } from "./wire/locate.ts";
 import { findKey, isAsciiAt, type Key, keyHeads, recentKeys } from "./wire/text.ts";
 
@@ -155,7 +156,7 @@ export class Decoder extends CompositeReader {
       if (this.p !== end) this.fail("trailing bytes after the value");
       return value;
     } catch (error) {
-      if (!detectFrozenPrototype()) throw error;
+      if (!detectFrozenPrototype()) throw withCallerStack(error);
     } finally {
       this.active = false;
       this.objects = null;

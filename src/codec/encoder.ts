@@ -14,7 +14,7 @@ import type { ReferenceEncoder } from "./tables/back-reference-writer.ts";
 import { writeInline } from "./types/view-encodings.ts";
 import { isPlainBytes } from "./types/views.ts";
 import * as c from "./wire/constants.ts";
-import { EncodeError } from "./wire/errors.ts";
+import { EncodeError, withCallerStack } from "./wire/errors.ts";
 import type { MessageFormat } from "./wire/header.ts";
 import { FULL } from "./wire/output.ts";
 
@@ -239,7 +239,7 @@ export class Encoder extends ValueWriter {
       if (repairableErrors.has(error)) this.repairs = this.findRepairs(value);
       this.checkSuspects(value, false);
       // Retry only if there are repairs, or if the bad value vanished once read (as in `os.cpus()`).
-      if (this.repairs === null && !removedValueErrors.has(error)) throw error;
+      if (this.repairs === null && !removedValueErrors.has(error)) throw this.reported(error);
       // The path search also fails if format 2's write order entered a cycle at a reducer, so retry in format 1.
       if (removedValueErrors.has(error)) this.format = 1;
     }
@@ -247,10 +247,17 @@ export class Encoder extends ValueWriter {
     this.ownChunks.clear();
     try {
       return this.attempt(value);
+    } catch (error) {
+      throw this.reported(error);
     } finally {
       this.repairs = null;
       this.format = format;
     }
+  }
+
+  /** Nobody sees the errors of a trial encoding. */
+  private reported(error: unknown): unknown {
+    return this.warns ? withCallerStack(error) : error;
   }
 
   /** @internal */

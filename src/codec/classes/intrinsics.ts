@@ -1,3 +1,4 @@
+import { withStackLimit } from "../../base/stack-limit.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 
@@ -45,18 +46,6 @@ export function getterOf<This extends object, Value>(prototype: object, key: Pro
 /** Runs `work` with stack traces disabled, because capturing one dominates the cost of an error. */
 export function withoutStack<T>(work: () => T): T {
   return withStackLimit(0, work);
-}
-
-/** Runs `work` with `Error.stackTraceLimit` set to `limit`. */
-export function withStackLimit<T>(limit: number, work: () => T): T {
-  const { stackTraceLimit } = Error;
-  // `Reflect.set` does not throw if the application has frozen `Error`.
-  Reflect.set(Error, "stackTraceLimit", limit);
-  try {
-    return work();
-  } finally {
-    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
-  }
 }
 
 /** Brand check: whether a built-in getter or method accepts `value` as its receiver. */

@@ -1,5 +1,7 @@
 import { nameErrors } from "../../base/error-names.ts";
 import { PlasmidError } from "../../base/errors.ts";
+import { hideOwnFrames } from "../../base/package-root.ts";
+import { withStackLimit } from "../../base/stack-limit.ts";
 
 /** The message of each error without its location. */
 const reasons = new WeakMap<Error, string>();
@@ -43,6 +45,29 @@ export class DecodeError extends PlasmidError {
 
 nameErrors({ EncodeError, DecodeError });
 
+/** Upper bound for this package's frames between the application's call and the start of a walk. */
+const MAX_OWN_FRAMES = 30;
+
+// Read once, because an application may replace the global.
+const { captureStackTrace } = Error;
+
+const recaptured = new WeakSet<Error>();
+
+/**
+ * Captures the stack of a codec error again, once the recursion over the value has unwound. The frames of that
+ * recursion would otherwise displace all of the application's. Other errors are returned unchanged.
+ */
+export function withCallerStack(thrown: unknown): unknown {
+  const error = thrown as Error;
+  const limit = Error.stackTraceLimit;
+  // If a getter has called the codec, its own call is the one to show.
+  if (!reasons.has(error) || recaptured.has(error) || !(limit > 0)) return error;
+  recaptured.add(error);
+  withStackLimit(limit + MAX_OWN_FRAMES, () => captureStackTrace(error, withCallerStack));
+  hideOwnFrames(error);
+  return error;
+}
+
 /**
  * Replaces the prefix `from` of a codec error's path with `to`, to match how the caller names the value. Other errors
  * are returned unchanged.
@@ -54,9 +79,9 @@ export function withPath(error: unknown, from: string, to: string): unknown {
   const reason = reasons.get(error) ?? error.message;
   const moved = to + path.slice(from.length);
   const options = cause === undefined ? undefined : { cause };
-  if (isEncode) return new EncodeError(reason, moved, options);
+  if (isEncode) return withCallerStack(new EncodeError(reason, moved, options));
   const { offset } = error as DecodeError;
-  return new DecodeError(reason, offset, moved, options);
+  return withCallerStack(new DecodeError(reason, offset, moved, options));
 }
 
 /** Marks an error stored in place of a value, such as a task's failure. The decoder rethrows it without wrapping it. */

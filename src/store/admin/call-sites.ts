@@ -1,4 +1,4 @@
-import { withStackLimit } from "../../codec/classes/intrinsics.ts";
+import { withStackLimit } from "../../base/stack-limit.ts";
 import { publishSite } from "./site-file.ts";
 
 /** Maximum call sites recorded per Store. The oldest are dropped first. */
