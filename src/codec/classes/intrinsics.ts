@@ -1,6 +1,6 @@
-import { withStackLimit } from "../../base/stack-limit.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import { withStackLimit } from "../wire/errors.ts";
 
 // Built-in classes, getters and methods, captured at load time. They read internal slots, so own properties, subclasses
 // and globals that are replaced later can't affect their results.

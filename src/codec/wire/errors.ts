@@ -1,7 +1,6 @@
 import { nameErrors } from "../../base/error-names.ts";
 import { PlasmidError } from "../../base/errors.ts";
 import { hideOwnFrames } from "../../base/package-root.ts";
-import { withStackLimit } from "../../base/stack-limit.ts";
 
 /** The message of each error without its location. */
 const reasons = new WeakMap<Error, string>();
@@ -44,6 +43,18 @@ export class DecodeError extends PlasmidError {
 }
 
 nameErrors({ EncodeError, DecodeError });
+
+/** Runs `work` with `Error.stackTraceLimit` set to `limit`. */
+export function withStackLimit<T>(limit: number, work: () => T): T {
+  const { stackTraceLimit } = Error;
+  // `Reflect.set` does not throw if the application has frozen `Error`.
+  Reflect.set(Error, "stackTraceLimit", limit);
+  try {
+    return work();
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
+  }
+}
 
 /** Upper bound for this package's frames between the application's call and the start of a walk. */
 const MAX_OWN_FRAMES = 30;

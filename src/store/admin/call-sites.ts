@@ -1,4 +1,4 @@
-import { withStackLimit } from "../../base/stack-limit.ts";
+import { withStackLimit } from "../../codec/wire/errors.ts";
 import { publishSite } from "./site-file.ts";
 
 /** Maximum call sites recorded per Store. The oldest are dropped first. */
