@@ -5,7 +5,17 @@ import { nativeClassOf, wrongReceiverTest } from "../../src/runtime/values/nativ
 
 test("jscDescribe names the native class, whatever the prototype", () => {
   expect(nativeClassOf(Object.setPrototypeOf(new WeakMap(), null))).toBe("WeakMap");
-  expect(nativeClassOf(Object.setPrototypeOf(new Intl.Collator(), Object.prototype))).toBe("Intl");
+});
+
+test("every kind of Intl object is recognized without its prototype", () => {
+  const segments = new Intl.Segmenter().segment("text");
+  const classes = Object.getOwnPropertyNames(Intl).filter(name => /^[A-Z]/.test(name));
+  const options = (name: string) => (name === "DisplayNames" ? { type: "region" } : {});
+  const objects = classes.map(name => new (Reflect.get(Intl, name))("en", options(name)));
+  for (const object of [...objects, segments[Symbol.iterator](), segments]) {
+    expect(nativeClassOf(Object.setPrototypeOf(object, Object.prototype))).toBe("Intl");
+    expect(nativeClassOf(Object.assign(object, { a: 1 }))).toBe("Intl");
+  }
 });
 
 test("objects without native state have no native class", () => {

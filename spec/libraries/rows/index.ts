@@ -1,4 +1,5 @@
 import type { Rows } from "../row.ts";
+import { ADDONS } from "./addons.ts";
 import { COMPILED } from "./compiled.ts";
 import { MONGOOSE, POSTGRES, SQLITE } from "./databases.ts";
 import { ERRORS } from "./errors.ts";
@@ -10,6 +11,7 @@ export const ROWS: Rows = {
   ...REQUESTS,
   ...POSTGRES,
   ...SQLITE,
+  ...ADDONS,
   ...MONGOOSE,
   ...ERRORS,
   ...STATE,

@@ -119,11 +119,14 @@ const ancestors = new WeakMap<object, string | null>();
 
 function findNativeAncestor(first: object): string | null {
   for (let at: object | null = first; at !== null && !isObjectPrototype(at); at = Object.getPrototypeOf(at)) {
-    const tag = Object.getOwnPropertyDescriptor(at, Symbol.toStringTag)?.value as unknown;
+    const { value: tag, writable } = Object.getOwnPropertyDescriptor(at, Symbol.toStringTag) ?? {};
     const ctor = ownConstructor(at);
-    if (ctor !== undefined && isNative(ctor) && !isPlainClass(ctor)) return ctor.name === "" ? String(tag) : ctor.name;
-    // Iterators have a `Symbol.toStringTag` but no constructor. Require a native method to exclude object literals.
-    if (ctor === undefined && typeof tag === "string" && hasNativeMethod(at)) return tag;
+    if (ctor !== undefined && isNative(ctor) && !isPlainClass(ctor)) {
+      // A Proxy of any class looks native, and any prototype can claim a built-in as its constructor.
+      if ((ctor.prototype === at && !types.isProxy(ctor)) || hasNativeMethod(at)) return ctor.name || String(tag);
+    }
+    // Iterators have a read-only `Symbol.toStringTag` and native methods, but no constructor.
+    if (ctor === undefined && typeof tag === "string" && !writable && hasNativeMethod(at)) return tag;
   }
   return null;
 }
@@ -136,7 +139,7 @@ function isPlainClass(ctor: Callable): boolean {
 function hasNativeMethod(prototype: object): boolean {
   return Reflect.ownKeys(prototype).some(key => {
     const method: unknown = Object.getOwnPropertyDescriptor(prototype, key)?.value;
-    return typeof method === "function" && isNative(method as Callable);
+    return key !== "constructor" && typeof method === "function" && isNative(method as Callable);
   });
 }
 

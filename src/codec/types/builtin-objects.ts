@@ -94,7 +94,7 @@ export const BUILTIN = -1;
 /**
  * Checks that an object with these own keys (at least one) is plain. Returns `BUILTIN` if not, otherwise its estimated
  * size. The caller can skip the check for objects with the same keys and size; a built-in matches those only by rare
- * coincidence, with more than six keys. Returns NaN instead of the size if skipping would be unsafe.
+ * coincidence. Returns NaN instead of the size if skipping would be unsafe.
  */
 export function ordinarySize(object: object, keys: readonly string[]): number {
   const bytes = shallowSizeOf(object);
@@ -168,7 +168,7 @@ export function lostPrototypeReason(value: object): string | null {
       name && `it lost its prototype, and holds the native state of class ${name}; copy its properties: { ...value }`
     );
   }
-  // No properties, yet it failed the plain object check, so it probably has native state.
+  // It has no properties, so only native state can have made it fail the check for a plain object.
   const parent = Object.getPrototypeOf(value) as object | null;
   if (parent !== null && parent !== Object.prototype && nativeClassOf(value) === null) return null;
   return "it lost its prototype, and holds native state, which cannot leave this process; leave it out";

@@ -3,6 +3,7 @@
 // serves as a filter. An object created by JavaScript has inline slots for its first properties, usually six; a
 // built-in has none. The "base size" is the estimate minus 1 per named property:
 //   32, 48, 64, 112               built-ins of a fixed size
+//   32                            plain objects of native addons, which have no inline slots either
 //   64 and more                   built-ins that grow with their contents
 //   30, 31, 44 to 47, 58 to 63    JavaScript objects with up to six inline slots
 //   72 and more                   JavaScript objects with more slots
@@ -92,6 +93,10 @@ export function isEmptyObject(object: object): boolean {
 const SIGNATURE_BITS = 10;
 /** Signatures of objects that turned out to be plain although a built-in could have their size. */
 const plainSignatures = new Int32Array(1 << SIGNATURE_BITS);
+/** The last key of each of those objects. */
+const lastKeys = new Array<string | symbol | undefined>(1 << SIGNATURE_BITS);
+/** Smaller base sizes are those of common built-ins, so a signature alone would soon match one. */
+const MIN_GROWING_SIZE = 64;
 
 function signatureOf(bytes: number, names: number, last: string | symbol): number {
   return (bytes << 20) | (names << 10) | (typeof last === "string" ? last.length & 0x3ff : 0);
@@ -102,12 +107,14 @@ function slotOf(signature: number): number {
 }
 
 /**
- * Whether an object with the same size, number of named properties and length of the last key was found to be plain. A
- * fixed-size built-in never matches, and a growing one only by rare coincidence.
+ * Whether an object with the same size, number of named properties and length of the last key was found to be plain.
+ * For a small size, the last key itself must match. A built-in matches only by rare coincidence.
  */
 export function hasPlainSignature(bytes: number, names: number, last: string | symbol): boolean {
   const signature = signatureOf(bytes, names, last);
-  return bytes <= 0xfff && names <= 0x3ff && plainSignatures[slotOf(signature)] === signature;
+  const slot = slotOf(signature);
+  if (bytes > 0xfff || names > 0x3ff || plainSignatures[slot] !== signature) return false;
+  return bytes - names >= MIN_GROWING_SIZE || lastKeys[slot] === last;
 }
 
 /**
@@ -127,6 +134,7 @@ export function hasNoNativeState(
   if (names > 0 && bytes <= 0xfff && names <= 0x3ff) {
     const signature = signatureOf(bytes, names, last);
     plainSignatures[slotOf(signature)] = signature;
+    lastKeys[slotOf(signature)] = last;
   }
   return true;
 }

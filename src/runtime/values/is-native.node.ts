@@ -38,11 +38,15 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
 const ownValue = (object: object, key: PropertyKey): unknown => Object.getOwnPropertyDescriptor(object, key)?.value;
 
-/** Recognizes classes such as URL and Headers. Unlike their polyfills, they have both a tag and an inspect method. */
+/**
+ * Recognizes classes such as URL and Headers. Unlike their polyfills, they have both a tag and an inspect method.
+ * So do decimal.js and others that an application may make global, but their tag is an ordinary, writable property.
+ */
 function isWebClass(type: object, name: unknown): boolean {
   if (typeof name !== "string" || !(name in globalThis)) return false;
   const prototype = Object(ownValue(type, "prototype")) as object;
-  return ownValue(prototype, Symbol.toStringTag) === name && Object.hasOwn(prototype, INSPECT);
+  const tag = Object.getOwnPropertyDescriptor(prototype, Symbol.toStringTag);
+  return tag?.value === name && !tag.writable && Object.hasOwn(prototype, INSPECT);
 }
 
 export function isNative(callable: object): boolean {

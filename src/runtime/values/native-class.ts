@@ -17,10 +17,40 @@ const PLAIN = new Set([
 /** Extracts the class name and the inline property capacity from the debug output of `jscDescribe`. */
 const STRUCTURE = /^Object: \S+ with butterfly \S+ \(Structure \w+:\[[^,]*, ([^,]+), \(\d+\/(\d+),/;
 
-/** Intl objects report the class "Object", but unlike plain objects they have no inline capacity. */
+/**
+ * Intl objects report the class "Object", and have no inline capacity. Neither have the plain objects of native addons,
+ * so that only selects the brand checks.
+ */
 function classOf(object: object): string | undefined {
   const [, name, inlineCapacity] = STRUCTURE.exec(jscDescribe(object)) ?? [];
-  return name === "Object" && inlineCapacity === "0" ? "Intl" : name;
+  return name === "Object" && inlineCapacity === "0" && isIntl(object) ? "Intl" : name;
+}
+
+type Method = (this: object) => unknown;
+
+let intlMethods: Method[] | undefined;
+
+function isIntl(object: object): boolean {
+  // A polyfill's method may accept any receiver, and then proves nothing.
+  intlMethods ??= listIntlMethods().filter(method => !accepts(method, {}));
+  return intlMethods.some(method => accepts(method, object));
+}
+
+/** Returns a method of each class. The last one advances its receiver, but a segment iterator has no other. */
+function listIntlMethods(): Method[] {
+  const prototypes = Object.getOwnPropertyNames(Intl).map(name => Reflect.get(Intl, name)?.prototype);
+  const segments = new Intl.Segmenter().segment("");
+  const others = [Intl.Locale.prototype.toString, segments.containing, segments[Symbol.iterator]().next];
+  return [...prototypes.flatMap(prototype => prototype?.resolvedOptions ?? []), ...others];
+}
+
+function accepts(method: Method, receiver: object): boolean {
+  try {
+    method.call(receiver);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 let isFormatKnown: boolean | undefined;
@@ -30,8 +60,7 @@ let isFormatKnown: boolean | undefined;
  * all objects if the format of `jscDescribe` has changed. Takes 10 µs, or more for an object with many properties.
  */
 export function nativeClassOf(object: object): string | null {
-  isFormatKnown ??=
-    classOf({ a: 1 }) === "Object" && classOf(new WeakMap()) === "WeakMap" && classOf(new Intl.Collator()) === "Intl";
+  isFormatKnown ??= classOf({ a: 1 }) === "Object" && classOf(new WeakMap()) === "WeakMap";
   const name = isFormatKnown ? classOf(object) : undefined;
   return name === undefined || PLAIN.has(name) ? null : name;
 }
