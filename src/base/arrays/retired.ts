@@ -1,3 +1,5 @@
+import { keptWhenHot } from "../../runtime/modules/hot-reload.ts";
+
 /** The checked options of `current` or `follow` that say how versions retire. */
 export interface Retirement {
   /** Infinity if versions are never retired. */
@@ -9,7 +11,7 @@ export interface Retirement {
 export type FailRetired = () => never;
 
 /** The buffers that `retireAfter` has detached. */
-export const retiredBuffers = new WeakMap<ArrayBufferLike, FailRetired>();
+export const retiredBuffers: WeakMap<ArrayBufferLike, FailRetired> = keptWhenHot("retired", () => new WeakMap());
 
 /** Whether a view's buffer is detached. Such a view has length 0, and its elements read as undefined. */
 export function isDetachedView(view: ArrayBufferView & { readonly length: number }): boolean {

@@ -1,3 +1,4 @@
+import { keptWhenHot } from "../../runtime/modules/hot-reload.ts";
 import { resolveFrom } from "../../runtime/process/process.ts";
 
 /** Matches this package's module specifiers, under its current name and its former name `plasmid`. */
@@ -12,7 +13,10 @@ const ownNames: ReadonlyMap<string, readonly string[]> = new Map([
 ]);
 
 /** Exports of this package that a sent function may capture. Like built-ins, they travel by name, and only as code. */
-export const capturableExports: Map<unknown, { readonly module: string; readonly name: string }> = new Map();
+export const capturableExports: WeakMap<object, { readonly module: string; readonly name: string }> = keptWhenHot(
+  "capturable",
+  () => new WeakMap(),
+);
 
 const loaders = new Map<string, () => unknown>();
 
@@ -24,6 +28,11 @@ export function provideModule(specifier: string, load: () => unknown): void {
 /** Whether a class or function belongs to this package. The decoder imports those without the `imports` option. */
 export function isOwnName(name: string, module: string): boolean {
   return ownNames.get(module)?.includes(name) === true;
+}
+
+/** Whether a module's values share internal state with a store or pool, and so must come from the same load as that. */
+export function isTiedToLoad(module: string | null): boolean {
+  return module === "plasmid-store/collections" || module === "plasmid-store/tasks";
 }
 
 /**

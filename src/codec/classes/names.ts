@@ -1,20 +1,23 @@
 import { showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { type CallSite, callSite, NEXT_MODULE } from "../../runtime/context/call-site.ts";
-import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import { COPY_NUMBER, keptAcrossReloads, keptWhenHot } from "../../runtime/modules/hot-reload.ts";
 import type { Callable, Name } from "./callable.ts";
 import { engineClassName } from "./engine-classes.ts";
-import { isOwnName } from "./module-name.ts";
+import { isOwnName, isTiedToLoad } from "./module-name.ts";
 
 /** Registered classes and functions by module specifier, then by name. `register` uses the module key `null`. */
-const valuesByModule = new Map<string | null, Map<string, Callable>>([[null, new Map()]]);
-const namesByValue = new Map<Callable, Name>();
+const valuesByModule = keptWhenHot("values", () => new Map<string | null, Map<string, Callable>>([[null, new Map()]]));
+/** Like `valuesByModule`, for the modules that each load of `bun --hot` keeps to itself. */
+const valuesOfLoad: typeof valuesByModule = new Map();
+const modulesFor = (module: string | null) => (isTiedToLoad(module) ? valuesOfLoad : valuesByModule);
+const namesByValue = keptWhenHot("namesByValue", () => new Map<Callable, Name>());
 /** This package's own functions from every load, because a store kept across `bun --hot` encodes newer values. */
 const ownNames = keptAcrossReloads("names", () => new WeakMap<Callable, Name>());
 /** Registered classes by prototype. Entries can go stale, because a function's prototype can be replaced. */
-const classes = new WeakMap<object, Callable>();
+const classes = keptWhenHot("classes", () => new WeakMap<object, Callable>());
 /** Prototypes for which `registeredClass` found no class. */
-let unregistered = new WeakSet<object>();
+const misses = keptWhenHot("misses", () => ({ prototypes: new WeakSet<object>() }));
 
 /**
  * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the
@@ -56,13 +59,15 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
   const site = siteOf();
   if (known !== undefined) {
     if (!isReload(name, known, value, site)) {
+      // Code from before a reload may still run, and register its class again.
+      if (formerNames.get(value)?.name === name) return value;
       throw new InvalidArgumentError(
         `${name} is already registered for another ${known.name || "function"}`,
         {},
         "Unregister it, or choose another name.",
       );
     }
-    replace(name, known);
+    replace({ name, module: null }, known);
   }
   own.set(name, value);
   sites.set(name, site);
@@ -70,10 +75,10 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
   return value;
 }
 
-/** Where `register` was called for each name. */
+/** Where `register` was called for each name, in this load of the package. */
 const sites = new Map<string, CallSite | null>();
 /** Names of classes that were superseded when their module was reloaded. */
-const formerNames = new WeakMap<Callable, string>();
+const formerNames = keptWhenHot("formerNames", () => new WeakMap<Callable, Name>());
 
 /** Whether a name in use may be reassigned to `value`, because the module that registered it is being reloaded. */
 export function canReregister(name: string, value: Callable): boolean {
@@ -83,6 +88,7 @@ export function canReregister(name: string, value: Callable): boolean {
 
 function isReload(name: string, known: Callable, value: Callable, site: CallSite | null): boolean {
   const before = sites.get(name);
+  if (before === undefined) return true;
   if (!before || !site || before.module !== site.module) return false;
   if (known.name !== value.name && site.module !== NEXT_MODULE) return false;
   if (before.turn !== site.turn) return true;
@@ -90,8 +96,9 @@ function isReload(name: string, known: Callable, value: Callable, site: CallSite
   return before.position === site.position && String(known) === String(value);
 }
 
-function replace(name: string, known: Callable): void {
-  if (nameOf(known)?.name !== name) return;
+function replace(name: Name, known: Callable): void {
+  const current = nameOf(known);
+  if (current?.name !== name.name || current.module !== name.module) return;
   namesByValue.delete(known);
   formerNames.set(known, name);
   const prototype = prototypeOf(known);
@@ -133,14 +140,15 @@ export function registerModule(specifier: string, namespace: object): void {
       "Pass its namespace: await import(…).",
     );
   }
-  const before = valuesByModule.get(specifier);
+  const before = modulesFor(specifier).get(specifier);
   const bindings = new Map<string, Callable>();
   for (const [name, value] of Object.entries(namespace)) if (typeof value === "function") bindings.set(name, value);
-  valuesByModule.set(specifier, bindings);
+  modulesFor(specifier).set(specifier, bindings);
+  if (COPY_NUMBER > 0) for (const [name, known] of before ?? []) replace({ name, module: specifier }, known);
   if (before !== undefined) renameAll(before.values());
   for (const [name, value] of bindings) {
-    assignName(value, { name, module: specifier });
     if (isOwnName(name, specifier)) ownNames.set(value, { name, module: specifier });
+    else assignName(value, { name, module: specifier });
   }
 }
 
@@ -163,23 +171,23 @@ export function nameOf(value: Callable): Name | undefined {
 
 /** Like `nameOf`, but ignores the runtime's own classes. */
 export function registeredName(value: Callable): Name | undefined {
-  const name = namesByValue.get(value) ?? ownNames.get(value);
+  const name = ownNames.get(value) ?? namesByValue.get(value);
   if (name !== undefined) return name;
   const former = formerNames.get(value);
-  return former !== undefined && findNamed(former, null) !== undefined ? { name: former, module: null } : undefined;
+  return former !== undefined && findNamed(former.name, former.module) !== undefined ? former : undefined;
 }
 
 /** Returns the registered class that has this prototype, if any. */
 export function registeredClass(prototype: object): Callable | undefined {
   const known = classes.get(prototype);
   if (known !== undefined && prototypeOf(known) === prototype && nameOf(known) !== undefined) return known;
-  if (unregistered.has(prototype)) return undefined;
+  if (misses.prototypes.has(prototype)) return undefined;
   for (const value of namesByValue.keys()) {
     if (prototypeOf(value) !== prototype) continue;
     classes.set(prototype, value);
     return value;
   }
-  unregistered.add(prototype);
+  misses.prototypes.add(prototype);
   return undefined;
 }
 
@@ -193,7 +201,7 @@ function prototypeOf(value: Callable): unknown {
 }
 
 export function findNamed(name: string, module: string | null): Callable | undefined {
-  return valuesByModule.get(module)?.get(name);
+  return modulesFor(module).get(module)?.get(name);
 }
 
 /** Formats a name for error messages: `"geo.Point"`, or `"Point" of module "app/shapes"`. */
@@ -205,7 +213,7 @@ export function showName({ name, module }: Name): string {
 function assignName(value: Callable, name: Name): void {
   if (namesByValue.has(value)) return;
   namesByValue.set(value, name);
-  unregistered = new WeakSet();
+  misses.prototypes = new WeakSet();
 }
 
 /** Recomputes the encoding names of `values` after some of their names were unregistered. */

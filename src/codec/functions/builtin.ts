@@ -37,7 +37,7 @@ let names: Names | null = null;
 /** Returns the name of a built-in function or namespace, or null for other values. */
 export function builtinName(value: unknown): BuiltinName | null {
   names ??= listGlobals();
-  const known = names.get(value) ?? capturableExports.get(value);
+  const known = names.get(value) ?? capturableExports.get(value as object);
   if (known !== undefined) return known;
   if (!mayBeModule(value)) return null;
   listModules(names);

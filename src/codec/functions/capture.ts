@@ -1,10 +1,11 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { keptWhenHot } from "../../runtime/modules/hot-reload.ts";
 import { type Captures, mark } from "./runtime.ts";
 
 export { type Captures, scope } from "./runtime.ts";
 
 /** For each thunk, whether several functions share its variables. */
-export const isShared = new WeakMap<Captures, boolean>();
+export const isShared: WeakMap<Captures, boolean> = keptWhenHot("isShared", () => new WeakMap());
 
 /**
  * Declares the outer variables of a function or class, so that its code can be encoded:

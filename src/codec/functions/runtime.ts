@@ -1,18 +1,19 @@
 import { attempt } from "../../base/attempt.ts";
+import { keptWhenHot } from "../../runtime/modules/hot-reload.ts";
 
 /** Returns the current values of a function's outer variables, by name. */
 export type Captures = () => object;
 
-// Modules rewritten by the loader plugin import this file at startup, so it has no imports. The rest of the codec loads
+// Modules rewritten by the loader plugin import this file at startup, so it has few imports. The rest of the codec loads
 // when the first function is sent.
 
-export const capturesOf = new WeakMap<Function, Captures>();
+export const capturesOf: WeakMap<Function, Captures> = keptWhenHot("captures", () => new WeakMap());
 
 /** Maps a thunk to the thunk of its enclosing scope. */
-export const outers = new WeakMap<Captures, Captures>();
+export const outers: WeakMap<Captures, Captures> = keptWhenHot("outers", () => new WeakMap());
 
 /** The thunks that were passed to `scope`. Several functions can share the variables of such a thunk. */
-export const scopes = new WeakSet<Captures>();
+export const scopes: WeakSet<Captures> = keptWhenHot("scopes", () => new WeakSet());
 
 /** Records a function's captures and returns the function. */
 export function mark<F extends Function>(fn: F, captures: Captures, shared?: Captures): F {
@@ -97,8 +98,7 @@ export function scope(captures: Captures, outer?: Captures): Captures {
   return captures;
 }
 
-/** A captured variable that is an import. It is encoded by module and name, not by value. */
-export class Imported {
+class ImportedOfLoad {
   constructor(
     readonly value: unknown,
     readonly module: string,
@@ -106,6 +106,10 @@ export class Imported {
     readonly name: string,
   ) {}
 }
+
+/** A captured variable that is an import. It is encoded by module and name, not by value. */
+export type Imported = ImportedOfLoad;
+export const Imported: typeof ImportedOfLoad = keptWhenHot("Imported", () => ImportedOfLoad);
 
 /** Marks a captured variable as an import: `capture(fn, () => ({ map: imported(map, "lodash", "map") }))`. */
 export function imported(value: unknown, module: string, name: string): Imported {

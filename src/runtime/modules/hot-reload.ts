@@ -56,6 +56,14 @@ const hot = isHot
 /** Under `bun --hot`, increases with each evaluation of the package. */
 export const COPY_NUMBER = hot === undefined ? 0 : ++hot.copies;
 
+/**
+ * Like `keptAcrossReloads`, but only under `bun --hot`, where a kept store still runs the code of its own load. A test
+ * runner that resets its modules expects new state.
+ */
+export function keptWhenHot<T>(name: string, create: () => T): T {
+  return isHot ? keptAcrossReloads(name, create) : create();
+}
+
 /** Returns undefined except under `bun --hot`. */
 export function hotReloads(): Reloads | undefined {
   if (hot === undefined) return undefined;
