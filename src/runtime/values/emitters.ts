@@ -48,10 +48,14 @@ const RESOURCES = [
 ] as const;
 
 function isResource(object: object): boolean {
-  return RESOURCES.some(
-    ([method, module, name]) =>
-      method in object && object instanceof Reflect.get(process.getBuiltinModule(module), name),
-  );
+  return RESOURCES.some(([method, module, name]) => {
+    try {
+      // bun-ignore TS100064: if `bun compile` has left the module out, the program has none of its objects.
+      return method in object && object instanceof Reflect.get(process.getBuiltinModule(module), name);
+    } catch {
+      return false;
+    }
+  });
 }
 
 const restoredTables = new WeakSet<object>();
