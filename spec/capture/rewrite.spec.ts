@@ -71,24 +71,34 @@ describe("rewrite", () => {
       'class C { x = 1; h = $plasmidNamed({ "h": () => this.x }, "h", () => ({ this: this })); }',
     ],
     [
-      "variables that are assigned are shared through a scope",
-      "let n = 0; const up = () => ++n, now = () => n;",
-      'var $plasmidScope1 = $plasmidScope(() => ({ n, $plasmidScope1 }));let n = 0; const up = $plasmidNamed({ "up": () => ++n }, "up", () => ({}), $plasmidScope1), now = $plasmidNamed({ "now": () => n }, "now", () => ({}), $plasmidScope1);',
+      "a variable that a function assigns gets a cell",
+      "let n = 0; run(() => ++n, () => n);",
+      "var $plasmidCell1;let n = 0; run($plasmidCapture(() => ++n, () => ({ n: $plasmidVariable(() => n, $plasmidCell1 ??= {}) })), $plasmidCapture(() => n, () => ({ n: $plasmidVariable(() => n, $plasmidCell1 ??= {}) })));",
     ],
     [
-      "each iteration of a loop has its own scope",
+      "a variable that no function assigns needs no cell",
       "for (let i = 0; i < 3; i++) { run(() => i); }",
-      "for (let i = 0; i < 3; i++) {const $plasmidScope1 = $plasmidScope(() => ({ i, $plasmidScope1 })); run($plasmidCapture(() => i, () => ({}), $plasmidScope1)); }",
+      "for (let i = 0; i < 3; i++) { run($plasmidCapture(() => i, () => ({ i }))); }",
     ],
     [
-      "the default value of a parameter is not captured with the scope of the body",
-      "function f(a: number, g = () => a++) { return g }",
-      'function f(a: number, g = $plasmidNamed({ "g": () => a++ }, "g", () => ({ a }))) { return g }',
+      "each iteration of a loop has its own cell",
+      "for (let i of all) run(() => i++);",
+      "for (let i of all) {let $plasmidCell1;run($plasmidCapture(() => i++, () => ({ i: $plasmidVariable(() => i, $plasmidCell1 ??= {}) })));}",
+    ],
+    [
+      "the body of an arrow function becomes a block for its cells",
+      "run(n => () => n++);",
+      "run(n =>{let $plasmidCell1;return( $plasmidCapture(() => n++, () => ({ n: $plasmidVariable(() => n, $plasmidCell1 ??= {}) })))});",
+    ],
+    [
+      "the default value of a parameter cannot see a cell in the body",
+      "function f(a: number, g = run(() => a++)) { return g }",
+      "function f(a: number, g = run($plasmidCapture(() => a++, () => ({ a: $plasmidVariable(() => a, $plasmidValue => a = $plasmidValue) })))) { return g }",
     ],
     [
       "imports of packages are captured by name, and imports of files by value",
       'import { map as m } from "lodash"; import * as p from "node:path"; import d, { e } from "./e.ts"; run(() => [m, p, d, e]);',
-      'import { map as m } from "lodash"; import * as p from "node:path"; import d, { e } from "./e.ts"; run($plasmidCapture(() => [m, p, d, e], () => ({ m: $plasmidImported(m, "lodash", "map"), p: $plasmidImported(p, "node:path", ""), d, e })));',
+      'import { map as m } from "lodash"; import * as p from "node:path"; import d, { e } from "./e.ts"; run($plasmidCapture(() => [m, p, d, e], () => ({ m: $plasmidImported(m, "lodash", "map"), p: $plasmidImported(p, "node:path", ""), d: $plasmidVariable(() => d), e: $plasmidVariable(() => e) })));',
     ],
     [
       "a call of eval does not affect other functions",
@@ -122,7 +132,7 @@ describe("rewrite", () => {
       '#!/usr/bin/env bun\n"use strict"; const a = 1; run(() => a); function f() { "use strict"; let n = 0; return () => n++ }',
     );
     expect(result).toStartWith('#!/usr/bin/env bun\n"use strict"; const a = 1;');
-    expect(result).toContain('{ "use strict";const $plasmidScope1 = ');
+    expect(result).toContain('{ "use strict"; let $plasmidCell1;');
   });
 
   test("broken code and CommonJS modules are not rewritten", () => {

@@ -44,6 +44,8 @@ afterAll(() => folder[Symbol.dispose]());
 
 const LIBRARY = `import { task } from "plasmid-store/tasks";
   export const unsendable = new WeakMap();
+  export let calls = 0;
+  export const call = () => ++calls;
   export const twice = (n: number): number => n * factor;
   const factor = 2;
   export const adder = task(typeof module === "object" ? module : import.meta, "adder", (a: number) => (b: number) => twice(a) + b);`;
@@ -61,7 +63,7 @@ const automatic = (imports: string): string => `${imports}
     const sent = task({ filename: process.argv[1] }, "sent", async () => {
       const inner = () => join("a", "b") + os.EOL;
       using _ = { [Symbol.dispose]() {} };
-      return [inner(), inner.name, util.format("%d", twice(add(1))), new Counter().next(), count, isArray([]), await Pool.current.get(ref), view()];
+      return [inner(), inner.name, util.format("%d", twice(add(1))), new Counter().next(), count, isArray([]), await Pool.current.get(ref), view(), call(), calls, counts.calls];
     }, { code: true });
     console.log(JSON.stringify([...await pool.run(sent), (await pool.run(adder, 1))(3), line()]));
   }
@@ -79,20 +81,25 @@ describe("the preload captures in a program and in its workers, and keeps the li
     const directory = join(project, type);
     writeFile(join(directory, "package.json"), JSON.stringify({ type }));
     writeFile(join(directory, "library.ts"), LIBRARY);
+    writeFile(join(directory, "counts.ts"), 'export { calls } from "./library.ts";');
     writeFile(join(directory, "view.tsx"), 'import React from "react"; export const view = () => <p />;');
     writeFile(join(directory, "main.ts"), automatic(imports));
-    const expected = ["a/b\n", "inner", "82", 2, 2, true, 7, "p", 5, "6"];
+    const expected = ["a/b\n", "inner", "82", 2, 2, true, 7, "p", 1, 1, 1, 5, "6"];
     expect(await succeed([node, ...flags, "main.ts"], directory)).toBe(JSON.stringify(expected));
   }
 
   test("with type stripping", () =>
-    check("module", PRELOAD, 'import { adder, twice } from "./library.ts"; const view = () => "p";'));
+    check(
+      "module",
+      PRELOAD,
+      'import { adder, call, calls, twice } from "./library.ts"; import * as counts from "./counts.ts"; const view = () => "p";',
+    ));
   for (const type of ["module", "commonjs"])
     test.each(WITH_TSX)(`%s, in a package of type ${type}`, (_, flags) =>
       check(
         type,
         flags,
-        'import { adder, twice } from "./library"; import * as ui from "./view"; const view = () => ui.view();',
+        'import { adder, call, calls, twice } from "./library"; import * as counts from "./counts"; import * as ui from "./view"; const view = () => ui.view();',
       ),
     );
 });

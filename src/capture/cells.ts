@@ -1,107 +1,76 @@
-import type { Node } from "acorn";
+import type { AnyNode, Identifier, Node } from "acorn";
 import type { Scope, Variable } from "eslint-scope";
 import type { Closure } from "./closure.ts";
 import type { Module } from "./module.ts";
+import { startOfBody } from "./syntax.ts";
 
 /**
- * The reassigned variables of one scope, which closures must share rather than copy. A declaration inserted at the
- * start of the scope registers them with the codec, and the closures refer to that declaration.
+ * A hidden variable that is declared beside a shared one. Each run of their scope creates both anew, so it tells the
+ * codec which closures use the same instance.
  */
 export interface Cell {
   readonly name: string;
-  readonly scope: Scope;
-  readonly variables: readonly Variable[];
-  /** The nearest enclosing scope's cell that closures use together with this one; null if there is none. */
-  readonly outer: Cell | null;
-  /** The source offset at which the cell's declaration is inserted. */
-  readonly at: number;
-  /** True for the module scope, where hoisted functions may use the cell before its declaration. */
-  readonly isTop: boolean;
+  readonly variable: Variable;
+  /** The code that can see the cell. The declaration is inserted at its start. */
+  readonly start: number;
+  readonly end: number;
+  /** `statement` and `expression` are not inside a block of their own yet. */
+  readonly place: "module" | "block" | "statement" | "expression";
 }
 
-/** Groups the reassigned variables that closures capture into cells, and returns the cell of each variable. */
+/** Whether a function can change the variable. Only then could copies of it differ after decoding. */
+export function isShared({ defs, references, scope }: Variable): boolean {
+  if (defs.length === 0) return false;
+  const { type, parent } = defs[0] as unknown as { type: string; parent?: { kind?: string } };
+  const isConstant = type === "Variable" ? !/^(let|var)$/.test(parent!.kind!) : type === "ImportBinding";
+  if (isConstant || scope.type === "class" || scope.functionExpressionScope) return false;
+  // Once a function declaration is reassigned, its name no longer stands for the function itself.
+  const isFunction = defs.some(def => def.type === "FunctionName");
+  return references.some(use => use.isWrite() && (isFunction || use.from.variableScope !== scope.variableScope));
+}
+
+/**
+ * Returns the cells of the shared variables. A variable has none if a closure could not see it, as in the default value
+ * of a parameter or in the head of a loop. The codec then finds its instances by probing, which is slower.
+ */
 export function cellsOf(module: Module, closures: readonly Closure[]): ReadonlyMap<Variable, Cell> {
-  const groups = new Groups();
-  for (const { node, variables } of closures) {
-    const shared = variables.filter(isAssigned);
-    for (const variable of shared) groups.join(shared[0]!, variable);
-    for (const variable of shared) if (!isVisible(module, variable.scope, node)) groups.exclude(variable);
-  }
+  const uses = closures.flatMap(({ node, variables }) => variables.map(variable => ({ node, variable })));
   const cells = new Map<Variable, Cell>();
-  let count = 0;
-  for (const group of groups.list()) {
-    const byScope = Map.groupBy(group, variable => variable.scope);
-    const created = new Map<Scope, Cell>();
-    for (const scope of [...byScope.keys()].sort((a, b) => depth(a) - depth(b))) {
-      const variables = byScope.get(scope)!;
-      const body = bodyOf(module, scope)!;
-      const cell: Cell = {
-        name: `$plasmidScope${++count}`,
-        scope,
-        variables,
-        outer: nearest(scope.upper, created),
-        at: startOf(body),
-        isTop: body.type === "Program",
-      };
-      created.set(scope, cell);
-      for (const variable of variables) cells.set(variable, cell);
-    }
+  for (const [variable, users] of Map.groupBy(uses, use => use.variable)) {
+    const body = isShared(variable) ? bodyOf(module, variable.scope) : null;
+    if (body !== null && users.every(({ node }) => node.start >= body.start && node.end <= body.end))
+      cells.set(variable, { name: `$plasmidCell${cells.size + 1}`, variable, ...body });
   }
   return cells;
 }
 
-function isAssigned(variable: Variable): boolean {
-  return variable.references.some(reference => reference.isWrite() && reference.init !== true);
+function bodyOf(module: Module, scope: Scope): Pick<Cell, "start" | "end" | "place"> | null {
+  const owner = scope.block as unknown as AnyNode;
+  if (owner.type === "Program") return { start: startOf(owner), end: owner.end, place: "module" };
+  if (owner.type === "SwitchStatement") return { start: owner.start, end: owner.end, place: "statement" };
+  const body = /Block/.test(owner.type) ? owner : (owner as { body: AnyNode }).body;
+  if (/Block/.test(body.type)) return { start: startOf(body), end: body.end, place: "block" };
+  if (owner.type !== "ArrowFunctionExpression") return { start: body.start, end: body.end, place: "statement" };
+  const start = startOfBody(module.text, owner);
+  return start === null ? null : { start, end: owner.end, place: "expression" };
 }
 
-/** Disjoint sets of variables. Two variables are in the same set if some function uses both. */
-class Groups {
-  private readonly groupOf = new Map<Variable, Set<Variable>>();
-  private readonly excluded = new Set<Variable>();
-
-  join(a: Variable, b: Variable): void {
-    const into = this.groupOf.get(a) ?? new Set([a]);
-    for (const item of this.groupOf.get(b) ?? [b]) into.add(item);
-    for (const item of into) this.groupOf.set(item, into);
+/** Whether other modules may import the variable. */
+export function isExported(module: Module, { defs, references, scope }: Variable): boolean {
+  const parentOf = (node: unknown) => module.parents.get(node as Node) as AnyNode | undefined;
+  const names = references.map(use => use.identifier);
+  if (scope === module.scope) {
+    const nodes = [...defs.map(({ node, parent }) => parent ?? node), ...names];
+    if (nodes.some(node => parentOf(node)?.type.startsWith("Export"))) return true;
   }
-
-  exclude(variable: Variable): void {
-    this.excluded.add(variable);
-  }
-
-  list(): Variable[][] {
-    const sets = [...new Set(this.groupOf.values())];
-    return sets.map(set => [...set].filter(item => !this.excluded.has(item))).filter(set => set.length > 0);
-  }
-}
-
-function nearest(scope: Scope | null, created: ReadonlyMap<Scope, Cell>): Cell | null {
-  return scope === null ? null : (created.get(scope) ?? nearest(scope.upper, created));
-}
-
-function depth(scope: Scope): number {
-  return scope.upper === null ? 0 : 1 + depth(scope.upper);
-}
-
-/** Whether a declaration inserted at the start of `scope` is visible from the function `node`. */
-function isVisible(module: Module, scope: Scope, node: Node): boolean {
-  const body = bodyOf(module, scope);
-  return body !== null && node.start >= startOf(body) && node.end <= body.end;
-}
-
-/** Returns the block that holds a scope's variables, or null if no declaration can be inserted. */
-function bodyOf(module: Module, scope: Scope): Node | null {
-  if (scope === module.scope) return module.program;
-  const block = scope.block as unknown as Node & { body?: Node };
-  if (scope.type === "block") return block.type === "BlockStatement" ? block : null;
-  if (scope.type !== "function" && scope.type !== "for" && scope.type !== "catch") return null;
-  return block.body?.type === "BlockStatement" ? block.body : null;
+  // In CommonJS, esbuild writes `__export(exports, { count: () => count })`, which tsx puts inside a function.
+  const callers = names.map(name => parentOf(parentOf(parentOf(parentOf(name)))));
+  return callers.some(node => node?.type === "CallExpression" && (node.callee as Identifier).name === "__export");
 }
 
 /** Returns the first offset in a block or program where a statement can be inserted, after any directives. */
 export function startOf(body: Node): number {
   const { body: statements } = body as Node & { body: (Node & { directive?: string })[] };
-  const directives = statements.filter(statement => statement.directive !== undefined);
-  if (directives.length > 0) return directives.at(-1)!.end;
-  return body.type === "Program" ? (statements[0]?.start ?? body.end) : body.start + 1;
+  if (body.type === "BlockStatement" && statements[0]?.directive === undefined) return body.start + 1;
+  return statements.find(statement => statement.directive === undefined)?.start ?? body.end;
 }

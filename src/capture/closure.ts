@@ -2,6 +2,7 @@ import type { Class, Function as FunctionNode, Node, ObjectExpression } from "ac
 import type { Variable } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
 import { childrenOf } from "../codec/functions/parser.ts";
+import { isShared } from "./cells.ts";
 import { type Module, usesJsx } from "./module.ts";
 
 /** A function or class, and what it closes over. */
@@ -14,15 +15,23 @@ export interface Closure {
   readonly usesJsx: boolean;
 }
 
-/** Returns all functions and classes of a module that capture anything, outermost first. */
+/** Returns the functions and classes of a module that capture anything or could lose their name, outermost first. */
 export function closuresOf(module: Module): Closure[] {
   const found: Closure[] = [];
+  // A function is named after the variable that it is assigned to, but not after the box that replaces the variable.
+  const shared = module.scopes.scopes.flatMap(scope => scope.variables.filter(isShared));
+  const assigned = new Set<unknown>(
+    shared.flatMap(({ references }) => references.map(use => module.parents.get(use.identifier as never))),
+  );
+  const isAssigned = (node: Node, parent = module.parents.get(node)!) =>
+    /^Assignment/.test(parent.type) && assigned.has(parent);
   visit(module.program);
   return found;
 
   function visit(node: Node): void {
     const closure = isCode(node) ? closureOf(module, node) : null;
-    if (closure !== null && (closure.variables.length > 0 || closure.usesThis || closure.usesJsx)) found.push(closure);
+    if (closure !== null && (closure.variables.length > 0 || closure.usesThis || closure.usesJsx || isAssigned(node)))
+      found.push(closure);
     for (const child of childrenOf(node)) visit(child);
   }
 }
@@ -42,8 +51,8 @@ function closureOf(module: Module, node: FunctionNode | Class): Closure {
     const [at] = (identifier as unknown as { range: [number, number] }).range;
     if (skipped.some(({ start, end }) => at >= start && at < end)) continue;
     // A function declaration can refer to itself by name without capturing it.
-    if (node.type === "FunctionDeclaration" && resolved.defs.some(def => (def.node as unknown) === node)) continue;
-    variables.add(resolved);
+    const isItself = node.type === "FunctionDeclaration" && resolved.defs.some(def => (def.node as unknown) === node);
+    if (!isItself || isShared(resolved)) variables.add(resolved);
   }
   const usesThis = node.type === "ArrowFunctionExpression" && lexicalUses(node as FunctionNode).this;
   return { node, variables: [...variables], usesThis, usesJsx: module.jsx !== null && usesJsx(node) };

@@ -11,7 +11,7 @@ import { versionOf } from "./start.ts";
 
 const cache = new Cache();
 const version = versionOf("node");
-const own = ["src/", "types/"].map(name => join(PACKAGE_ROOT, name));
+const own = ["src/", "types/", "prebuilds/"].map(name => join(PACKAGE_ROOT, name));
 
 function rewritten(text: string, path: string): string {
   if (/[\\/]node_modules[\\/]/.test(path) || own.some(directory => path.startsWith(directory))) return text;

@@ -2,15 +2,17 @@ import type { AnyNode, Class, Function as FunctionNode, Node, ObjectExpression, 
 import type { Variable } from "eslint-scope";
 import { attempt } from "../base/attempt.ts";
 import type { Edit } from "../codec/functions/edits.ts";
+import type { Range } from "../codec/functions/lexical.ts";
 import { getOrInsert } from "../runtime/values/maps.ts";
-import { type Cell, cellsOf, startOf } from "./cells.ts";
+import { type Cell, cellsOf, isExported, isShared, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass } from "./closure.ts";
 import { isModule, type Module, parseModule } from "./module.ts";
 import { outputOf } from "./output.ts";
 import { inferredName, skipTrivia } from "./syntax.ts";
 
 const CAPTURE = "$plasmidCapture";
-const SCOPE = "$plasmidScope";
+const VARIABLE = "$plasmidVariable";
+const SETTABLE = "$plasmidSettable";
 const NAMED = "$plasmidNamed";
 const METHODS = "$plasmidMethods";
 const KEY = "$plasmidKey";
@@ -22,7 +24,8 @@ const EXPORTED = "$plasmidExported";
 const HELPERS = {
   capture: CAPTURE,
   captureNamed: NAMED,
-  scope: SCOPE,
+  variable: VARIABLE,
+  settable: SETTABLE,
   captureMethods: METHODS,
   computedKey: KEY,
   captureKeyed: KEYED,
@@ -80,8 +83,8 @@ function joined(object: ObjectExpression, methods: readonly Closure[]): Closure 
 class Rewriter {
   private readonly cells: ReadonlyMap<Variable, Cell>;
   private readonly methods = new Map<ObjectExpression, Methods>();
-  private readonly opening: Edit[] = [];
-  private readonly found: Edit[] = [];
+  private readonly statements: Edit[] = [];
+  private readonly wraps: (Range & { before: string; after: string })[] = [];
 
   constructor(
     private readonly module: Module,
@@ -91,16 +94,30 @@ class Rewriter {
   }
 
   edits(): Edit[] {
+    for (const cells of Map.groupBy(this.cells.values(), cell => cell.variable.scope).values()) this.declare(cells);
     for (const closure of this.closures) this.add(closure);
     for (const [object, { table, computed }] of this.methods) {
-      const rest = computed.length === 0 ? "" : `, [${this.arguments(joined(object, computed))}]`;
-      const entries = [...table].map(
-        ([key, all]) => `${key}: [${this.arguments(all[1] ? joined(object, all) : all[0]!)}]`,
-      );
+      const rest = computed.length === 0 ? "" : `, [${this.thunk(joined(object, computed))}]`;
+      const entries = [...table].map(([key, all]) => `${key}: [${this.thunk(all[1] ? joined(object, all) : all[0]!)}]`);
       this.wrap(object, `${METHODS}(`, `, { ${entries.join(", ")} }${rest})`);
     }
-    const declared = [...new Set(this.cells.values())].map(cell => insert(cell.at, declaration(cell)));
-    return [...declared, ...this.opening, ...this.found];
+    // Where wraps meet, the outer one is opened first and closed last.
+    const wraps = this.wraps.sort((a, b) => a.start - b.start || b.end - a.end);
+    const closing = wraps.map(({ end, after }) => insert(end, after)).reverse();
+    return [...closing, ...this.statements, ...wraps.map(({ start, before }) => insert(start, before))];
+  }
+
+  private declare(cells: readonly Cell[]): void {
+    const cell = cells[0]!;
+    const { place } = cell;
+    const declarators = cells.map(({ name, variable }) =>
+      isExported(this.module, variable) ? `${name} = ${SETTABLE}(() => ${variable.name}, ${setterOf(variable)})` : name,
+    );
+    // In an import cycle, hoisted functions run before the module's first statement.
+    const declaration = `${place === "module" ? "var" : "let"} ${declarators.join(", ")};`;
+    if (place === "statement") this.wrap(cell, `{${declaration}`, "}");
+    else if (place === "expression") this.wrap(cell, `{${declaration}return(`, ")}");
+    else this.statements.push(insert(cell.start, declaration));
   }
 
   private add(closure: Closure): void {
@@ -116,16 +133,16 @@ class Rewriter {
   private addFunctionDeclaration(closure: Closure, node: FunctionNode, parent: Node): void {
     if (!node.id) return;
     const block = /^Export/.test(parent.type) ? this.module.parents.get(parent)! : parent;
-    const isBlock = block.type === "Program" || block.type === "BlockStatement";
+    const isBlock = /^(Program|BlockStatement|StaticBlock)$/.test(block.type);
     if (!isBlock && block.type !== "SwitchCase") return;
     const at = isBlock ? startOf(block) : node.start;
-    this.opening.push(insert(at, `${this.call(closure, node.id.name)};`));
+    this.statements.push(insert(at, `${this.call(closure, node.id.name)};`));
   }
 
   private addClassDeclaration(closure: Closure, node: Class, parent: Node): void {
     if (node.id) {
       const end = /^Export/.test(parent.type) ? parent.end : node.end;
-      this.found.push(insert(end, `;${this.call(closure, node.id.name)};`));
+      this.statements.push(insert(end, `;${this.call(closure, node.id.name)};`));
     } else if (parent.type === "ExportDefaultDeclaration" && this.module.text.startsWith("class", node.start)) {
       this.addExpression(closure, parent);
     }
@@ -156,7 +173,7 @@ class Rewriter {
     const [open, close] = isNew ? ["(", ")"] : ["", ""];
     // The original may have relied on automatic semicolon insertion. Add one, or the next line could continue the call.
     const end = node.type === "ClassDeclaration" || this.endsStatement(node) ? ";" : "";
-    this.wrap(node, `${open}${before}`, `${after}, ${this.arguments(closure)})${close}${end}`);
+    this.wrap(node, `${open}${before}`, `${after}, ${this.thunk(closure)})${close}${end}`);
   }
 
   /**
@@ -172,7 +189,7 @@ class Rewriter {
   /** Handles a function that is named after a computed key, which is known only when the object is created. */
   private addKeyed(closure: Closure, { key }: Property): void {
     this.wrap(key, `${KEY}(`, ")");
-    this.wrap(closure.node, `${KEYED}($plasmidName => ({ [$plasmidName]: `, ` }), ${this.arguments(closure)})`);
+    this.wrap(closure.node, `${KEYED}($plasmidName => ({ [$plasmidName]: `, ` }), ${this.thunk(closure)})`);
   }
 
   /**
@@ -186,29 +203,22 @@ class Rewriter {
     return /[\n\r]/.test(text.slice(node.end, next)) && /[([`+\-*/.<?]/.test(text.charAt(next));
   }
 
-  private wrap(node: Node, before: string, after: string): void {
+  private wrap({ start, end }: Range, before: string, after: string): void {
     // In `return()=>n`, the call must not join the keyword.
-    const gap = /\w/.test(this.module.text[node.start - 1] ?? "") ? " " : "";
-    this.found.push(insert(node.start, gap + before));
-    // If two functions end at the same offset, the inner one is closed first.
-    this.found.unshift({ start: node.end, end: node.end, text: after });
+    const gap = /\w/.test(this.module.text[start - 1] ?? "") ? " " : "";
+    this.wraps.push({ start, end, before: gap + before, after });
   }
 
   private call(closure: Closure, name: string): string {
-    return `${CAPTURE}(${name}, ${this.arguments(closure)})`;
+    return `${CAPTURE}(${name}, ${this.thunk(closure)})`;
   }
 
-  /** Returns the source of `capture`'s other arguments: a thunk of the variables, and the shared scope if any. */
-  private arguments({ node, variables, usesThis, usesJsx }: Closure): string {
-    const own = variables.filter(variable => !this.cells.has(variable)).map(variable => this.member(variable, node));
-    if (usesThis) own.push("this: this");
-    if (usesJsx) own.push(...this.jsxMembers(node, usesThis));
-    const cells = [...variables.map(variable => this.cells.get(variable)), ...this.cellsNamedIn(node)].filter(
-      cell => cell !== undefined,
-    );
-    const innermost = cells.toSorted((a, b) => b.at - a.at)[0];
-    const captures = own.length === 0 ? "() => ({})" : `() => ({ ${own.join(", ")} })`;
-    return innermost === undefined ? captures : `${captures}, ${innermost.name}`;
+  /** Returns the source of the function that lists a closure's variables. */
+  private thunk({ node, variables, usesThis, usesJsx }: Closure): string {
+    const members = variables.map(variable => this.member(variable, node));
+    if (usesThis) members.push("this: this");
+    if (usesJsx) members.push(...this.jsxMembers(node, usesThis));
+    return members.length === 0 ? "() => ({})" : `() => ({ ${members.join(", ")} })`;
   }
 
   /** Returns `name: value` source text for each JSX runtime function, to be captured like a variable. */
@@ -221,15 +231,13 @@ class Rewriter {
     return members;
   }
 
-  /** Returns the outer cells that a function needs because cells declared in its body link to them. */
-  private cellsNamedIn({ start, end }: Node): Cell[] {
-    const isInside = ({ at }: Cell) => at > start && at < end;
-    const outer = [...this.cells.values()].filter(isInside).map(cell => cell.outer);
-    return outer.filter(cell => cell !== null && !isInside(cell)) as Cell[];
-  }
-
   /** Returns the object literal entry that captures a variable. Package imports are sent by name, not by value. */
-  private member({ name, defs, references }: Variable, { start, end }: Node): string {
+  private member(variable: Variable, { start, end }: Node): string {
+    const { name, defs, references } = variable;
+    if (isShared(variable)) {
+      const cell = this.cells.get(variable);
+      return `${name}: ${VARIABLE}(() => ${name}, ${cell ? `${cell.name} ??= {}` : setterOf(variable)})`;
+    }
     const { node, parent } = defs[0] as unknown as { node: AnyNode; parent?: AnyNode };
     if (parent?.type === "ImportDeclaration") {
       const { type, imported } = node as Node & { imported?: { name?: string; value?: string } };
@@ -254,7 +262,8 @@ class Rewriter {
 const COMPILED_IMPORT = /^(?:import_\w+ ?= ?|[\w$]+ ?= ?__toESM\()require\("([^"]+)"\)/;
 
 function importEntry(key: string, value: string, source: string, exported: string): string {
-  if (/^[./]|^file:/.test(source)) return key === value ? key : `${key}: ${value}`;
+  // Only the exporting module knows whether it reassigns the variable.
+  if (/^[./]|^file:/.test(source)) return exported === "" ? key : `${key}: ${VARIABLE}(() => ${value})`;
   return `${key}: ${IMPORTED}(${value}, ${JSON.stringify(source)}, ${JSON.stringify(exported)})`;
 }
 
@@ -262,10 +271,8 @@ function insert(at: number, text: string): Edit {
   return { start: at, end: at, text };
 }
 
-function declaration({ name, variables, outer, isTop }: Cell): string {
-  const list = variables.map(variable => variable.name).join(", ");
-  const around = outer === null ? "" : `, ${outer.name}`;
-  return `${isTop ? "var" : "const"} ${name} = ${SCOPE}(() => ({ ${list}, ${name} })${around});`;
+function setterOf({ name }: Variable): string {
+  return `$plasmidValue => ${name} = $plasmidValue`;
 }
 
 function isMethod(property: Property): boolean {

@@ -35,6 +35,7 @@ export function stripTypes(node: Node): Node | null {
   if (node.type === "TSEnumDeclaration" || node.type === "TSModuleDeclaration") return variable(loose);
   if (node.type.startsWith("TS")) return null;
   if (loose.type === "MethodDefinition" && !(loose.value as Loose | null)?.body) return null;
+  if (loose.returnType) loose.returnTypeEnd = (loose.returnType as Node).end;
   for (const key of Object.keys(loose)) {
     if (TYPES.has(key)) loose[key] = undefined;
     else loose[key] = stripValue(loose[key]);

@@ -26,6 +26,13 @@ function startOfArrow(text: string, from: number, node: FunctionNode): number {
   return start === undefined || start === opening[0] ? node.start : start;
 }
 
+/** Returns the offset after the `=>` of an arrow function that has parameters, or null if it is not found. */
+export function startOfBody(text: string, node: FunctionNode): number | null {
+  let at = skipTrivia(text, ((node as unknown as Loose).returnTypeEnd as number) ?? node.params.at(-1)!.end);
+  while (text[at] === "," || text[at] === ")") at = skipTrivia(text, at + 1);
+  return text.startsWith("=>", at) ? at + 2 : null;
+}
+
 /** One run of whitespace or one comment. Used in a loop: JavaScriptCore fails if a group repeats too often. */
 const TRIVIA = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
 

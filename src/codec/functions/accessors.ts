@@ -50,7 +50,8 @@ function partOf(fn: Function, hasCode: boolean): Part | undefined {
   if (!globals.every(name => /^(?:[A-Z]|(?:undefined|console|parseInt|parseFloat|isNaN)$)/.test(name)))
     return undefined;
   if (unsupportedCode(fn) !== null) return undefined;
-  if (environment !== null && captures) return hasCode ? fn : undefined;
+  // A module's exports are sent only inside a function, so their reader has the `code` option.
+  if (environment !== null && captures) return hasCode || environment.find("$plasmidExport") ? fn : undefined;
   return getOrInsert(textParts, source, [preparedText(source, String), traitsOf(fn)]);
 }
 

@@ -6,7 +6,8 @@ import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName } from "./builtin.ts";
 import { adopt, Bindings, BuiltEnvironment, Environment, environmentOf, isScope } from "./environment.ts";
 import { isVariableName } from "./factory.ts";
-import { Imported } from "./runtime.ts";
+import { capture, Imported } from "./runtime.ts";
+import { boxOf, findCell, isBox } from "./shared-variables.ts";
 import { refuseCode } from "./unsupported-code.ts";
 
 /** Encodes a scope's variable names and its outer scope. The values follow separately, in `bindingsType`. */
@@ -73,7 +74,11 @@ export const decodedImports = new WeakMap<object, Imported>();
 export function variablesOf(environment: Environment): [string, unknown][] {
   const values = environment.read();
   const imports = environment instanceof BuiltEnvironment ? decodedImports : undefined;
-  return environment.names().map(name => [name, toEncodable(imports?.get(values[name] as object) ?? values[name])]);
+  const shared = environment.shared();
+  return environment.names().map(name => {
+    const value = toEncodable(imports?.get(values[name] as object) ?? values[name]);
+    return [name, shared.has(name) ? boxOf(shared.get(name)!, value) : value];
+  });
 }
 
 /**
@@ -85,14 +90,35 @@ function toEncodable(value: unknown): unknown {
   if (value instanceof Imported)
     return isObject(value.value) && builtinName(value.value) === null ? value : toEncodable(value.value);
   if (typeof value !== "object" || value === null) return value;
+  if (isBox(value)) return boxOf(value, toEncodable(value.$shared));
   const name = builtinName(value);
   if (name !== null) return new BuiltinValue(name);
-  return types.isModuleNamespaceObject(value) ? exportsOf(value) : value;
+  if (types.isModuleNamespaceObject(value)) return exportsOf(value, sharedExportsOf(value));
+  // The encoder sends the getters of a module that was compiled to CommonJS as values, which is enough for constants.
+  const shared = Object.hasOwn(value, "__esModule") ? sharedExportsOf(value) : [];
+  return shared.length === 0 ? value : exportsOf(value, shared);
+}
+
+function sharedExportsOf(namespace: object): [name: string, cell: object][] {
+  return Object.keys(namespace).flatMap(name => {
+    const cell = findCell(() => Reflect.get(namespace, name));
+    return cell === undefined ? [] : [[name, cell] as [string, object]];
+  });
 }
 
 const exportsByNamespace = new WeakMap<object, object>();
 
-/** Returns an object with the current exports of an application module. */
-function exportsOf(namespace: object): object {
-  return Object.assign(getOrInsert(exportsByNamespace, namespace, Object.create(null)), namespace);
+/** Returns an object with the current exports of an application module. Shared ones are getters for their boxes. */
+function exportsOf(namespace: object, shared: readonly [string, object][]): object {
+  const exports = getOrInsert(exportsByNamespace, namespace, Object.create(null));
+  for (const [name, value] of Object.entries(namespace)) Reflect.set(exports, name, value);
+  for (const [name, cell] of shared) {
+    const $plasmidExport = boxOf(cell, Reflect.get(namespace, name));
+    const get = capture(
+      () => $plasmidExport.$shared,
+      () => ({ $plasmidExport }),
+    );
+    Object.defineProperty(exports, name, { get, enumerable: true, configurable: true });
+  }
+  return exports;
 }

@@ -2,6 +2,7 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { type CompiledScope, compile, nestedScope } from "./factory.ts";
 import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
+import { sharedVariablesOf } from "./shared-variables.ts";
 
 /**
  * The variables that functions close over. They are encoded in two parts: first the names, so that functions can be
@@ -9,6 +10,7 @@ import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
  */
 export class Environment {
   readonly bindings: Bindings = new Bindings(this);
+  private cells: ReadonlyMap<string, object> | undefined;
 
   constructor(
     readonly captures: () => object,
@@ -24,6 +26,12 @@ export class Environment {
   names(): string[] {
     const values = this.read();
     return Object.keys(values).filter(name => name !== "this" || isObject(values.this));
+  }
+
+  /** Returns the cell of each variable that is sent in a box. Only thunks of the preload have such variables. */
+  shared(): ReadonlyMap<string, object> {
+    this.cells ??= sharedVariablesOf(this.captures);
+    return this.cells;
   }
 
   /** Returns the innermost environment that declares `name`, or null. */
@@ -50,6 +58,11 @@ export class BuiltEnvironment extends Environment {
 
   override names(): string[] {
     return [...this.named];
+  }
+
+  /** Its functions use boxes already, and its values may not be decoded yet. */
+  override shared(): ReadonlyMap<string, object> {
+    return new Map();
   }
 
   /**

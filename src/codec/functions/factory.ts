@@ -1,6 +1,16 @@
 import { capture } from "./capture.ts";
 import { PARENT_NAME } from "./class-analysis.ts";
-import { captureKeyed, captureMethods, captureNamed, computedKey, exported, imported, scope } from "./runtime.ts";
+import {
+  captureKeyed,
+  captureMethods,
+  captureNamed,
+  computedKey,
+  exported,
+  imported,
+  scope,
+  settable,
+  variable,
+} from "./runtime.ts";
 
 /** The object that the generated code for a scope returns. */
 interface RawScope {
@@ -32,7 +42,10 @@ export const injectedHelpers = {
   $plasmidMethods: captureMethods,
   $plasmidKey: computedKey,
   $plasmidKeyed: captureKeyed,
+  // Stored functions of releases up to 0.6 call this.
   $plasmidScope: scope,
+  $plasmidVariable: variable,
+  $plasmidSettable: settable,
   $plasmidImported: imported,
   $plasmidExported: exported,
 };

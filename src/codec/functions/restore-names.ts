@@ -7,6 +7,7 @@ import { helperNamed, namesFunction } from "./compiler-helpers.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { captured, type Environment } from "./environment.ts";
 import { onlyExpression, parentsOf, parse } from "./parser.ts";
+import { shorthandsOf, withBoxes } from "./shared-variables.ts";
 import { cachedSource, KIND, type Source, sourceOf } from "./source.ts";
 
 /** Such a name may equal the key of another variable by chance. */
@@ -14,12 +15,15 @@ const isMinified = (name: string): boolean => name.length <= 2;
 
 const latest = new WeakMap<Function, [Environment | null, Source]>();
 
-/** Like `sourceOf`, but the text calls captured variables by their keys, and includes its compiler's helpers. */
+/** Like `sourceOf`, but the text calls captured variables by their keys, uses boxes, and has its compiler's helpers. */
 export function restoredSource(fn: Function): Source {
   const environment = captured(fn);
   // If the thunk throws, `unsupportedCode` reports that.
   if (latest.get(fn)?.[0] !== environment)
-    attempt(() => latest.set(fn, [environment, sourceIn(environment, sourceOf(fn))]));
+    attempt(() => {
+      const shared = [...(environment?.shared().keys() ?? [])];
+      latest.set(fn, [environment, withBoxes(sourceIn(environment, sourceOf(fn)), shared)]);
+    });
   return latest.get(fn)?.[1] ?? sourceOf(fn);
 }
 
@@ -40,8 +44,9 @@ function keysOf(thunk: string): [string, string][] {
   return (returned?.type === "ObjectExpression" ? returned.properties : []).flatMap(property => {
     if (property.type !== "Property" || property.computed || property.key.type !== "Identifier") return [];
     const { value, key } = property;
-    const isImport = value.type === "CallExpression" && pathOf(value.callee) === "$plasmidImported";
-    const path = pathOf(isImport ? value.arguments[0]! : value);
+    const isMarked = value.type === "CallExpression" && /^\$plasmid(Imported|Variable)$/.test(pathOf(value.callee)!);
+    const read = isMarked ? value.arguments[0]! : value;
+    const path = pathOf(read.type === "ArrowFunctionExpression" && isMarked ? read.body : read);
     return path === undefined ? [] : [[path, key.name] as [string, string]];
   });
 }
@@ -58,9 +63,7 @@ function restore({ text, kind, strict }: Source, missing: string[], keys: Readon
   const { program, scopes, outermost } = parse(wrapped, strict ? "module" : "script");
   const parents = parentsOf(program);
   const edits = new Map<number, Edit>();
-  const shorthands = new Set(
-    parents.keys().flatMap(node => (node.type === "Property" && node.shorthand ? [node.start] : [])),
-  );
+  const shorthands = shorthandsOf(parents);
   const replace = ({ start, end }: AnyNode, text: string) =>
     edits.set(start, { start, end, text: shorthands.has(start) ? `${wrapped.slice(start, end)}: ${text}` : text });
   const restored = new Set<string>();

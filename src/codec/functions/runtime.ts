@@ -15,7 +15,7 @@ export const outers: WeakMap<Captures, Captures> = keptWhenHot("outers", () => n
 /** The thunks that were passed to `scope`. Several functions can share the variables of such a thunk. */
 export const scopes: WeakSet<Captures> = keptWhenHot("scopes", () => new WeakSet());
 
-/** Records a function's captures and returns the function. */
+/** Records a function's captures and returns the function. The preload of releases up to 0.6 passed `shared`. */
 export function mark<F extends Function>(fn: F, captures: Captures, shared?: Captures): F {
   capturesOf.set(fn, captures);
   if (shared !== undefined) outers.set(captures, shared);
@@ -96,6 +96,49 @@ export function scope(captures: Captures, outer?: Captures): Captures {
   scopes.add(captures);
   if (outer !== undefined) outers.set(captures, outer);
   return captures;
+}
+
+/** A variable that the codec can assign, to find out which other names stand for it. */
+export interface Settable {
+  get(): unknown;
+  set(value: unknown): void;
+}
+
+export const settables: Set<WeakRef<Settable>> = keptWhenHot("settables", () => new Set());
+
+/** Registers a variable for as long as the result is reachable. Rewritten modules do so for their shared exports. */
+export function settable(get: Settable["get"], set: Settable["set"]): Settable {
+  const cell = { get, set };
+  settables.add(new WeakRef(cell));
+  return cell;
+}
+
+/** A captured variable that functions may share. */
+export interface Variable {
+  readonly get: Settable["get"];
+  /** An object that identifies the variable, or else its setter. An import has neither. */
+  readonly cell: Record<string, unknown> | Settable["set"] | undefined;
+}
+
+const listing: { found: Set<unknown> | null } = keptWhenHot("listing", () => ({ found: null }));
+
+/** Marks a variable in a thunk of a rewritten module. Returns its value, except during `listVariables`. */
+export function variable(get: Variable["get"], cell?: Variable["cell"]): unknown {
+  if (listing.found === null) return get();
+  const marked: Variable = { get, cell };
+  listing.found.add(marked);
+  return marked;
+}
+
+/** Returns the variables that a thunk marks, with their names. */
+export function listVariables(captures: Captures): [string, Variable][] {
+  const found = new Set();
+  listing.found = found;
+  try {
+    return Object.entries(captures()).filter(([, value]) => found.has(value));
+  } finally {
+    listing.found = null;
+  }
 }
 
 class ImportedOfLoad {
