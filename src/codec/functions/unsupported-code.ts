@@ -1,3 +1,6 @@
+import { isBuiltin } from "node:module";
+import { warnOnce } from "../../base/arguments.ts";
+import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
@@ -59,7 +62,27 @@ function captureReason(fn: Function, source: Source): string | null {
     const why = error instanceof ReferenceError ? "a variable is not initialised yet" : String(error);
     return `its captured variables can't be read yet: ${why}; encode it later`;
   }
-  return missing.length === 0 ? null : missingReason(fn, missing);
+  if (missing.length > 0) return missingReason(fn, missing);
+  for (const name of source.free)
+    if (name in globalThis && mayBeImport(name, source) && !environment?.find(name)) warnOfGlobal(fn, name);
+  return null;
+}
+
+/** Whether a global, such as `crypto`, has the name of a built-in module, and may lack what the source needs. */
+function mayBeImport(name: string, { text }: Source): boolean {
+  if (!isBuiltin(name)) return false;
+  const global = Object(Reflect.get(globalThis, name));
+  // bun-ignore TS100064: a module that `bun compile` has left out is not the global either.
+  if (global === attempt(() => process.getBuiltinModule(name))) return false;
+  const uses = text.matchAll(new RegExp(`(?<![\\w$"']|node:|[^.]\\.)${name}(?![\\w$])(?:\\s*\\??\\.([\\w$]+))?`, "g"));
+  return uses.some(([, member]) => member === undefined || !(member in global));
+}
+
+function warnOfGlobal(fn: Function, name: string): void {
+  const text = () =>
+    `${fn.name === "" ? "A function" : `The function ${fn.name}`} is sent without capturing ${name}, so its reader gets the global ${name}, not the module node:${name}. ` +
+    `If you import the module, write capture(fn, () => ({ ${name} })), or preload plasmid-store/capture. If you mean the global, write globalThis.${name}.`;
+  warnOnce(`the global ${name}`, text, "PLASMID_AMBIGUOUS_GLOBAL");
 }
 
 const REQUIRE = "require belongs to its module; write await import(…), or import the module at the top of the file";
