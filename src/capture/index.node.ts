@@ -13,10 +13,25 @@ const cache = new Cache();
 const version = versionOf("node");
 const own = ["src/", "types/", "prebuilds/"].map(name => join(PACKAGE_ROOT, name));
 
-function rewritten(text: string, path: string): string {
+function rewritten(text: string, path: string, skipsCommonJs = false): string {
   if (/[\\/]node_modules[\\/]/.test(path) || own.some(directory => path.startsWith(directory))) return text;
-  const compute = () => (require("./rewrite.ts") as typeof import("./rewrite.ts")).rewrite(text, path, null) ?? "";
-  return String(cache.memoize(sha256(`${version}\n${extname(path)}\n${text}`), () => Buffer.from(compute()))) || text;
+  const compute = () =>
+    (require("./rewrite.ts") as typeof import("./rewrite.ts")).rewrite(text, path, null, skipsCommonJs) ?? "";
+  const key = sha256(`${version}\n${extname(path)} ${skipsCommonJs}\n${text}`);
+  return String(cache.memoize(key, () => Buffer.from(compute()))) || text;
+}
+
+/** With any load hook, these versions give imported CommonJS modules an incomplete `require`. */
+let mayBreakRequire = /^(24\.(\d\.|10\.|11\.0)|25\.0\.)/.test(process.versions.node);
+
+function warnOfRequire(path: string): void {
+  mayBreakRequire = false;
+  const text =
+    `With plasmid-store/capture, a bug of Node.js ${process.versions.node} can make imported CommonJS modules fail, such as ${path}: ` +
+    "they have no require.cache, and cannot require an ES module that has imports, as express does. " +
+    "Use Node.js 24.11.1, 25.1 or newer, or call capture() instead of using the preload.";
+  // `emitWarning` waits for the next tick, and the application may have failed by then.
+  process.emit("warning", Object.assign(new Error(text), { name: "PlasmidWarning", code: "PLASMID_NODE_HOOKS" }));
 }
 
 // Globals serve both ES modules and CommonJS, and exist before any module of an import cycle runs.
@@ -35,16 +50,22 @@ const hooks: RegisterHooksOptions = {
   load(url, context, next) {
     const loaded = next(url, context);
     const { format, source } = loaded;
-    if (!url.startsWith("file:") || !format?.startsWith("module") || !source) return loaded;
+    if (!url.startsWith("file:") || !source) return loaded;
+    // `require` passes no attributes.
+    if (mayBreakRequire && format?.startsWith("commonjs") && context.importAttributes)
+      warnOfRequire(fileURLToPath(url));
+    if (!format?.startsWith("module")) return loaded;
     const text = typeof source === "string" ? source : new TextDecoder().decode(source);
     return { ...loaded, source: rewritten(text, fileURLToPath(url)) };
   },
 };
 let registered = registerHooks(hooks);
 
-// Without `"type": "module"`, tsx compiles ES modules to CommonJS, and loads them past the hooks.
+// Without `"type": "module"`, tsx compiles ES modules to CommonJS, and loads them past the hooks. And `require` detects
+// the format of a file only after the hooks have run.
 const compile: (...args: unknown[]) => unknown = Reflect.get(Module.prototype, "_compile");
 Reflect.set(Module.prototype, "_compile", function (this: Module, text: string, path: string, format?: string) {
   const isCompiled = format === undefined && text.includes("//# sourceMappingURL=data:");
-  return compile.call(this, isCompiled ? rewritten(text, path) : text, path, format);
+  const mayBeModule = (format === undefined || format === "typescript") && /\b(?:import|export)\b/.test(text);
+  return compile.call(this, isCompiled || mayBeModule ? rewritten(text, path, !isCompiled) : text, path, format);
 });

@@ -71,6 +71,10 @@ export function isModule(module: Module, path: string): boolean {
   return /\.(m?ts|tsx|mjs)$/.test(path) && !isCommon;
 }
 
+export function hasModuleSyntax({ program }: Module): boolean {
+  return program.body.some(({ type }) => /^(Im|Ex)port/.test(type)) || lexicalUses(program).importMeta;
+}
+
 const MAIN_CHECK = /^(?:require\.main\s*[!=]==?\s*module|module\s*[!=]==?\s*require\.main)$/;
 
 /** Whether an identifier is part of `require.main === module`, which Bun also allows in ES modules. */

@@ -6,7 +6,7 @@ import type { Range } from "../codec/functions/lexical.ts";
 import { getOrInsert } from "../runtime/values/maps.ts";
 import { type Cell, cellsOf, isExported, isShared, startOf } from "./cells.ts";
 import { type Closure, closuresOf, isClass } from "./closure.ts";
-import { isModule, type Module, parseModule } from "./module.ts";
+import { hasModuleSyntax, isModule, type Module, parseModule } from "./module.ts";
 import { outputOf } from "./output.ts";
 import { inferredName, skipTrivia } from "./syntax.ts";
 
@@ -48,15 +48,17 @@ export function attributedImports(text: string): string[] {
  * Instruments a module so that each function and class records what it captures. Line numbers are preserved.
  *
  * @param runtime absolute path of the module that exports `capture`; null if the helpers are globals
+ * @param skipsCommonJs for Node.js, which takes a file of unknown format for CommonJS unless it has module syntax
  * @returns null if nothing is captured, or if the source or the result fails to parse; the module then runs unchanged
  */
-export function rewrite(text: string, path: string, runtime: string | null): string | null {
+export function rewrite(text: string, path: string, runtime: string | null, skipsCommonJs = false): string | null {
   if (!HOLDS_CODE.test(text)) return null;
   // On Node.js, another loader can make the parser fail to load. That must not be cached as a result for this file.
   if (runtime === null) parseModule("", false);
   const module = attempt(() => parseModule(text, /x$/.test(path)));
   if (module === undefined) return null;
   if (runtime !== null && !isModule(module, path)) return null;
+  if (skipsCommonJs && !hasModuleSyntax(module)) return null;
   const closures = closuresOf(module);
   const edits = new Rewriter(module, closures).edits();
   if (edits.length === 0) return null;
