@@ -1,5 +1,9 @@
 // Decoded functions must behave like the originals, wherever the variables that they change are declared.
 import { expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { installForTests } from "../compat/installed.ts";
+import { releaseOf } from "../compat/releases.ts";
 import { runPreloaded } from "./preloaded.ts";
 import { nestedScopes, SCOPES } from "./scopes.ts";
 
@@ -76,6 +80,90 @@ test("an imported variable is shared with the module that changes it", async () 
       console.log(count, copy(() => count)(), copy(() => state.count)());`,
   });
   expect(output).toBe("24 24 24");
+});
+
+const COUNTER = `export let count = 0, settings = { n: 0 }, Kind = class { n = 0 };
+  let hidden = 0;
+  export { hidden as renamed, hidden as "with space" };
+  export default function latest() { return 0 }
+  export const pid = process.pid;
+  export var alsoPid = process.pid;
+  export function bump() {
+    const n = ++count;
+    hidden += 2; settings = { n }; Kind = class { n = n }; latest = function () { return [n, typeof this] };
+    return n;
+  }`;
+
+const MODULES = {
+  "package.json": JSON.stringify({ type: "module", imports: { "#*": "./own/*.ts" } }),
+  "tsconfig.json": JSON.stringify({ compilerOptions: { paths: { "@/*": ["./own/*"] } } }),
+  "own/state.ts": COUNTER.replace("count = 0", "count: number = 0"),
+  "own/barrel.ts": 'export * from "counter"; export { default } from "counter";',
+  "node_modules/counter/package.json": '{ "type": "module", "exports": { ".": "./index.js", "./*": "./*.js" } }',
+  "node_modules/counter/state.js": COUNTER,
+  "node_modules/counter/cycle.js": 'export * from "./index.js"; export * from "./state.js";',
+  "node_modules/counter/index.js": `export * from "./cycle.js"; export { renamed } from "./state.js";
+    import latest, { count as inner } from "./state.js"; export { inner as count, latest as default };`,
+};
+
+// Node.js ignores the paths of tsconfig.json.
+const SPECIFIERS = ["counter/state", "counter", "#state", "#barrel", ...(process.versions.bun ? ["@/state"] : [])];
+
+test.each(SPECIFIERS)("a variable that is imported from %s is shared with the reader's module", async specifier => {
+  const output = await runPreloaded({
+    ...MODULES,
+    "compare.ts": COMPARE,
+    "main.ts": `import latest, { alsoPid, bump, count, Kind, pid, renamed, settings, "with space" as spaced } from "${specifier}";
+      import * as all from "${specifier}";
+      import { copy } from "./compare.ts";
+      import { send } from "./send.ts";
+      const read = () => {
+        let seen = count
+        count.toFixed()
+        latest()
+        return [seen, { count }, (count => count)(-1), renamed, spaced, settings.n, new Kind().n, latest(), all.count]
+      };
+      const functions = [read, () => bump(), read, () => (() => count)(), copy(read), copy(() => () => count)(), () => bump(), read];
+      // The reader starts where the sender did, but the sender has moved on.
+      console.log(JSON.stringify(functions.map(f => f())));
+      console.log(send(functions, "v.map(f => f())"));
+      console.log(send(() => [pid, alsoPid], "v()") === JSON.stringify([pid, pid]));`,
+  });
+  const [original, sent, keepsConstants] = output.split("\n");
+  expect(JSON.parse(original!).at(-1)).toEqual([2, { count: 2 }, -1, 4, 4, 2, 2, [2, "undefined"], 2]);
+  expect(sent).toBe(original!);
+  expect(keepsConstants).toBe("true");
+});
+
+const previous = installForTests(releaseOf("0.6"), { forNode: true });
+
+test.if(releaseOf("0.6").runs)("a reader of 0.6 also shares the variables of a package", async () => {
+  const codec = join(previous.path, "reader.mjs");
+  writeFileSync(codec, 'export { decode } from "plasmid-store/codec";');
+  const output = await runPreloaded({
+    ...MODULES,
+    "receive.ts": `import { decode } from ${JSON.stringify(codec)};
+      export const receive = hex => decode(Buffer.from(hex, "hex"), { code: true });`,
+    "main.ts": `import { bump, count } from "counter";
+      import { send } from "./send.ts";
+      console.log(send([() => bump(), () => count], "v.map(f => f())"));`,
+  });
+  expect(output).toBe("[1,1]");
+});
+
+test("a reader that lacks a package gets the sender's primitives", async () => {
+  const output = await runPreloaded({
+    ...MODULES,
+    "main.ts": `import { bump, count, pid } from "counter";
+      import { rmSync } from "node:fs";
+      import { send } from "./send.ts";
+      bump();
+      const read = () => [count, pid !== process.pid];
+      console.log(send(read, "v()"));
+      rmSync("node_modules/counter", { recursive: true });
+      console.log(send(read, "v()"));`,
+  });
+  expect(output).toBe("[0,true]\n[1,true]");
 });
 
 test("a function needs only the variables that it uses", async () => {

@@ -63,7 +63,7 @@ const automatic = (imports: string): string => `${imports}
     const sent = task({ filename: process.argv[1] }, "sent", async () => {
       const inner = () => join("a", "b") + os.EOL;
       using _ = { [Symbol.dispose]() {} };
-      return [inner(), inner.name, util.format("%d", twice(add(1))), new Counter().next(), count, isArray([]), await Pool.current.get(ref), view(), call(), calls, counts.calls];
+      return [inner(), inner.name, util.format("%d", twice(add(1))), new Counter().next(), count, isArray([]), await Pool.current.get(ref), view(), call(), calls, counts.calls, tick(), ticks];
     }, { code: true });
     console.log(JSON.stringify([...await pool.run(sent), (await pool.run(adder, 1))(3), line()]));
   }
@@ -79,12 +79,13 @@ const WITH_TSX: [string, string[]][] = [
 describe("the preload captures in a program and in its workers, and keeps the lines of errors", () => {
   async function check(type: string, flags: string[], imports: string): Promise<void> {
     const directory = join(project, type);
-    writeFile(join(directory, "package.json"), JSON.stringify({ type }));
+    writeFile(join(directory, "package.json"), JSON.stringify({ type, imports: { "#clock": "./clock.ts" } }));
+    writeFile(join(directory, "clock.ts"), "export let ticks: number = 0; export const tick = () => ++ticks;");
     writeFile(join(directory, "library.ts"), LIBRARY);
     writeFile(join(directory, "counts.ts"), 'export { calls } from "./library.ts";');
     writeFile(join(directory, "view.tsx"), 'import React from "react"; export const view = () => <p />;');
-    writeFile(join(directory, "main.ts"), automatic(imports));
-    const expected = ["a/b\n", "inner", "82", 2, 2, true, 7, "p", 1, 1, 1, 5, "6"];
+    writeFile(join(directory, "main.ts"), automatic(`${imports} import { tick, ticks } from "#clock";`));
+    const expected = ["a/b\n", "inner", "82", 2, 2, true, 7, "p", 1, 1, 1, 1, 1, 5, "6"];
     expect(await succeed([node, ...flags, "main.ts"], directory)).toBe(JSON.stringify(expected));
   }
 

@@ -7,7 +7,7 @@ import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { injectedHelpers } from "../codec/functions/factory.ts";
 import { sha256 } from "../runtime/values/hash.ts";
 import { Cache } from "./cache.ts";
-import { versionOf } from "./start.ts";
+import { offerIsReassigned, versionOf } from "./start.ts";
 
 const cache = new Cache();
 const version = versionOf("node");
@@ -37,6 +37,8 @@ function warnOfRequire(path: string): void {
 // Globals serve both ES modules and CommonJS, and exist before any module of an import cycle runs.
 for (const [name, value] of Object.entries(injectedHelpers))
   Object.defineProperty(globalThis, name, { value, configurable: true });
+
+offerIsReassigned(() => require("./reassigned.ts"));
 
 const hooks: RegisterHooksOptions = {
   resolve(specifier, context, next) {

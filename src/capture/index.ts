@@ -1,7 +1,9 @@
 // A preload for bunfig.toml: `preload = ["plasmid-store/capture"]`. It instruments every module loaded afterwards to
 // record the variables that its closures capture, so that they can be encoded.
 
-import { capturePlugin } from "./start.ts";
+import { capturePlugin, offerIsReassigned } from "./start.ts";
+
+offerIsReassigned(() => require("./reassigned.ts"));
 
 Bun.plugin(
   capturePlugin({

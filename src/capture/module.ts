@@ -35,6 +35,7 @@ export function parseModule(text: string, jsx: boolean): Module {
   // Modules are strict, so `eval` cannot declare variables in the enclosing scope.
   const scopes = analyze(program as never, { ecmaVersion: 2022, sourceType: "module", jsx: true, ignoreEval: true });
   const scope = scopes.acquire(program as never, true) as Scope;
+  let runtime: JsxRuntime | null | undefined;
   return {
     text,
     program,
@@ -42,7 +43,11 @@ export function parseModule(text: string, jsx: boolean): Module {
     scope,
     assignsExports,
     parents,
-    jsx: jsx && usesJsx(program) ? jsxRuntimeOf(text) : null,
+    // Lazy, because only Bun can compile JSX.
+    get jsx() {
+      if (runtime === undefined) runtime = jsx && usesJsx(program) ? jsxRuntimeOf(text) : null;
+      return runtime;
+    },
   };
 }
 

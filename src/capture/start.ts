@@ -314,6 +314,15 @@ export function versionOf(runtime: string): string {
   return [process.versions.bun, manifest, ...own, runtime, process.env.NODE_ENV].join("\n");
 }
 
+/** Lets the codec ask about imports. A global reaches every copy of the codec, without loading one. */
+export function offerIsReassigned(load: () => { isReassigned(specifier: string, name: string): boolean }): void {
+  let loaded: ReturnType<typeof load> | undefined;
+  Reflect.set(globalThis, Symbol.for("plasmid.isReassigned"), (specifier: string, name: string) => {
+    loaded ??= load();
+    return loaded.isReassigned(specifier, name);
+  });
+}
+
 export function resolve(specifier: string, directory: string): string | undefined {
   try {
     return Bun.resolveSync(specifier, directory);

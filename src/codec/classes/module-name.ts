@@ -25,6 +25,10 @@ export function provideModule(specifier: string, load: () => unknown): void {
   loaders.set(specifier, load);
 }
 
+export function isOwnModule(specifier: string): boolean {
+  return OWN.test(specifier);
+}
+
 /** Whether a class or function belongs to this package. The decoder imports those without the `imports` option. */
 export function isOwnName(name: string, module: string): boolean {
   return ownNames.get(module)?.includes(name) === true;

@@ -76,7 +76,10 @@ function defaultOf(value: unknown): unknown {
  * @throws if it can't be imported
  */
 export function builtinNamed({ module, name }: BuiltinName): unknown {
-  let holder: unknown = module === null ? globalThis : importNow(module);
+  return memberOf(module === null ? globalThis : importNow(module), name);
+}
+
+export function memberOf(holder: unknown, name: string): unknown {
   if (name === "" || isWholeDefault(holder, name)) return holder;
   for (const step of name.split(".")) holder = (holder as Record<string, unknown> | undefined)?.[step];
   return holder;

@@ -7,7 +7,7 @@ import { helperNamed, namesFunction } from "./compiler-helpers.ts";
 import { applyEdits, type Edit } from "./edits.ts";
 import { captured, type Environment } from "./environment.ts";
 import { onlyExpression, parentsOf, parse } from "./parser.ts";
-import { shorthandsOf, withBoxes } from "./shared-variables.ts";
+import { shorthandsOf, withSharing } from "./shared-variables.ts";
 import { cachedSource, KIND, type Source, sourceOf } from "./source.ts";
 
 /** Such a name may equal the key of another variable by chance. */
@@ -15,15 +15,12 @@ const isMinified = (name: string): boolean => name.length <= 2;
 
 const latest = new WeakMap<Function, [Environment | null, Source]>();
 
-/** Like `sourceOf`, but the text calls captured variables by their keys, uses boxes, and has its compiler's helpers. */
+/** Like `sourceOf`, but the text calls captured variables by their keys, shares them, and has its compiler's helpers. */
 export function restoredSource(fn: Function): Source {
   const environment = captured(fn);
   // If the thunk throws, `unsupportedCode` reports that.
   if (latest.get(fn)?.[0] !== environment)
-    attempt(() => {
-      const shared = [...(environment?.shared().keys() ?? [])];
-      latest.set(fn, [environment, withBoxes(sourceIn(environment, sourceOf(fn)), shared)]);
-    });
+    attempt(() => latest.set(fn, [environment, withSharing(sourceIn(environment, sourceOf(fn)), environment)]));
   return latest.get(fn)?.[1] ?? sourceOf(fn);
 }
 

@@ -159,8 +159,14 @@ export function imported(value: unknown, module: string, name: string): Imported
   return new Imported(value, module, name);
 }
 
+/** Decoded functions call `exported` at each use of a variable, and resolving a module is slow. Null if it is missing. */
+const modules = new Map<string, unknown>();
+let builtin: typeof import("./builtin.ts") | undefined;
+
 /** Returns the export of a module, resolved from the working directory; undefined if the module does not exist. */
 export function exported(module: string, name: string): Imported | undefined {
-  const { builtinNamed } = require("./builtin.ts") as typeof import("./builtin.ts");
-  return attempt(() => imported(builtinNamed({ module, name }), module, name));
+  builtin ??= require("./builtin.ts") as typeof import("./builtin.ts");
+  if (!modules.has(module)) modules.set(module, attempt(() => builtin!.builtinNamed({ module, name: "" })) ?? null);
+  const exports = modules.get(module);
+  return exports === null ? undefined : imported(builtin.memberOf(exports, name), module, name);
 }

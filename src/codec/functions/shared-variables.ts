@@ -1,11 +1,23 @@
 // A variable that functions can change is sent as a box, `{ $shared: value }`, and their source says `count.$shared`. A
 // message has each box once, so its functions share the variable, whichever scope or module they are from.
+// The functions of a package or alias are the reader's own, so its variables are read from the reader's module instead.
 
+import { isBuiltin } from "node:module";
 import type { AnyNode, Identifier } from "acorn";
 import { attempt } from "../../base/attempt.ts";
+import { isOwnModule } from "../classes/module-name.ts";
 import { applyEdits, type Edit } from "./edits.ts";
+import type { Environment } from "./environment.ts";
 import { onlyExpression, parentsOf, parse } from "./parser.ts";
-import { type Captures, listVariables, type Settable, settable, settables, type Variable } from "./runtime.ts";
+import {
+  type Captures,
+  Imported,
+  listVariables,
+  type Settable,
+  settable,
+  settables,
+  type Variable,
+} from "./runtime.ts";
 import { cachedSource, KIND, type Source } from "./source.ts";
 
 export interface Box {
@@ -66,17 +78,34 @@ export function isBox(value: object): value is Box {
   return Object.hasOwn(value, "$shared") && Reflect.ownKeys(value).length === 1;
 }
 
-/** Returns a source that reads and writes the variables in `names` through their boxes. */
-export function withBoxes(source: Source, names: readonly string[]): Source {
-  if (source.problem !== null || (names.length === 0 && !source.text.includes("$plasmidVariable("))) return source;
-  return cachedSource(
-    ["boxes", source.strict, source.text, names].join("\0"),
-    () => box(source, names),
-    !source.strict,
-  );
+/** Set by the preload. */
+const IS_REASSIGNED = Symbol.for("plasmid.isReassigned");
+
+/** Returns the expression that replaces each shared variable in a function's source. */
+function accessesOf(environment: Environment | null): Map<string, string> {
+  const accesses = new Map<string, string>();
+  if (environment === null) return accesses;
+  for (const name of environment.shared().keys()) accesses.set(name, `${name}.$shared`);
+  for (const [name, value] of Object.entries(environment.read())) {
+    if (!(value instanceof Imported) || value.name === "" || isBuiltin(value.module) || isOwnModule(value.module))
+      continue;
+    if (!Reflect.get(globalThis, IS_REASSIGNED)?.(value.module, value.name)) continue;
+    // A reader that lacks the module cannot change the variable, and uses the sender's value.
+    const found = `$plasmidExported(${JSON.stringify(value.module)}, ${JSON.stringify(value.name)})`;
+    accesses.set(name, `(${found} ?? { value: ${name} }).value`);
+  }
+  return accesses;
 }
 
-function box({ text, kind, strict, holes }: Source, names: readonly string[]): string {
+/** Returns a source that uses the shared variables of the environment through their boxes or modules. */
+export function withSharing(source: Source, environment: Environment | null): Source {
+  const accesses = accessesOf(environment);
+  if (source.problem !== null || (accesses.size === 0 && !source.text.includes("$plasmidVariable("))) return source;
+  const key = ["sharing", source.strict, source.text, ...accesses.values()].join("\0");
+  return cachedSource(key, () => share(source, accesses), !source.strict);
+}
+
+function share({ text, kind, strict, holes }: Source, accesses: ReadonlyMap<string, string>): string {
   const wrapped = kind === KIND.expression ? `( ${text}\n)` : `({${text}})`;
   const { program, scopes, outermost } = parse(wrapped, strict ? "module" : "script");
   const parents = parentsOf(program);
@@ -84,7 +113,7 @@ function box({ text, kind, strict, holes }: Source, names: readonly string[]): s
   const edits: Edit[] = [];
   const root = onlyExpression(program)!;
   // The name of a reassigned function declaration would hide its box.
-  if (root.type === "FunctionExpression" && root.id && names.includes(root.id.name)) {
+  if (root.type === "FunctionExpression" && root.id && accesses.has(root.id.name)) {
     edits.push({ start: root.id.start, end: root.id.end, text: "" });
     uses.push(...scopes.acquire(root as never)!.variables[0]!.references.map(use => use.identifier as Identifier));
   }
@@ -100,11 +129,12 @@ function box({ text, kind, strict, holes }: Source, names: readonly string[]): s
     if (entry !== undefined) {
       // The thunk of an inner function passes on what this one has captured, box or value.
       if (parents.get(use) === entry.arguments[0]) replace(entry, name);
-    } else if (names.includes(name) && !keys.has(start)) {
+    } else if (accesses.has(name) && !keys.has(start)) {
       const { callee, tag } = parents.get(use) as { callee?: AnyNode; tag?: AnyNode };
       // A call must not get the box as `this`, and a statement that starts with "(" may continue the previous line.
-      if ((callee ?? tag) === use) replace(use, `${statements.has(start) ? "0, " : ""}(0, ${name}.$shared)`);
-      else replace(use, `${shorthands.has(start) ? `${name}: ` : ""}${name}.$shared`);
+      const access = (callee ?? tag) === use ? `(0, ${accesses.get(name)})` : accesses.get(name)!;
+      if (statements.has(start) && access.startsWith("(")) replace(use, `0, ${access}`);
+      else replace(use, shorthands.has(start) ? `${name}: ${access}` : access);
     }
   }
   return applyEdits(wrapped, edits).slice(2, -2);
