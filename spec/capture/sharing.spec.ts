@@ -123,7 +123,7 @@ test.each(SPECIFIERS)("a variable that is imported from %s is shared with the re
         latest()
         return [seen, { count }, (count => count)(-1), renamed, spaced, settings.n, new Kind().n, latest(), all.count]
       };
-      const functions = [read, () => bump(), read, () => (() => count)(), copy(read), copy(() => () => count)(), () => bump(), read];
+      const functions = [read, () => bump(), read, () => (() => count)(), copy(read), copy([() => () => count, () => bump()])[0](), () => bump(), read];
       // The reader starts where the sender did, but the sender has moved on.
       console.log(JSON.stringify(functions.map(f => f())));
       console.log(send(functions, "v.map(f => f())"));
@@ -133,6 +133,59 @@ test.each(SPECIFIERS)("a variable that is imported from %s is shared with the re
   expect(JSON.parse(original!).at(-1)).toEqual([2, { count: 2 }, -1, 4, 4, 2, 2, [2, "undefined"], 2]);
   expect(sent).toBe(original!);
   expect(keepsConstants).toBe("true");
+});
+
+test.each(SPECIFIERS)(
+  "a variable from %s keeps the sender's value unless its module is in the message",
+  async specifier => {
+    const output = await runPreloaded({
+      ...MODULES,
+      "node_modules/dependency/index.js": "exports.other = () => 0;",
+      "compare.ts": COMPARE,
+      "main.ts": `import { bump, count, Kind, pid, renamed, settings } from "${specifier}";
+      import * as all from "${specifier}";
+      import { other } from "dependency";
+      import { copy } from "./compare.ts";
+      import { send } from "./send.ts";
+      const read = () => count;
+      const first = (...functions) => send(functions, "v[0]()");
+      const [live] = copy([read, () => bump()]);
+      const inner = copy(() => (bump, () => count))();
+      bump();
+      const kept = copy(read);
+      console.log("alone", first(read), first(kept), first(live), first(inner), send(() => () => count, "v()()"));
+      console.log("unrelated", first(read, () => [pid, renamed]), first(read, () => other()));
+      console.log("named", ...[() => bump(), () => new Kind(), () => settings, () => all].map(f => first(read, f)));
+      console.log("sent on", first(live, () => bump()), first(inner, () => bump()), "alone again", first(read));
+      const object = { get count() { return count }, bump: () => bump() };
+      console.log("getter", send(object, "[v.count, v.bump(), v.count]"));
+      bump();
+      console.log("later", kept(), live(), first(kept), first(read));`,
+    });
+    expect(output.split("\n")).toEqual([
+      "alone 1 1 1 1 1",
+      "unrelated 1 1",
+      "named 0 0 0 0",
+      "sent on 0 0 alone again 1",
+      "getter [0,1,1]",
+      "later 1 2 1 2",
+    ]);
+  },
+);
+
+test("messages share a class with private members that reads a variable of a package", async () => {
+  const output = await runPreloaded({
+    ...MODULES,
+    "main.ts": `import { bump, count } from "counter";
+      import { encode } from "plasmid-store/codec";
+      import { send } from "./send.ts";
+      class Amount { #n = 1; plus(other) { return this.#n + other.#n + count } }
+      bump();
+      const message = [Amount, () => bump()];
+      const again = \`receive("\${encode(message, { code: true }).toHex()}")\`;
+      console.log(send(message, \`new v[0]().plus(new (\${again}[0])())\`), send(Amount, "new v().plus(new v())"));`,
+  });
+  expect(output).toBe("2 3");
 });
 
 const previous = installForTests(releaseOf("0.6"), { forNode: true });
@@ -146,9 +199,10 @@ test.if(releaseOf("0.6").runs)("a reader of 0.6 also shares the variables of a p
       export const receive = hex => decode(Buffer.from(hex, "hex"), { code: true });`,
     "main.ts": `import { bump, count } from "counter";
       import { send } from "./send.ts";
-      console.log(send([() => bump(), () => count], "v.map(f => f())"));`,
+      bump(), bump();
+      console.log(send([() => bump(), () => count], "v.map(f => f())"), send(() => count, "v()"));`,
   });
-  expect(output).toBe("[1,1]");
+  expect(output).toBe("[1,1] 2");
 });
 
 test("a reader that lacks a package gets the sender's primitives", async () => {
@@ -163,7 +217,7 @@ test("a reader that lacks a package gets the sender's primitives", async () => {
       rmSync("node_modules/counter", { recursive: true });
       console.log(send(read, "v()"));`,
   });
-  expect(output).toBe("[0,true]\n[1,true]");
+  expect(output).toBe("[1,true]\n[1,true]");
 });
 
 test("a function needs only the variables that it uses", async () => {

@@ -1,6 +1,7 @@
 import { types } from "node:util";
 import { nameOf } from "../../src/codec/classes/names.ts";
 import { REDUCE, serializerOf } from "../../src/codec/classes/serializers.ts";
+import { Encoder } from "../../src/codec/encoder.ts";
 import type { Composite } from "../../src/codec/extension.ts";
 import { bindingsType, environmentType } from "../../src/codec/functions/environment-type.ts";
 import { builtinType, functionType } from "../../src/codec/functions/function-type.ts";
@@ -69,7 +70,7 @@ class Describer {
     if (value instanceof Blob) return [all, { type: "Blob", parts: this.all(blobParts(value)) }];
     const isCode = CODE_TYPES.find(([type]) => type.prototypes.includes(Object.getPrototypeOf(value) as object));
     if (isCode !== undefined)
-      return [all, { type: isCode[1], parts: this.all(isCode[0].fields(value, null as never)) }];
+      return [all, { type: isCode[1], parts: this.all(isCode[0].fields(value, new Encoder())) }];
     if (value instanceof OpaqueName) return [all, { type: "name", ...describeName(value) }];
     if (value instanceof OpaqueValue) return [all, { type: TYPE_NAMES[value.type]!, parts: this.all(value.parts) }];
     const custom = this.custom(value);

@@ -47,7 +47,9 @@ function partOf(fn: Function, hasCode: boolean): Part | undefined {
   const globals = source.free.filter(name => environment?.find(name) == null);
   const captures = globals.length < source.free.length || source.usesThis || source.text.includes("typeof");
   // A name such as `self` or `performance` may be a variable that hides the global, and then only the value is right.
-  if (!globals.every(name => /^(?:[A-Z]|(?:undefined|console|parseInt|parseFloat|isNaN)$)/.test(name)))
+  if (
+    !globals.every(name => /^(?:[A-Z]|(?:undefined|console|parseInt|parseFloat|isNaN|\$plasmidExported)$)/.test(name))
+  )
     return undefined;
   if (unsupportedCode(fn) !== null) return undefined;
   // A module's exports are sent only inside a function, so their reader has the `code` option.

@@ -6,6 +6,7 @@ import * as c from "../wire/constants.ts";
 import { BuiltinValue, builtinName } from "./builtin.ts";
 import { adopt, Bindings, BuiltEnvironment, Environment, environmentOf, isScope } from "./environment.ts";
 import { isVariableName } from "./factory.ts";
+import { followLinks, LINK, linksOf } from "./live-imports.ts";
 import { capture, Imported } from "./runtime.ts";
 import { boxOf, findCell, isBox } from "./shared-variables.ts";
 import { refuseCode } from "./unsupported-code.ts";
@@ -43,9 +44,12 @@ export const bindingsType: Composite<Bindings> = {
   guard: refuseCode,
   owns: () => true,
 
-  fields({ environment }) {
+  fields({ environment }, encoder) {
+    const values = followLinks(environment.read());
+    const variables = variablesOf(environment, values);
     return ([null, environment, true, environment.outer?.bindings ?? null] as unknown[]).concat(
-      ...variablesOf(environment),
+      ...variables,
+      ...linksOf(values, variables, encoder),
     );
   },
 
@@ -70,12 +74,12 @@ export const bindingsType: Composite<Bindings> = {
 /** Lets a decoded function be sent on with its imports by name. */
 export const decodedImports = new WeakMap<object, Imported>();
 
-/** Returns the name of each variable, and the value to encode for it. */
-export function variablesOf(environment: Environment): [string, unknown][] {
-  const values = environment.read();
+/** Returns the name of each variable, and the value to encode for it. Omits links, which depend on the message. */
+export function variablesOf(environment: Environment, values = environment.read()): [string, unknown][] {
   const imports = environment instanceof BuiltEnvironment ? decodedImports : undefined;
   const shared = environment.shared();
-  return environment.names().map(name => {
+  const names = environment.names().filter(name => !name.startsWith(LINK));
+  return names.map(name => {
     const value = toEncodable(imports?.get(values[name] as object) ?? values[name]);
     return [name, shared.has(name) ? boxOf(shared.get(name)!, value) : value];
   });

@@ -1,6 +1,7 @@
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { type CompiledScope, compile, nestedScope } from "./factory.ts";
+import { LINK, unlinkedImports } from "./live-imports.ts";
 import { type Captures, capturesOf, outers, scopes } from "./runtime.ts";
 import { sharedVariablesOf } from "./shared-variables.ts";
 
@@ -11,15 +12,28 @@ import { sharedVariablesOf } from "./shared-variables.ts";
 export class Environment {
   readonly bindings: Bindings = new Bindings(this);
   private cells: ReadonlyMap<string, object> | undefined;
+  private unlinked: ReadonlyMap<string, string> | undefined;
 
   constructor(
     readonly captures: () => object,
     readonly outer: Environment | null,
   ) {}
 
-  /** Returns the variables' current values. */
+  /** Returns the variables' current values, with the links that the thunk lacks. */
   read(): Readonly<Record<string, unknown>> {
-    return this.captures() as Record<string, unknown>;
+    let values = this.captures() as Record<string, unknown>;
+    if (!isObject(values)) return values;
+    this.unlinked ??= unlinkedImports(values);
+    for (const name of this.unlinked.keys()) values = { ...values, [LINK + name]: null };
+    return values;
+  }
+
+  /** Returns the expression that replaces each shared variable or reassigned import in the source of a function. */
+  accesses(): Map<string, string> {
+    this.read();
+    const accesses = new Map(this.unlinked);
+    for (const name of this.shared().keys()) accesses.set(name, `${name}.$shared`);
+    return accesses;
   }
 
   /** Returns the variable names. Omits `this` unless it is an object; decoded functions get a default `this`. */

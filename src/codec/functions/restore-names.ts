@@ -20,7 +20,9 @@ export function restoredSource(fn: Function): Source {
   const environment = captured(fn);
   // If the thunk throws, `unsupportedCode` reports that.
   if (latest.get(fn)?.[0] !== environment)
-    attempt(() => latest.set(fn, [environment, withSharing(sourceIn(environment, sourceOf(fn)), environment)]));
+    attempt(() =>
+      latest.set(fn, [environment, withSharing(sourceIn(environment, sourceOf(fn)), environment?.accesses())]),
+    );
   return latest.get(fn)?.[1] ?? sourceOf(fn);
 }
 

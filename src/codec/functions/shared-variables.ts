@@ -1,23 +1,12 @@
 // A variable that functions can change is sent as a box, `{ $shared: value }`, and their source says `count.$shared`. A
 // message has each box once, so its functions share the variable, whichever scope or module they are from.
-// The functions of a package or alias are the reader's own, so its variables are read from the reader's module instead.
 
-import { isBuiltin } from "node:module";
 import type { AnyNode, Identifier } from "acorn";
 import { attempt } from "../../base/attempt.ts";
-import { isOwnModule } from "../classes/module-name.ts";
 import { applyEdits, type Edit } from "./edits.ts";
-import type { Environment } from "./environment.ts";
+import { LINK } from "./live-imports.ts";
 import { onlyExpression, parentsOf, parse } from "./parser.ts";
-import {
-  type Captures,
-  Imported,
-  listVariables,
-  type Settable,
-  settable,
-  settables,
-  type Variable,
-} from "./runtime.ts";
+import { type Captures, listVariables, type Settable, settable, settables, type Variable } from "./runtime.ts";
 import { cachedSource, KIND, type Source } from "./source.ts";
 
 export interface Box {
@@ -78,28 +67,8 @@ export function isBox(value: object): value is Box {
   return Object.hasOwn(value, "$shared") && Reflect.ownKeys(value).length === 1;
 }
 
-/** Set by the preload. */
-const IS_REASSIGNED = Symbol.for("plasmid.isReassigned");
-
-/** Returns the expression that replaces each shared variable in a function's source. */
-function accessesOf(environment: Environment | null): Map<string, string> {
-  const accesses = new Map<string, string>();
-  if (environment === null) return accesses;
-  for (const name of environment.shared().keys()) accesses.set(name, `${name}.$shared`);
-  for (const [name, value] of Object.entries(environment.read())) {
-    if (!(value instanceof Imported) || value.name === "" || isBuiltin(value.module) || isOwnModule(value.module))
-      continue;
-    if (!Reflect.get(globalThis, IS_REASSIGNED)?.(value.module, value.name)) continue;
-    // A reader that lacks the module cannot change the variable, and uses the sender's value.
-    const found = `$plasmidExported(${JSON.stringify(value.module)}, ${JSON.stringify(value.name)})`;
-    accesses.set(name, `(${found} ?? { value: ${name} }).value`);
-  }
-  return accesses;
-}
-
-/** Returns a source that uses the shared variables of the environment through their boxes or modules. */
-export function withSharing(source: Source, environment: Environment | null): Source {
-  const accesses = accessesOf(environment);
+/** Returns a source in which each variable in `accesses` is replaced with its expression. */
+export function withSharing(source: Source, accesses: ReadonlyMap<string, string> = new Map()): Source {
   if (source.problem !== null || (accesses.size === 0 && !source.text.includes("$plasmidVariable("))) return source;
   const key = ["sharing", source.strict, source.text, ...accesses.values()].join("\0");
   return cachedSource(key, () => share(source, accesses), !source.strict);
@@ -130,7 +99,10 @@ function share({ text, kind, strict, holes }: Source, accesses: ReadonlyMap<stri
       // The thunk of an inner function passes on what this one has captured, box or value.
       if (parents.get(use) === entry.arguments[0]) replace(entry, name);
     } else if (accesses.has(name) && !keys.has(start)) {
-      const { callee, tag } = parents.get(use) as { callee?: AnyNode; tag?: AnyNode };
+      const { callee, tag, end } = parents.get(use) as { callee?: AnyNode; tag?: AnyNode; end: number };
+      // The thunk of an inner function needs the link too.
+      if ((callee as Identifier | undefined)?.name === "$plasmidImported")
+        edits.push({ start: end, end, text: `, ${LINK}${name}` });
       // A call must not get the box as `this`, and a statement that starts with "(" may continue the previous line.
       const access = (callee ?? tag) === use ? `(0, ${accesses.get(name)})` : accesses.get(name)!;
       if (statements.has(start) && access.startsWith("(")) replace(use, `0, ${access}`);
