@@ -41,6 +41,10 @@ export type Variants = [
   >,
   Fits<typeof import("../../src/runtime/process/launch.ts"), typeof import("../../src/runtime/process/launch.node.ts")>,
   Fits<
+    typeof import("../../src/runtime/modules/loaded-modules.ts"),
+    typeof import("../../src/runtime/modules/loaded-modules.node.ts")
+  >,
+  Fits<
     typeof import("../../src/runtime/modules/module-graph.ts"),
     typeof import("../../src/runtime/modules/module-graph.node.ts")
   >,

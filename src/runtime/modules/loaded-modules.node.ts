@@ -1,0 +1,104 @@
+// Node.js has no API for the ES modules that are loaded. Requiring them by path would run some too early, and fails for
+// all that depend on top-level await. So this reads the loader's own table, which the inspector can reach.
+
+import type { Runtime } from "node:inspector";
+import { createRequire } from "node:module";
+import { isAbsolute } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { ModuleState } from "./loaded-modules.ts";
+
+const { cache } = createRequire(import.meta.path);
+
+/** The values of `v8::Module::Status`. */
+const EVALUATING = 3;
+const EVALUATED = 4;
+
+interface ModuleJob {
+  readonly module?: { getStatus(): number; getNamespace(): object };
+}
+
+/** By URL, then by module type. The loader's subclass overrides the methods, and may not inherit from this realm's Map. */
+type Jobs = Map<string, { readonly javascript?: ModuleJob }>;
+
+const { get, keys } = Map.prototype;
+
+const HAND_OVER = "plasmid.loadCache";
+
+let obstacle: unknown;
+const jobs: Jobs = findJobs();
+
+function findJobs(): Jobs {
+  const key = Symbol.for(HAND_OVER);
+  try {
+    const session = new (process.getBuiltinModule("node:inspector").Session)();
+    session.connect();
+    try {
+      handOver(session);
+    } finally {
+      session.disconnect();
+    }
+    const found = Reflect.get(process, key) as Jobs;
+    keys.call(found);
+    return found;
+  } catch (error) {
+    obstacle = error;
+    return new Map();
+  } finally {
+    Reflect.deleteProperty(process, key);
+  }
+}
+
+/** Finds the `require` of Node's internal modules in the scope of one of their functions, and calls it. */
+function handOver(session: import("node:inspector").Session): void {
+  // A session in the same thread replies before `post` returns.
+  const post = <T>(method: string, params: object): T => {
+    let reply: [Error | null, object | undefined] = [new Error("the inspector did not reply"), undefined];
+    session.post(method, params, (error, result) => {
+      reply = [error, result];
+    });
+    if (reply[0] !== null) throw reply[0];
+    return reply[1] as T;
+  };
+  const member = (objectId: string | undefined, name: string) => {
+    const found = post<Runtime.GetPropertiesReturnType>("Runtime.getProperties", { objectId, ownProperties: true });
+    return [...found.result, ...(found.internalProperties ?? [])].find(each => each.name === name)?.value?.objectId;
+  };
+  const start = post<Runtime.EvaluateReturnType>("Runtime.evaluate", { expression: "process.getBuiltinModule" });
+  post("Runtime.callFunctionOn", {
+    objectId: ["[[Scopes]]", "0", "require"].reduce(member, start.result.objectId),
+    functionDeclaration: `function () {
+      process[Symbol.for("${HAND_OVER}")] = this("internal/modules/esm/loader").getOrInitializeCascadedLoader().loadCache;
+    }`,
+  });
+}
+
+export const HIDES_RUNNING_MODULES: boolean = false;
+
+export function listingFailure(): string | undefined {
+  if (obstacle === undefined) return undefined;
+  return `ES modules are found through node:inspector, which failed: ${(obstacle as Error).message}`;
+}
+
+export function loadedModules(): string[] {
+  return [...(keys.call(jobs) as Iterable<string>), ...Object.keys(cache)];
+}
+
+export function fileOf(key: string): string | undefined {
+  if (key.startsWith("file:")) return fileURLToPath(key);
+  return isAbsolute(key) ? key : undefined;
+}
+
+export function stateOf(key: string): ModuleState | undefined {
+  if (!key.startsWith("file:")) {
+    const module = cache[key];
+    return module && { exports: module.exports, isComplete: module.loaded };
+  }
+  const module = (get.call(jobs, key) as ReturnType<Jobs["get"]>)?.javascript?.module;
+  const status = module?.getStatus();
+  if (status !== EVALUATING && status !== EVALUATED) return undefined;
+  return { exports: module!.getNamespace(), isComplete: status === EVALUATED };
+}
+
+export function currentExports(key: string): unknown {
+  return stateOf(key)?.exports;
+}
