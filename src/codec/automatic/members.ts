@@ -1,0 +1,92 @@
+// Reads the exports of a module without running its code.
+
+import { isModuleNamespaceObject, isProxy } from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
+import { isObject } from "../classes/intrinsics.ts";
+import { REDUCE } from "../classes/serializers.ts";
+
+/** An export has a path of up to three keys, such as `Point`, `geometry.Point` or `default.Money.compare`. */
+const MAX_KEYS = 3;
+
+export const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;
+
+/** Escapes an identifier or the path of an export for a regular expression. */
+export const escaped = (name: string): string => name.replace(/[$.]/g, "\\$&");
+
+/**
+ * The getters with which compilers define exports only return a variable or a property. Others may load modules or print
+ * warnings.
+ */
+const PLAIN_GETTER = /^(?:\(\)=>|[\w$]+\(\))\{?(?:(?:return)?\()?[\w$]+(?:\.[\w$]+|\[[^\]()]+\])?[);}]*$/;
+/** Compilers write no longer getters. */
+const MAX_GETTER_LENGTH = 300;
+
+function isPlainGetter(get: () => unknown): boolean {
+  const source = Function.prototype.toString.call(get);
+  if (source.length > MAX_GETTER_LENGTH || /\bnew\b/.test(source)) return false;
+  return PLAIN_GETTER.test(source.replace(/\/\*[^*/]*\*\/|\s/g, ""));
+}
+
+/** Returns an own property, or undefined if reading it could run code. @throws ReferenceError if it is uninitialized */
+export function memberOf(holder: unknown, key: string): unknown {
+  if (!isObject(holder) || isProxy(holder)) return undefined;
+  const { value, get } = Object.getOwnPropertyDescriptor(holder, key) ?? {};
+  if (get === undefined) return value;
+  return isPlainGetter(get) ? attempt(() => get.call(holder)) : undefined;
+}
+
+/** Returns the keys that may be exports, including those of static methods. */
+export function keysOf(holder: unknown): string[] {
+  if (!isObject(holder) || isProxy(holder) || Array.isArray(holder) || ArrayBuffer.isView(holder)) return [];
+  const keys = Object.getOwnPropertyNames(holder);
+  return typeof holder === "function" ? keys.filter(key => !/^(?:prototype|arguments|caller)$/.test(key)) : keys;
+}
+
+/** A CommonJS module is its own default export, unless it declares another. */
+function defaultOf(exports: unknown): unknown {
+  return memberOf(exports, "default") ?? (isModuleNamespaceObject(exports) ? undefined : exports);
+}
+
+/**
+ * Returns the export at a path. Builds of a package disagree on whether something is a named export, a member of the
+ * default export, or the default export itself, so this accepts all three.
+ */
+export function exportAt(exports: unknown, path: string): unknown {
+  const [first, ...rest] = path.split(".", MAX_KEYS + 1) as [string, ...string[]];
+  if (rest.length >= MAX_KEYS || [first, ...rest].includes("prototype")) return undefined;
+  return attempt(() => {
+    if (first === "default") return rest.reduce(memberOf, defaultOf(exports));
+    const found = memberOf(exports, first) ?? memberOf(defaultOf(exports), first);
+    const isDefault = found === undefined && memberOf(defaultOf(exports), "name") === first;
+    return rest.reduce(memberOf, isDefault ? defaultOf(exports) : found);
+  });
+}
+
+const builders = new WeakSet<object>();
+
+function reducerOf(type: unknown): unknown {
+  let at = typeof type === "function" ? memberOf(type, "prototype") : undefined;
+  while (isObject(at) && !Object.hasOwn(at, REDUCE)) at = Object.getPrototypeOf(at);
+  return isObject(at) ? Object.getOwnPropertyDescriptor(at, REDUCE)!.value : undefined;
+}
+
+/**
+ * Whether a message may call a function that a module exports. It must be a class with a reducer, or start an array in
+ * the reducer of a class that the same module exports.
+ */
+export function isBuilder(build: object, exports: unknown): boolean {
+  if (builders.has(build)) return true;
+  if (typeof reducerOf(build) !== "function" && !isReturnedByReducer(build, exports)) return false;
+  builders.add(build);
+  return true;
+}
+
+function isReturnedByReducer(build: object, exports: unknown): boolean {
+  const name = memberOf(build, "name");
+  if (typeof name !== "string" || !IDENTIFIER.test(name)) return false;
+  const returned = new RegExp(String.raw`\[\s*(?:[\w$]+\.)*${escaped(name)}\s*,`);
+  return ["default", ...keysOf(exports)].some(key => {
+    const reducer = reducerOf(exportAt(exports, key));
+    return typeof reducer === "function" && returned.test(Function.prototype.toString.call(reducer));
+  });
+}

@@ -1,0 +1,86 @@
+// The table of loaded modules that writers and readers search.
+
+import { readFileSync } from "node:fs";
+import { dirname, join, sep } from "node:path";
+import { attempt } from "../../base/attempt.ts";
+import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { hasOwnMeta } from "../../runtime/bundle.ts";
+import { fileOf, loadedModules, type ModuleState, stateOf } from "../../runtime/modules/loaded-modules.ts";
+import { uptimeMs } from "../../runtime/process/process.ts";
+import { getOrInsert } from "../../runtime/values/maps.ts";
+import { type Package, packageAt, type Specifier, specifiersOf } from "./packages.ts";
+
+/** This package's classes are registered if they can travel. */
+const OWN_DIRECTORIES = hasOwnMeta ? ["src", "types", "prebuilds"].map(name => join(PACKAGE_ROOT, name, sep)) : [];
+
+export function textOf(file: string): string {
+  return file.endsWith(".node") ? "" : (attempt(() => readFileSync(file, "utf8")) ?? "");
+}
+
+export class LoadedModule {
+  readonly isInstalled: boolean;
+  #specifiers: readonly Specifier[] | undefined;
+
+  constructor(
+    readonly key: string,
+    readonly file: string,
+  ) {
+    this.isInstalled = file.includes(`${sep}node_modules${sep}`);
+  }
+
+  get package(): Package {
+    return packageAt(dirname(this.file));
+  }
+
+  get specifiers(): readonly Specifier[] {
+    this.#specifiers ??= specifiersOf(this.file, this.package);
+    return this.#specifiers;
+  }
+
+  /** Reads its source. Empty if that fails. */
+  text(): string {
+    return textOf(this.file);
+  }
+
+  get state(): ModuleState | undefined {
+    return attempt(() => stateOf(this.key));
+  }
+}
+
+const keys = new Set<string>();
+
+/** Every module that was ever listed, in that order. One that has been unloaded has no `state`. */
+export const modules: LoadedModule[] = [];
+
+/** Once this many listings in a row have found nothing new, those for optional names run at most once per interval. */
+const MAX_PROMPT_LISTINGS = 16;
+const LISTING_INTERVAL_MS = 100;
+
+let fruitless = 0;
+let listedAt = 0;
+
+/** Adds the modules that were loaded since the last call. Returns false if it has skipped that. */
+export function listModules(isOptional: boolean): boolean {
+  if (isOptional && fruitless >= MAX_PROMPT_LISTINGS && uptimeMs() - listedAt < LISTING_INTERVAL_MS) return false;
+  fruitless++;
+  listedAt = uptimeMs();
+  for (const key of loadedModules()) {
+    if (keys.has(key)) continue;
+    keys.add(key);
+    fruitless = 0;
+    const file = fileOf(key);
+    if (file === undefined || file.endsWith(".json")) continue;
+    if (!OWN_DIRECTORIES.some(directory => file.startsWith(directory))) modules.push(new LoadedModule(key, file));
+  }
+  return true;
+}
+
+const byPackage = new Map<string, LoadedModule[]>();
+let groupedCount = 0;
+
+/** Returns the listed modules of all packages with this name. */
+export function modulesOf(name: string): readonly LoadedModule[] {
+  for (const module of modules.slice(groupedCount)) getOrInsert(byPackage, module.package.name, []).push(module);
+  groupedCount = modules.length;
+  return byPackage.get(name) ?? [];
+}
