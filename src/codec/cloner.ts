@@ -11,7 +11,8 @@ import { type Destination, withPartValues } from "./wire/parts.ts";
 const MIN_BUFFER_BYTES = 4096;
 
 /** The options of the encoder that will encode the clones. */
-export interface CloneOptions extends Pick<EncoderOptions, "code" | "errorStacks" | "plainErrors" | "bufferThreshold"> {
+export interface CloneOptions
+  extends Pick<EncoderOptions, "code" | "errorStacks" | "plainErrors" | "bufferThreshold" | "automaticNames"> {
   /** If true, the clone shares SharedArrayBuffers with the original instead of copying them. */
   readonly keepsShared?: boolean;
   /** The store that the clones are for. They share the original's parts. */
@@ -30,9 +31,10 @@ export class Cloner {
   readonly #scratch = new Uint8Array(MIN_BUFFER_BYTES);
 
   constructor(options: CloneOptions) {
-    const { code, errorStacks, plainErrors, bufferThreshold = MIN_BUFFER_BYTES, keepsShared } = options;
+    const { code, errorStacks, plainErrors, automaticNames, bufferThreshold = MIN_BUFFER_BYTES, keepsShared } = options;
     const shared = keepsShared ? [] : undefined;
-    this.#encoder = new Encoder({ code, errorStacks, plainErrors, shared, bufferThreshold, acceptReferences: true });
+    const common = { code, errorStacks, plainErrors, automaticNames };
+    this.#encoder = new Encoder({ ...common, shared, bufferThreshold, acceptReferences: true });
     this.#encoder.copiesShared = !keepsShared;
     this.#encoder.destination = options.destination ?? null;
     this.#decoder = new CloneDecoder(options, shared);
@@ -61,7 +63,7 @@ export class CloneDecoder extends Decoder {
   readonly #builtModule: string | undefined;
 
   constructor({ code, builtModule }: CloneOptions, shared?: SharedArrayBuffer[]) {
-    super({ code, shared, maxWork: Number.POSITIVE_INFINITY, maxResizable: Number.POSITIVE_INFINITY });
+    super({ code, shared, automaticNames: code, unknown: "keep", maxWork: Infinity, maxResizable: Infinity });
     this.#builtModule = builtModule;
   }
 

@@ -1,6 +1,8 @@
 // What the lower layers may ask of an encoder or decoder. `Encoder` and `Decoder` satisfy these interfaces.
 
+import type { AutomaticNames } from "./automatic/names.ts";
 import type { Name } from "./classes/callable.ts";
+import type { ReaderOptions } from "./classes/resolver.ts";
 import type { BackReferenceReader } from "./tables/back-reference-reader.ts";
 import type { BackReferenceWriter } from "./tables/back-reference-writer.ts";
 import type { Destination } from "./wire/parts.ts";
@@ -9,6 +11,9 @@ import type { Destination } from "./wire/parts.ts";
 export interface TypeOptions {
   readonly code: boolean;
   readonly plainErrors: boolean;
+  readonly automatic: AutomaticNames;
+  /** Whether a plain error gets a hint with the automatic name of its class. */
+  readonly hintsClasses: boolean;
   /** Null during the first attempt at a message. */
   readonly repairs: Repairs | null;
   /** Receives objects that may not be preserved, one per prototype or property key; see `warnOfLosses`. */
@@ -69,12 +74,14 @@ export interface DecodeContext extends BackReferenceReader {
   /** Whether source text in the message may be evaluated. */
   readonly code: boolean;
   /** The `DecoderOptions`, for objects that decode parts later. */
-  readonly options: object | undefined;
+  readonly options: ReaderOptions | undefined;
   readKey(): string | null;
   readExtSize(lead: number): number;
   /** Creates the object of a `Composite`. */
   create(type: object, fields: readonly unknown[], slot: number, at: number): object;
   resolve(name: Name, at: number): unknown;
+  /** Whether the message may call a class or function that it has named. */
+  mayCall(value: object): boolean;
   sharedBuffer(index: number, at: number): SharedArrayBuffer;
 }
 

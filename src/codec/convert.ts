@@ -34,7 +34,7 @@ export interface StoredMessage {
 /** Leaves everything but containers and binary data opaque, so it needs no classes and evaluates no code. */
 export class InertDecoder extends Decoder {
   constructor() {
-    super({ code: true, maxResizable: Number.POSITIVE_INFINITY });
+    super({ code: true, unknown: "keep", maxResizable: Number.POSITIVE_INFINITY });
   }
 
   override resolve({ name, module }: Name): unknown {
@@ -48,9 +48,10 @@ export class InertDecoder extends Decoder {
     return value;
   }
 
-  override fill(type: Composite, object: object, fields: readonly unknown[], at: number): void {
-    if (CONTAINERS.has(type.code)) super.fill(type, object, fields, at);
-    else keepFields(object as OpaqueValue, fields);
+  override fill(type: Composite, object: object, fields: readonly unknown[], at: number): object {
+    if (CONTAINERS.has(type.code)) return super.fill(type, object, fields, at);
+    keepFields(object as OpaqueValue, fields);
+    return object;
   }
 }
 

@@ -2,10 +2,13 @@ import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, tryParseDuration } from "../base/units/duration.ts";
+import { search } from "./automatic/load.ts";
+import { isAutomatic } from "./automatic/name.ts";
+import { resolveAutomatic, unresolvedReason } from "./automatic/resolve.ts";
 import type { Callable, Name } from "./classes/callable.ts";
-import { showName } from "./classes/names.ts";
+import { findNamed, registeredName, showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";
-import { type ResolveOptions, resolveName } from "./classes/resolver.ts";
+import { type ReaderOptions, type ResolveOptions, resolveName } from "./classes/resolver.ts";
 import { CompositeReader } from "./graph/composite-reader.ts";
 import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
 import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
@@ -15,6 +18,7 @@ import { readList } from "./packed/list.ts";
 import { compositeByCode, compositeOf, readerByCode } from "./registry/by-code.ts";
 import { type ReadShape, ReadShapes } from "./shapes/read-shapes.ts";
 import { BufferSlice } from "./tables/back-reference-reader.ts";
+import { markForeign } from "./types/custom.ts";
 import { allowSlots, detectFrozenPrototype, isSpecialKey, maybeSpecialKeyAt, setProperty } from "./types/property.ts";
 import { readWideText } from "./types/scalars.ts";
 import { failSlice, readBin } from "./types/views.ts";
@@ -62,6 +66,7 @@ export const DECODER_OPTION_NAMES = new OptionNames<DecoderOptions>("Decoder", {
   resolve: 1,
   imports: 1,
   unknown: 1,
+  automaticNames: 1,
 });
 
 /**
@@ -84,12 +89,14 @@ export class Decoder extends CompositeReader {
   /** @internal Maximum recursion depth. Deeper values are read with an explicit stack. */
   readonly recursion: number;
   /** @internal */
-  readonly options: DecoderOptions | undefined;
+  readonly options: (DecoderOptions & ReaderOptions) | undefined;
   private active = false;
+  /** The exports of the module of each value that the current message has named automatically. */
+  private exported: Map<unknown, unknown> | null = null;
 
   constructor(options?: DecoderOptions);
   /** @internal For options whose names the caller has checked. */
-  constructor(options: DecoderOptions | undefined, isChecked: true);
+  constructor(options: (DecoderOptions & ReaderOptions) | undefined, isChecked: true);
   constructor(options?: DecoderOptions, isChecked = false) {
     super();
     if (!isChecked) checkOptions(options, "{ maxDepth: 100 }", DECODER_OPTION_NAMES);
@@ -161,6 +168,7 @@ export class Decoder extends CompositeReader {
       this.active = false;
       this.objects = null;
       this.shapes = null;
+      this.exported = null;
       this.releaseStrings();
       this.buffers = null;
       this.references = null;
@@ -507,15 +515,36 @@ export class Decoder extends CompositeReader {
 
   /** @internal Resolves a name to a class or function. `at` is the byte offset to report in errors. */
   resolve(name: Name, at: number): unknown {
-    let value: Callable | undefined;
+    const { options } = this;
+    const isExport = isAutomatic(name) && findNamed(name.name, name.module) === undefined;
+    let value: unknown;
     try {
-      value = resolveName(name, this.options);
+      value = isExport ? (this.resolveExport(name) ?? options?.resolve?.(name)) : resolveName(name, options);
     } catch (error) {
       this.fail(`${showName(name)} can't be looked up: ${error instanceof Error ? error.message : error}`, at, error);
     }
     if (value !== undefined) return value;
-    if (this.options?.unknown === "keep") return new OpaqueName(name.name, name.module);
+    if (options?.unknown === "keep" && !(isExport && options.refusal)) return new OpaqueName(name.name, name.module);
+    if (isExport) return this.fail(unresolvedReason(name, options), at);
     return this.fail(`class or function ${showName(name)} is not registered; ${REMEDY}`, at);
+  }
+
+  private resolveExport(name: Name): unknown {
+    const found = resolveAutomatic(name, this.options);
+    if (found === undefined) return undefined;
+    const { value, exports } = found;
+    if (typeof value !== "function") return markForeign(value as object);
+    if (this.active) {
+      this.exported ??= new Map();
+      this.exported.set(value, exports);
+    }
+    return value;
+  }
+
+  /** @internal */
+  mayCall(value: object): boolean {
+    if (this.exported?.has(value) !== true || this.code || registeredName(value as Callable) !== undefined) return true;
+    return search().isBuilder(value, this.exported.get(value));
   }
 }
 

@@ -133,7 +133,8 @@ function listOf<T>(name: string, list: T[] | undefined): T[] | undefined {
 }
 
 function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null = null): Uint8Array<ArrayBuffer> {
-  const { buffers, bufferFilter, references, code, errorStacks, plainErrors, shared } = validateOptions(options);
+  const { buffers, bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames } =
+    validateOptions(options);
   if (options.standard === true) {
     if (buffers === undefined && references === undefined && code !== true) return new StandardWriter().encode(value);
     throw new TypeError("`standard` can't be combined with `buffers`, `references` or `code`, which need extensions");
@@ -144,7 +145,7 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
     return encodeCached(value, options, buffers, bufferThreshold);
   }
   const { format, identity } = options;
-  const fixed = { bufferFilter, references, code, errorStacks, plainErrors, shared };
+  const fixed = { bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames };
   const encoder = new Encoder({ ...fixed, bufferThreshold, format, identity });
   encoder.attachment = blobs;
   if (buffers !== undefined && startLength > 0) encoder.before = BufferList.of(buffers);
@@ -164,9 +165,10 @@ function appendBuffers(buffers: Uint8Array[], startLength: number, added: readon
 }
 
 /** Whether the options allow reusing a cached encoder: none of those that only the constructor can set is given. */
-function allowsReuse({ bufferFilter, references, code, errorStacks, plainErrors, shared }: EncodeOptions): boolean {
+function allowsReuse(options: EncodeOptions): boolean {
+  const { bufferFilter, references, code, errorStacks, plainErrors, shared, automaticNames } = options;
   if (bufferFilter !== undefined || references !== undefined || shared !== undefined) return false;
-  return code === undefined && errorStacks === undefined && plainErrors === undefined;
+  return code === undefined && errorStacks === undefined && plainErrors === undefined && automaticNames === undefined;
 }
 
 /** Encodes with the cached encoder, and moves its out-of-band buffers to `buffers` so that it does not retain them. */

@@ -2,6 +2,7 @@ import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Size, tryParseSize } from "../base/units/size.ts";
+import { AutomaticNames } from "./automatic/names.ts";
 import { KIND_UINT8 } from "./buffers/typed-array.ts";
 import type { Repairs } from "./context.ts";
 import { ErrorCopier } from "./graph/error-copier.ts";
@@ -36,6 +37,11 @@ export interface EncoderOptions {
    * evaluates. Declare the variables they close over with `capture`. Default: false.
    */
   code?: boolean;
+  /**
+   * Names classes and functions that are not registered after the module that exports them, as a store does. The decoder
+   * needs the same option. Default: false.
+   */
+  automaticNames?: boolean;
   /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
@@ -64,6 +70,7 @@ export const ENCODING_NAMES = {
   bufferFilter: 1,
   references: 1,
   code: 1,
+  automaticNames: 1,
   errorStacks: 1,
   plainErrors: 1,
   shared: 1,
@@ -120,6 +127,10 @@ export class Encoder extends ValueWriter {
   readonly errorStacks: boolean;
   /** Whether errors of unregistered classes are encoded as the nearest built-in error class. */
   readonly plainErrors: boolean;
+  /** @internal */
+  readonly automatic: AutomaticNames;
+  /** @internal */
+  readonly hintsClasses: boolean;
   /** @internal Receives the value's SharedArrayBuffers. */
   readonly shared: SharedArrayBuffer[] | null;
   private readonly options: EncoderOptions | undefined;
@@ -137,6 +148,8 @@ export class Encoder extends ValueWriter {
     this.errorStacks = options?.errorStacks !== false;
     this.plainErrors = options?.plainErrors ?? !this.code;
     this.namesErrors = options?.plainErrors === true;
+    this.automatic = new AutomaticNames(options?.automaticNames === true);
+    this.hintsClasses = this.automatic.isEnabled && options?.plainErrors !== true;
     this.shared = options?.shared ?? null;
     this.format = checkFormat(options?.format);
     this.identity = options?.identity !== false;
@@ -231,33 +244,49 @@ export class Encoder extends ValueWriter {
   private run(value: unknown): number {
     if (ArrayBuffer.isView(value) && isPlainBytes(value) && value.length < this.bufferThreshold)
       return this.writeOnlyBytes(value);
-    const { format } = this;
+    this.automatic.reset();
     try {
       return this.attempt(value);
     } catch (error) {
-      if (!(error instanceof EncodeError)) throw error;
-      if (repairableErrors.has(error)) this.repairs = this.findRepairs(value);
-      this.checkSuspects(value, false);
-      // Retry only if there are repairs, or if the bad value vanished once read (as in `os.cpus()`).
-      if (this.repairs === null && !removedValueErrors.has(error)) throw this.reported(error);
-      // The path search also fails if format 2's write order entered a cycle at a reducer, so retry in format 1.
-      if (removedValueErrors.has(error)) this.format = 1;
+      return this.recover(value, error);
     }
-    // Second attempt: each unsupported value has either disappeared or is left out by a repair.
+  }
+
+  private recover(value: unknown, error: unknown): number {
+    const { automatic } = this;
+    try {
+      return this.repair(value, error);
+    } catch (error) {
+      const hasUnusedNames = automatic.isSuspended || (this.code && automatic.isEnabled && !automatic.isForced);
+      // Nobody sees the errors of a trial encoding.
+      if (!(hasUnusedNames && error instanceof EncodeError)) throw this.warns ? withCallerStack(error) : error;
+    }
+    automatic.force();
     this.ownChunks.clear();
     try {
       return this.attempt(value);
     } catch (error) {
-      throw this.reported(error);
+      return this.recover(value, error);
+    }
+  }
+
+  /** Encodes a value again after `error`, if each unsupported part has either disappeared or can be left out. */
+  private repair(value: unknown, error: unknown): number {
+    if (!(error instanceof EncodeError)) throw error;
+    if (repairableErrors.has(error)) this.repairs = this.findRepairs(value);
+    this.checkSuspects(value, false);
+    // A bad value may vanish once it is read, as in `os.cpus()`.
+    if (this.repairs === null && !removedValueErrors.has(error)) throw error;
+    const { format } = this;
+    // The path search also fails if format 2's write order entered a cycle at a reducer, so retry in format 1.
+    if (removedValueErrors.has(error)) this.format = 1;
+    this.ownChunks.clear();
+    try {
+      return this.attempt(value);
     } finally {
       this.repairs = null;
       this.format = format;
     }
-  }
-
-  /** Nobody sees the errors of a trial encoding. */
-  private reported(error: unknown): unknown {
-    return this.warns ? withCallerStack(error) : error;
   }
 
   /** @internal */
@@ -266,7 +295,7 @@ export class Encoder extends ValueWriter {
     let trial: Encoder | undefined;
     return findRepairs(this, value, error => {
       trial ??= new Encoder({ acceptReferences: this.acceptReferences, plainErrors: false });
-      return new ErrorCopier(trial, true).run(error) as object;
+      return new ErrorCopier(trial, true, this.hintsClasses).run(error) as object;
     });
   }
 

@@ -66,6 +66,9 @@ export interface Composite<T extends object = object> extends ObjectType {
   guard?(decoder: DecodeContext): void;
   /** Creates the empty object, or returns null for invalid fields. An exception becomes the cause of a DecodeError. */
   create(fields: readonly unknown[], decoder: DecodeContext): T | null;
-  /** Populates the object from all fields, including those passed to `create`. Returns false or throws if invalid. */
-  fill(object: T, fields: readonly unknown[], decoder: DecodeContext): boolean;
+  /**
+   * Populates the object from all fields, including those passed to `create`. Returns false or throws if invalid. A type
+   * that `wraps` may return another object to use instead.
+   */
+  fill(object: T, fields: readonly unknown[], decoder: DecodeContext): boolean | object;
 }

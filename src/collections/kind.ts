@@ -1,3 +1,5 @@
+import { constantOf } from "../codec/automatic/constants.ts";
+import { knownNameOf } from "../codec/automatic/names.ts";
 import type { Name } from "../codec/classes/callable.ts";
 import { nameOf } from "../codec/classes/names.ts";
 import { constructorOf, UnsupportedValue } from "../codec/classes/unsupported-reasons.ts";
@@ -35,13 +37,16 @@ export function isSameKind(a: Kind | null, b: Kind | null): boolean {
 export function kindOf(object: object, prototype: object | null, options: TypeOptions): Kind | null {
   let type = codecTypeOf(object, prototype, options);
   let traits = 0;
+  if (type === withExtras && constantOf(object) !== undefined) return null;
   if (type === withExtras && Object.isFrozen(object) && Reflect.ownKeys(object).length === Object.keys(object).length) {
     type = baseTypeOf(object);
     traits = f.IS_FROZEN;
     if (type === null) return { traits, className: null };
   }
   if (type === nullObject) return { traits: traits | f.HAS_NO_PROTOTYPE, className: null };
-  return type === instance ? { traits: traits | f.HAS_CLASS, className: nameOf(constructorOf(object)!)! } : null;
+  if (type !== instance) return null;
+  const ctor = constructorOf(object)!;
+  return { traits: traits | f.HAS_CLASS, className: nameOf(ctor) ?? knownNameOf(ctor)! };
 }
 
 /** Whether an array or Date with this many own keys differs from a plain one only by being frozen. */

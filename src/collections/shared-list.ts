@@ -32,7 +32,7 @@ const NO_INDEXES: PropertyDescriptor = {
  * An immutable list that every process reads in place. A read decodes one element, or one field of it, and returns a
  * new ordinary value each time.
  *
- * Reads throw a DecodeError if the bytes are damaged, or an element's class is not registered.
+ * Reads throw a DecodeError if the bytes are damaged, or an element's class is unknown.
  *
  * @example
  * ```ts

@@ -39,7 +39,7 @@ const CONTENTS = contentsProperty("SharedMap", (map: SharedMap) => [...map].sort
  * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them, or arrays of
  * those, compared element by element.
  *
- * Reads throw a DecodeError if the bytes are damaged, or a value's class is not registered.
+ * Reads throw a DecodeError if the bytes are damaged, or a value's class is unknown.
  *
  * @example
  * ```ts

@@ -66,9 +66,11 @@ export function engineClassNamed({ name, module }: Name): Callable | undefined {
  * `MODULES`, except Dirent, because a message could abuse their slow error constructors.
  */
 export function isSafeBuilder(value: Callable): boolean {
-  return (
-    value === searchParamsOf || value === formDataOf || engineClassName(value) === undefined || isDirentClass(value)
-  );
+  return isOwnBuilder(value) || engineClassName(value) === undefined || isDirentClass(value);
+}
+
+export function isOwnBuilder(value: Callable): boolean {
+  return value === searchParamsOf || value === formDataOf;
 }
 
 /** Dirent needs special handling, because its file type is not stored in a property. */

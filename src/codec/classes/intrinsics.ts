@@ -87,3 +87,9 @@ export function currentClass<T extends NamedClass>(engine: T, method: string): T
 export function isObject(value: unknown): value is object {
   return (typeof value === "object" && value !== null) || typeof value === "function";
 }
+
+/** Whether a function is a class, or has methods on its prototype like a class of ES5. */
+export function isClassLike(fn: object): boolean {
+  const { value: prototype, writable } = Object.getOwnPropertyDescriptor(fn, "prototype") ?? {};
+  return isObject(prototype) && (!writable || Object.getOwnPropertyNames(prototype).some(key => key !== "constructor"));
+}

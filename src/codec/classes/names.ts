@@ -16,11 +16,13 @@ const namesByValue = keptWhenHot("namesByValue", () => new Map<Callable, Name>()
 const ownNames = keptAcrossReloads("names", () => new WeakMap<Callable, Name>());
 /** Registered classes by prototype. Entries can go stale, because a function's prototype can be replaced. */
 const classes = keptWhenHot("classes", () => new WeakMap<object, Callable>());
+/** See `adoptClass`. */
+const exportedClasses = new WeakMap<object, Callable>();
 /** Prototypes for which `registeredClass` found no class. */
 const misses = keptWhenHot("misses", () => ({ prototypes: new WeakSet<object>() }));
 
 /**
- * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the
+ * Gives a class or function a name for messages, which takes precedence over that of its export. Both sides must use the same name; the
  * class's own name does not matter. A value can have several names: encoders use the first, and decoders accept all. A
  * reloaded module may register its names again, after which old instances decode as the new classes.
  *
@@ -189,6 +191,15 @@ export function registeredClass(prototype: object): Callable | undefined {
   }
   misses.prototypes.add(prototype);
   return undefined;
+}
+
+/** Records the exported class of a prototype that lacks a `constructor`, or has one that is not exported. */
+export function adoptClass(prototype: object, type: Callable): void {
+  exportedClasses.set(prototype, type);
+}
+
+export function adoptedClass(prototype: object): Callable | undefined {
+  return exportedClasses.get(prototype);
 }
 
 /** Whether any registered class or function has the same `name` property. */

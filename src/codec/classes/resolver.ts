@@ -9,11 +9,11 @@ import { findNamed, registerModule } from "./names.ts";
  * @example `decode(bytes, { unknown: "keep", resolve: ({ name }) => (name === "Point" ? class Point {} : undefined) });`
  */
 export interface ResolveOptions {
-  /** Called for unregistered names. Return undefined if the name is unknown. Default: none. */
+  /** Called for names that are neither registered nor exported by a loaded module. Return undefined if the name is unknown. Default: none. */
   resolve?: (name: Name) => Callable | undefined;
   /**
-   * Specifiers of the modules that the decoder may import, as the sender registered them. Relative ones resolve against
-   * the working directory. Default: none, because importing runs code.
+   * Specifiers of the modules that the decoder may import: as the sender registered them, or any that export a class
+   * with an automatic name. Relative ones resolve against the working directory. Default: none, because importing runs code.
    */
   imports?: readonly string[];
   /**
@@ -21,6 +21,29 @@ export interface ResolveOptions {
    * returns an OpaqueValue, which encodes back to the same bytes. Default: `"refuse"`.
    */
   unknown?: "refuse" | "keep";
+  /**
+   * Looks up automatic names among the loaded modules, as a store does. The message then chooses which exported classes
+   * its objects get, so enable it only for trusted senders. Default: false.
+   */
+  automaticNames?: boolean;
+}
+
+/** @internal The options that only this package passes. */
+export interface ReaderOptions extends ResolveOptions {
+  /** Imports the modules of automatic names. */
+  importer?: Importer | undefined;
+  /** Rejects automatic names with this advice, even with `unknown`, and drops the hints that have one. */
+  refusal?: string | undefined;
+  /** Replaces each object that decodes its parts later. */
+  rebuild?: ((value: object) => object) | undefined;
+}
+
+/** @internal */
+export interface Importer {
+  /** The directories from which packages are found. */
+  directories(): string[];
+  /** @throws if the file must not be imported */
+  readonly check?: ((file: string) => void) | undefined;
 }
 
 export function resolveName(name: Name, options: ResolveOptions | undefined): Callable | undefined {

@@ -4,7 +4,7 @@ import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Callable } from "./callable.ts";
 import { engineClassName, isDirentClass } from "./engine-classes.ts";
-import { hasNamesake, nameOf, registeredClass } from "./names.ts";
+import { adoptedClass, hasNamesake, nameOf, registeredClass } from "./names.ts";
 
 /** The reason why a value can't be encoded. The encoder adds the path, and throws an EncodeError. */
 export class UnsupportedValue extends Error {}
@@ -23,11 +23,11 @@ export function isRevoked(value: unknown): boolean {
 const SEND_CODE = "send its code: encode(value, { code: true }), Store.open(name, { code: true })";
 
 /** Why a function or class can't be encoded. */
-export function functionReason(callable: Callable, advice = SEND_CODE): string {
+export function functionReason(callable: Callable, advice = SEND_CODE, unexported = ""): string {
   if (isNative(callable))
     return "it is a native or bound function; leave it out, or register() your own function that calls it";
   const name = callable.name === "" ? "name" : callable.name;
-  return `functions and classes are not data; leave it out, call register(${JSON.stringify(name)}, …) on both sides, or ${advice}`;
+  return `functions and classes are not data${unexported}; leave it out, call register(${JSON.stringify(name)}, …) on both sides, or ${advice}`;
 }
 
 /** Explains why a built-in class's prototype object can't be encoded (its getters throw); null for other values. */
@@ -63,12 +63,13 @@ export function rebuildAdvice(value: object): string {
 
 /**
  * Explains why an object can't be encoded. `isKnown` means that it extends a built-in type the codec supports.
- * `obstacleOf` explains why registering its class would not help.
+ * `obstacleOf` explains why registering its class would not help, and `unexported` why it has no automatic name.
  */
 export function objectReason(
   value: object,
   isKnown: boolean,
   obstacleOf: (value: object, type: Callable) => string | null,
+  unexported: string,
 ): string {
   if (value instanceof Promise || types.isPromise(value)) return "promises are not data; await it first";
   if (value instanceof WeakMap || value instanceof WeakSet || value instanceof WeakRef) {
@@ -97,10 +98,10 @@ export function objectReason(
     );
   }
   const obstacle = attempt(() => obstacleOf(value, type));
-  if (obstacle) return obstacle;
+  if (obstacle) return obstacle.replace("its class is not registered", known => known + unexported);
   const remedy = isError ? PLAIN_ERROR : "copy its data to a plain object";
   return (
-    `its class is not registered; ${convert}call register("${shown}", ${shown}) on both sides (pass value.constructor if it is not exported) ` +
+    `its class is not registered${unexported}; ${convert}call register("${shown}", ${shown}) on both sides (pass value.constructor if it is not exported) ` +
     `or registerSerializer(${shown}, …), give it a method Symbol.for("plasmid.reduce"), or ${remedy}`
   );
 }
@@ -145,14 +146,15 @@ function hasNativeMethod(prototype: object): boolean {
 
 /**
  * Returns the class that `value` is a direct instance of. If the class's prototype was replaced by an object literal,
- * it has no `constructor`, and the class is found only if it is registered.
+ * it has no `constructor`, and the class is found only if it is registered or exported.
  */
 export function constructorOf(value: object): Callable | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
   if (prototype === null) return undefined;
   const ctor = ownConstructor(prototype);
   const own = ctor?.prototype === prototype ? ctor : undefined;
-  return own !== undefined && nameOf(own) !== undefined ? own : (registeredClass(prototype) ?? own);
+  if (own !== undefined && nameOf(own) !== undefined) return own;
+  return registeredClass(prototype) ?? adoptedClass(prototype) ?? own;
 }
 
 /**

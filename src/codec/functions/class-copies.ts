@@ -2,6 +2,9 @@
 // nor inherits the state of an earlier one. It gets its own copy, and `instanceof` accepts all copies with that id.
 
 import { randomUuid } from "../../runtime/values/random.ts";
+import { formatName } from "../automatic/name.ts";
+import { optionalNameOf } from "../automatic/names.ts";
+import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 
 /** The copies of one class in this thread. */
@@ -25,6 +28,18 @@ export function familyOf(id: string): Family | undefined {
 /** Returns a class's id, assigning one on first use. */
 export function classId(type: Function): string {
   return (byPrototype.get(type.prototype) ?? rememberClass(randomUuid(), type)).id;
+}
+
+/** Returns the id followed by the class's automatic name, if it has one. The id of a copy may include that already. */
+export function namedClassId(type: Function): string | undefined {
+  const family = byPrototype.get(type.prototype);
+  if (family?.id.includes(" ")) return family.id;
+  const name = family?.isOwn === false ? undefined : optionalNameOf(type as Callable);
+  if (name === undefined) return undefined;
+  const id = `${classId(type)} ${formatName(name)}`;
+  // A reader without the module may send its copy back.
+  byId.set(id, new WeakRef(byPrototype.get(type.prototype)!));
+  return id;
 }
 
 export function rememberClass(id: string, type: Function, isOwn = true): Family {

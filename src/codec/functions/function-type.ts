@@ -1,12 +1,13 @@
 import { attempt } from "../../base/attempt.ts";
-import { isObject } from "../classes/intrinsics.ts";
+import { loadedValue } from "../automatic/resolve.ts";
+import { isClassLike, isObject } from "../classes/intrinsics.ts";
 import type { DecodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 import { memberStep } from "../wire/path.ts";
 import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builtin.ts";
 import { capture } from "./capture.ts";
-import { addCopy, classId } from "./class-copies.ts";
+import { addCopy, classId, namedClassId } from "./class-copies.ts";
 import { reusableClass, stateOf, UNIQUE } from "./class-state.ts";
 import { BuiltEnvironment, captured } from "./environment.ts";
 import { decodedImports } from "./environment-type.ts";
@@ -42,13 +43,15 @@ export const functionType: Composite<Function> = {
   fieldsToCreate: 4,
   guard: refuseCode,
 
-  fields(fn) {
+  fields(fn, { automatic }) {
     const reason = unsupportedCode(fn);
     if (reason !== null) throw new TypeError(reason);
     const source = restoredSource(fn);
     const environment = captured(fn);
     const text = preparedText(source, name => environment?.find(name)?.read()[name]);
-    const head = [text, traitsOf(fn), source.isClass ? classId(fn) : null, environment, environment?.bindings ?? null];
+    const named = automatic.isEnabled && isClassLike(fn) ? namedClassId(fn) : undefined;
+    const id = named ?? (source.isClass ? classId(fn) : null);
+    const head = [text, traitsOf(fn), id, environment, environment?.bindings ?? null];
     return [...head, parentOf(fn), ...membersOf(fn)];
   },
 
@@ -57,7 +60,8 @@ export const functionType: Composite<Function> = {
     if (typeof text !== "string" || typeof traits !== "number") return null;
     if (id !== null && typeof id !== "string") return null;
     if (environment !== null && !(environment instanceof BuiltEnvironment)) return null;
-    const known = id === null ? undefined : reusableClass(id, Math.floor(traits / STATE_UNIT));
+    const known =
+      id === null ? undefined : (loadedClass(id, decoder) ?? reusableClass(id, Math.floor(traits / STATE_UNIT)));
     if (known !== undefined) return known;
     const fn = build(text, traits, environment, decoder);
     if (fn === null) return null;
@@ -86,6 +90,12 @@ export const functionType: Composite<Function> = {
     return true;
   },
 };
+
+/** Returns this process's own class for an id that includes an automatic name. */
+function loadedClass(id: string, decoder: DecodeContext): Function | undefined {
+  const type = loadedValue(id.slice(id.indexOf(" ") + 1), decoder.options);
+  return typeof type === "function" ? type : undefined;
+}
 
 export function traitsOf(fn: Function): number {
   const source = sourceOf(fn);

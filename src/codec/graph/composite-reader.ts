@@ -1,4 +1,5 @@
 import type { Name } from "../classes/callable.ts";
+import type { ReaderOptions } from "../classes/resolver.ts";
 import type { DecodeContext } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { everySecond } from "../shapes/keys.ts";
@@ -17,7 +18,7 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   /** @internal */
   abstract readonly code: boolean;
   /** @internal */
-  abstract readonly options: object | undefined;
+  abstract readonly options: ReaderOptions | undefined;
   /** @internal Null in format 1. */
   shapes: ReadShapes | null = null;
 
@@ -29,6 +30,8 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   abstract readExtSize(lead: number): number;
   /** @internal */
   abstract resolve(name: Name, at: number): unknown;
+  /** @internal */
+  abstract mayCall(value: object): boolean;
   /** @internal */
   abstract sharedBuffer(index: number, at: number): SharedArrayBuffer;
 
@@ -53,7 +56,7 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
       fields[i] = this.read(depth);
     }
     object ??= this.create(type, fields, slot, start);
-    this.fill(type, object, fields, start);
+    object = this.fill(type, object, fields, start);
     this.defineShape(type, fields);
     return object;
   }
@@ -106,14 +109,15 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   }
 
   /** @internal */
-  fill(type: Composite, object: object, fields: readonly unknown[], at: number): void {
-    let isValid = false;
+  fill(type: Composite, object: object, fields: readonly unknown[], at: number): object {
+    let result: boolean | object = false;
     try {
-      isValid = type.fill(object, fields, this);
+      result = type.fill(object, fields, this);
     } catch (error) {
       this.failFields(type, at, error);
     }
-    if (!isValid) this.failFields(type, at);
+    if (result === false) this.failFields(type, at);
+    return result === true ? object : result;
   }
 
   /** Whether `fields` refer to an earlier object, which may be an ancestor that is still being decoded. */

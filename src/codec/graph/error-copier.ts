@@ -4,6 +4,7 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
+import { CLASS_HINT, classHintOf } from "../registry/hints.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
 import { isReference } from "./unsupported-value.ts";
 
@@ -24,12 +25,14 @@ interface TrialEncoder {
 export class ErrorCopier {
   readonly #encoder: TrialEncoder;
   readonly #usesJson: boolean;
+  readonly #hintsClasses: boolean;
   /** Maps originals to copies. Copies start empty and are filled later, so that cycles need no recursion. */
   readonly #copies = new Map<object, object>();
   readonly #encodablePrototypes = new Map<object, boolean>();
 
   /** With `usesJson`, an unregistered id, date or decimal becomes the string of its `toJSON`, instead of its fields. */
-  constructor(encoder: TrialEncoder, usesJson = false) {
+  constructor(encoder: TrialEncoder, usesJson: boolean, hintsClasses: boolean) {
+    this.#hintsClasses = hintsClasses;
     this.#usesJson = usesJson;
     this.#encoder = encoder;
     encoder.warns = false;
@@ -88,8 +91,11 @@ export class ErrorCopier {
       for (const item of original as Set<unknown>) Set.prototype.add.call(copy, this.#copyOrDescribe(item));
     }
     const isError = copy instanceof Error;
+    let isComplete = true;
     for (const key of isError ? errorKeys(original, copy) : Reflect.ownKeys(original)) {
       attempt(() => {
+        const wasComplete = isComplete;
+        isComplete = false;
         if (this.#copy(key) === OMITTED) return;
         const member: unknown = Reflect.get(original, key);
         // Replace an unencodable array element or error cause with a description. Omit other unencodable properties.
@@ -99,8 +105,13 @@ export class ErrorCopier {
         const enumerable = Object.prototype.propertyIsEnumerable.call(original, key);
         const configurable = !(Array.isArray(copy) && key === "length");
         Object.defineProperty(copy, key, { value, writable: true, enumerable, configurable });
+        isComplete = wasComplete;
       });
     }
+    // The methods of other classes may need what was omitted. An error is mostly tested with `instanceof`.
+    const hasLostClass = Object.getPrototypeOf(copy) !== Object.getPrototypeOf(original);
+    const hint = this.#hintsClasses && hasLostClass && (isError || isComplete) ? classHintOf(original) : undefined;
+    if (hint !== undefined) Object.defineProperty(copy, CLASS_HINT, { value: hint, configurable: true });
   }
 
   #isEncodable(value: unknown): boolean {

@@ -18,7 +18,7 @@ interface IterativeDecoder extends ValueDecoder {
   reserveFor(type: Composite): number;
   readFieldCount(type: Composite): number;
   create(type: Composite, fields: readonly unknown[], slot: number, at: number): object;
-  fill(type: Composite, object: object, fields: readonly unknown[], at: number): void;
+  fill(type: Composite, object: object, fields: readonly unknown[], at: number): object;
 }
 
 interface Frame {
@@ -156,10 +156,10 @@ class CompositeFrame implements Frame {
   close(decoder: IterativeDecoder): unknown {
     const { type, fields, start, end } = this;
     const object = this.object ?? decoder.create(type, fields, this.slot, start);
-    decoder.fill(type, object, fields, start);
+    const filled = decoder.fill(type, object, fields, start);
     decoder.defineShape(type, fields);
     if (decoder.p !== end) decoder.fail("extension contents don't match the declared size", start);
-    return object;
+    return filled;
   }
 }
 

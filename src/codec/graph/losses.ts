@@ -1,6 +1,7 @@
 import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
+import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
 import { engineClassName } from "../classes/engine-classes.ts";
 import { nameOf } from "../classes/names.ts";
@@ -9,6 +10,7 @@ import { constructorOf, conversionAdvice, rebuildAdvice } from "../classes/unsup
 import type { EncodeContext } from "../context.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
 import { lostAccessors, omittedKeys, sentClassOf } from "../registry/extras.ts";
+import { outsideStateReason } from "../registry/outside-state.ts";
 import { uncopiedStateReason } from "../registry/private-state.ts";
 import { checkedPrototypes } from "../registry/select.ts";
 import { isPlainError } from "../types/error.ts";
@@ -41,10 +43,10 @@ export function warnOfLosses(encoder: EncodeContext, root: unknown, rootPath: st
 const classNumbers = new WeakMap<Callable, number>();
 let classCount = 0;
 
-/** Distinguishes registered classes of the same name. Unregistered ones get 0, since each message may have its own. */
+/** Distinguishes named classes with the same `name`. Others get 0, since each message may have its own. */
 function numberOfClass(value: object): number {
   const type = constructorOf(value);
-  return type === undefined || nameOf(type) === undefined
+  return type === undefined || (nameOf(type) ?? knownNameOf(type)) === undefined
     ? 0
     : getOrInsertComputed(classNumbers, type, () => ++classCount);
 }
@@ -96,7 +98,7 @@ function lostMembers(value: object, encoder: EncodeContext): string | null {
   if (accessor !== undefined)
     return `its accessor ${String(accessor)} is stored as its current value, because it uses variables that can't be sent; keep that state in properties of \`this\`, or store a copy: { ...value }`;
   const lost = omittedKeys(value, encoder).filter(key => isMissed(value, key, type !== undefined));
-  if (lost.length === 0) return null;
+  if (lost.length === 0) return type === undefined ? null : outsideStateReason(value, type);
   const advice = type === undefined ? `${conversionAdvice(value)}store a copy of its data` : rebuildAdvice(value);
   return `its non-enumerable ${String(lost.includes("toJSON") ? "toJSON" : lost[0])} is left out; ${advice}`;
 }

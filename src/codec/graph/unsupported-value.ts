@@ -1,7 +1,10 @@
 import { attempt } from "../../base/attempt.ts";
+import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
 import {
+  constructorOf,
+  conversionAdvice,
   functionReason,
   isRevoked,
   prototypeReason,
@@ -12,7 +15,8 @@ import type { EncodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
 import { codeSupport } from "../registry/by-code.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
-import { isPlain, typeOf } from "../registry/select.ts";
+import { needsAllMembers } from "../registry/extras.ts";
+import { isPlain, isSentByName, typeOf } from "../registry/select.ts";
 import { hiddenAt } from "../registry/with-extras.ts";
 import { membersOf } from "../types/collections.ts";
 import { isUnknownError } from "../types/error.ts";
@@ -39,10 +43,19 @@ export function explainUnsupported(
   const reason =
     found?.reason ?? unsupportedReason(value, encoder) ?? "it changes while it is read; encode a copy of it";
   const options = cause === undefined ? undefined : { cause };
-  const error = new EncodeError(`${describe(value)} can't be encoded: ${reason}`, path, options);
+  const advice = found?.holder && attempt(() => holderAdvice(found.holder!, value));
+  const error = new EncodeError(`${describe(value)} can't be encoded: ${advice ?? ""}${reason}`, path, options);
   if (found?.isRepairable === true) repairableErrors.add(error);
   if (found === null) removedValueErrors.add(error);
   return error;
+}
+
+/** Advises on an instance with an automatic name if its user probably has no control over the refused part. */
+function holderAdvice(holder: object, part: unknown): string | undefined {
+  const type = constructorOf(holder)!;
+  const convert = conversionAdvice(holder);
+  if (convert === "" && typeof part !== "symbol" && !knownNameOf(type)!.isInLibrary) return undefined;
+  return `it belongs to the ${describe(holder)}; ${convert}copy the data that you need from that to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides. As for this part, `;
 }
 
 /** Errors whose unsupported value was reached through a non-enumerable property or an error of an unregistered class. */
@@ -86,8 +99,8 @@ export function unsupportedReason(value: unknown, encoder: EncodeContext): strin
 }
 
 function unsupportedFunctionReason(fn: Callable, encoder: EncodeContext): string | null {
-  if (nameOf(fn) !== undefined) return null;
-  if (!encoder.code) return functionReason(fn, encoder.advice?.code);
+  if (nameOf(fn) !== undefined || isSentByName(fn, encoder)) return null;
+  if (!encoder.code) return functionReason(fn, encoder.advice?.code, encoder.automatic.reason(fn));
   const { codeType, unsupportedCode } = codeSupport();
   const reason = unsupportedCode(fn);
   if (reason !== null) return reason;
@@ -123,7 +136,7 @@ export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
       step: (i, key) => type.step(i + 1, key),
       needed: 0,
       children: extras.slice(1),
-      hiddenAt: i => hiddenAt(extras, i + 1),
+      hiddenAt: needsAllMembers(value, encoder) ? undefined : i => hiddenAt(extras, i + 1),
     },
   ];
 }
@@ -164,6 +177,8 @@ interface Found {
   readonly steps: string[];
   readonly reason: string | null;
   readonly isRepairable: boolean;
+  /** The outermost instance with an automatic name that contains the value. */
+  readonly holder: object | undefined;
 }
 
 const CYCLE = "its own arguments contain it; return them as the state of the reduce method: [build, args, state]";
@@ -200,7 +215,11 @@ function walk(encoder: EncodeContext, root: unknown, test?: (object: object) => 
     const child = visit.children[visit.next++];
     const found = (reason: string | null): Found => {
       const isRepairable = isUnknownError(child) || stack.some(mayOmitChild);
-      return { value: child, steps: stack.map(stepOf), reason, isRepairable };
+      const holders = stack
+        .map(([visit]) => visit?.object)
+        .filter(object => typeof object === "object" && object !== null);
+      const holder = holders.find(object => needsAllMembers(object, encoder));
+      return { value: child, steps: stack.map(stepOf), reason, isRepairable, holder };
     };
     if (unsupportedReason(child, encoder) !== null) return found(null);
     const isObject = (typeof child === "object" && child !== null) || typeof child === "function";

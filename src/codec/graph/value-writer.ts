@@ -1,6 +1,7 @@
 import { hasIndexes } from "../../runtime/values/index-keys.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { shallowSizeOf } from "../../runtime/values/object-size.ts";
+import type { AutomaticNames } from "../automatic/names.ts";
 import { isAnyBuffer, isArrayBuffer } from "../buffers/buffer-fields.ts";
 import type { Callable } from "../classes/callable.ts";
 import { prototypeReason, UnsupportedValue } from "../classes/unsupported-reasons.ts";
@@ -49,6 +50,10 @@ export abstract class ValueWriter extends BackReferenceWriter implements ValueEn
   abstract readonly code: boolean;
   abstract readonly errorStacks: boolean;
   abstract readonly plainErrors: boolean;
+  /** @internal */
+  abstract readonly automatic: AutomaticNames;
+  /** @internal */
+  abstract readonly hintsClasses: boolean;
   abstract readonly shared: SharedArrayBuffer[] | null;
   /** @internal */
   namesErrors = false;

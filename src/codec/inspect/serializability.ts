@@ -76,8 +76,9 @@ export function inspectSerializability(value: unknown, options: InspectOptions =
 }
 
 function check(value: unknown, name: string, code: boolean, acceptReferences: boolean): ReturnType<typeof examine> {
-  const encoder = new Encoder({ code, acceptReferences });
+  const encoder = new Encoder({ code, acceptReferences, automaticNames: true });
   encoder.warns = false;
+  encoder.automatic.force();
   encoder.repairs = encoder.findRepairs(value);
   // Loaded on first use, because every program imports this file.
   const examiner = require("./examine.ts") as typeof import("./examine.ts");

@@ -4,8 +4,9 @@ import * as types from "node:util/types";
 import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { isRuntimeDetail } from "../../runtime/values/native-class.ts";
+import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
-import { isEngineClass } from "../classes/intrinsics.ts";
+import { isEngineClass, isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName, OpaqueValue } from "../classes/opaque.ts";
 import { constructorOf, ownConstructor } from "../classes/unsupported-reasons.ts";
@@ -17,6 +18,7 @@ import { hasAccessors, indexCount } from "../types/property.ts";
 import { symbolReason } from "../types/scalars.ts";
 import * as c from "../wire/constants.ts";
 import { baseTypeOf, isPrototypeOfType } from "./by-prototype.ts";
+import { errorHintOf } from "./hints.ts";
 
 /** Key under which a decoded object keeps the name of its unregistered subclass, so that it encodes back unchanged. */
 export const OPAQUE_CLASS: unique symbol = Symbol.for("plasmid.class");
@@ -33,7 +35,7 @@ export function hasExtras(value: object, base: Leaf | Composite | null, allowed:
   // A type with no `prototypes`, such as a class instance, writes the class itself, so the class is not an extra.
   if (base?.isBare?.(value) === true) return base.prototypes.length > 0 && extraClass(value, base, allowed) !== null;
   if (extraClass(value, base, allowed) !== null || extraKeys(value, base, allowed).length > 0) return true;
-  return inheritedKeysOf(value, base, allowed).length > 0;
+  return inheritedKeysOf(value, base, allowed).length > 0 || errorHintOf(value, allowed) !== undefined;
 }
 
 export function extraClass(value: object, base: Leaf | Composite | null, allowed: TypeOptions): unknown {
@@ -124,11 +126,19 @@ export function accessorsOf(value: object, base: Leaf | Composite | null, allowe
   return { sent, lost };
 }
 
+/** Whether an object is refused instead of losing a non-enumerable property, which its methods probably need. */
+export function needsAllMembers(value: object, allowed: TypeOptions): boolean {
+  if (allowed.code || !allowed.automatic.isInUse || value instanceof Error) return false;
+  const type = sentClassOf(value, allowed);
+  return type !== undefined && nameOf(type) === undefined && knownNameOf(type) !== undefined;
+}
+
 /**
  * Whether a non-enumerable property is omitted because it is certainly unencodable: its key or value is a unique
  * symbol, or its value is a function. The encoder checks other values later.
  */
-function isOmitted(value: object, key: string | symbol, { code, repairs }: TypeOptions): boolean {
+function isOmitted(value: object, key: string | symbol, allowed: TypeOptions): boolean {
+  const { code, repairs, automatic } = allowed;
   if (repairs?.omitted.get(value)?.has(key)) return true;
   const descriptor = Object.getOwnPropertyDescriptor(value, key);
   if (descriptor === undefined) return false;
@@ -139,10 +149,15 @@ function isOmitted(value: object, key: string | symbol, { code, repairs }: TypeO
   if (descriptor.enumerable === true) return typeof key === "symbol" && isRuntimeDetail(key);
   // The `state` of a postgres.js result has the connection's secret key.
   if (isPostgresResult(value)) return true;
-  if (typeof key === "symbol" && symbolReason(key) !== null) return true;
   const member = descriptor.value as unknown;
+  // A bound copy of a method is not missed.
+  const isBound = typeof member === "function" && key in (Object.getPrototypeOf(value) ?? {});
+  if (!isBound && needsAllMembers(value, allowed)) return false;
+  if (typeof key === "symbol" && symbolReason(key) !== null) return true;
   if (typeof member === "symbol") return symbolReason(member) !== null;
-  return typeof member === "function" && !code && nameOf(member as Callable) === undefined;
+  if (isObject(member) || descriptor.get !== undefined) automatic.noteOptional();
+  if (typeof member !== "function" || code) return false;
+  return (nameOf(member as Callable) ?? automatic.nameOf(member, true)) === undefined;
 }
 
 function allExtraKeys(value: object, base: Leaf | Composite | null): (string | symbol)[] {

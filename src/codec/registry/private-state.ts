@@ -35,7 +35,7 @@ export const hasPrivateState: (type: Callable) => boolean = inheritedTest(
 );
 
 /** Whether a class has #private methods, or private members that a compiler has rewritten. */
-const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
+export const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
   /#[\p{ID_Start}$_]|(?<!\.(?:assign|apply|bind|call|captureStackTrace))\(_?this\d*,\s*[\w$]+[,)]|\.(?:add|set)\(_?this/u,
   type =>
     (

@@ -1,6 +1,10 @@
+import { attempt } from "../../base/attempt.ts";
 import { isOrdinaryArray } from "../../runtime/values/object-size.ts";
+import { constantOf } from "../automatic/constants.ts";
+import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
-import { isDirentClass } from "../classes/engine-classes.ts";
+import { isDirentClass, isOwnBuilder } from "../classes/engine-classes.ts";
+import { isClassLike } from "../classes/intrinsics.ts";
 import { nameOf, registeredName } from "../classes/names.ts";
 import { customOf, isSerialized, REDUCE } from "../classes/serializers.ts";
 import {
@@ -17,7 +21,7 @@ import type { Composite, Leaf } from "../extension.ts";
 import { isOrdinaryObject, lostPrototypeReason } from "../types/builtin-objects.ts";
 import { nullObject } from "../types/collections.ts";
 import { dirent, formData, reduced, serialized } from "../types/custom.ts";
-import { error, isLegacyError, isPlainError } from "../types/error.ts";
+import { error, isLegacyError, isPlainError, isUnknownError } from "../types/error.ts";
 import { instance } from "../types/instance.ts";
 import { named } from "../types/named.ts";
 import { hasAccessors } from "../types/property.ts";
@@ -25,7 +29,7 @@ import { sharedBuffer } from "../types/views.ts";
 import { codeSupport } from "./by-code.ts";
 import { baseTypeOf, isPrototypeOfType, typeByPrototype } from "./by-prototype.ts";
 import { hasExtras, isArrayPrototype, isClasslessArray } from "./extras.ts";
-import { hasPrivateState, unregistrableReason } from "./private-state.ts";
+import { hasPrivateState, uncopiedStateReason, unregistrableReason } from "./private-state.ts";
 import { withExtras } from "./with-extras.ts";
 
 /** Whether an array has no subclass and no named properties, and is extensible. */
@@ -53,7 +57,7 @@ export const checkedPrototypes: WeakSet<object> = new WeakSet();
  * @throws UnsupportedValue if the object can't be encoded.
  */
 export function typeOf(value: object, prototype: object | null, allowed: TypeOptions): Leaf | Composite | null {
-  if (typeof value === "function") return functionTypeOf(value as Callable, allowed.code);
+  if (typeof value === "function") return functionTypeOf(value as Callable, allowed);
   if (prototype !== null) {
     const type = typeByPrototype.get(prototype);
     if (type?.isBare?.(value) === true && !isSerialized(prototype)) return type;
@@ -71,6 +75,8 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   if (native === "Dirent" && isDirentClass(constructorOf(value))) return dirent;
   if (native === "FormData" && constructorOf(value)?.name === native) return formData;
   checkClass(value, prototype, base, native, allowed);
+  if (base !== null && constantOf(value, prototype) !== undefined)
+    return isNamedConstant(value, allowed) ? (named as unknown as Leaf) : withExtras;
   if (!hasExtras(value, base, allowed)) return base;
   if (base !== (sharedBuffer as unknown)) return withExtras;
   // Accept a SharedArrayBuffer that is merely frozen or sealed, although the message can't record that.
@@ -78,14 +84,33 @@ export function typeOf(value: object, prototype: object | null, allowed: TypeOpt
   throw new UnsupportedValue(SHARED);
 }
 
-/** Selects a function's extension type: by name if it is registered, otherwise as source text if `code` is set. */
-function functionTypeOf(value: Callable, code: boolean): Leaf | Composite {
-  if (registeredName(value) !== undefined) return named as unknown as Leaf;
-  const name = nameOf(value);
-  if (code && (name === undefined || codeSupport().unsupportedCode(value) === null))
-    return codeSupport().codeType(value);
-  if (name === undefined) throw new UnsupportedValue(functionReason(value));
-  return named as unknown as Leaf;
+/** Selects a function's extension type: by name if it can be, otherwise as source text if `code` is set. */
+function functionTypeOf(value: Callable, allowed: TypeOptions): Leaf | Composite {
+  if (isSentByName(value, allowed)) return named as unknown as Leaf;
+  if (!allowed.code) throw new UnsupportedValue(functionReason(value));
+  return codeSupport().codeType(value);
+}
+
+/** With `code`, only a registered name takes precedence over source text, which every reader can use. */
+export function isSentByName(value: Callable, { code, automatic }: TypeOptions): boolean {
+  if (registeredName(value) !== undefined) return true;
+  if (!code) return (nameOf(value) ?? automatic.nameOf(value)) !== undefined;
+  if (nameOf(value) !== undefined) return isOwnBuilder(value) || codeSupport().unsupportedCode(value) !== null;
+  // A name that is known already spares each message a failed attempt.
+  if (!automatic.isForced && knownNameOf(value) === undefined) return false;
+  // A function that has source text may share variables with others in the message.
+  const needsName = (automatic.isForced && isClassLike(value)) || codeSupport().unsupportedCode(value) !== null;
+  return needsName && automatic.nameOf(value) !== undefined;
+}
+
+/** Whether a value is a member of an exported enum that can't be copied, so that only its name is written. */
+function isNamedConstant(value: object, { code, automatic }: TypeOptions): boolean {
+  const constant = constantOf(value);
+  if (constant?.key === undefined || value instanceof Error) return false;
+  if (!(constant.isEnumMember || Object.isFrozen(value))) return false;
+  const isClosure = (member: unknown) => typeof member === "function" && nameOf(member as Callable) === undefined;
+  const isUncopyable = hasPrivateState(constructorOf(value)!) || (!code && Object.values(value).some(isClosure));
+  return isUncopyable && automatic.nameOf(value) !== undefined;
 }
 
 /** Whether the object could be a built-in, such as a Map, whose prototype was replaced by an ordinary one. */
@@ -104,16 +129,32 @@ function checkClass(
   allowed: TypeOptions,
 ): void {
   if (prototype === null ? !Array.isArray(value) : isOwnPrototype(value, prototype, base)) return;
-  if (isPlainError(value, allowed)) return;
-  const ctor = constructorOf(value);
   const isKnown = base !== (instance as unknown);
+  const isPlain = isPlainError(value, allowed);
+  if (isPlain || (isKnown && isUnknownError(value))) allowed.automatic.noteOptional();
+  if (isPlain) return;
+  const ctor = constructorOf(value);
   const isRestorable = ctor !== undefined && (allowed.code || nameOf(ctor) !== undefined);
   // Check private state first, because advising the user to register such a class would not help.
-  if (ctor !== undefined && hasPrivateState(ctor))
+  if (ctor !== undefined && hasPrivateState(ctor)) {
+    if (isNamedConstant(value, allowed)) return;
     throw new UnsupportedValue(`${PRIVATE_STATE}; ${rebuildAdvice(value)}`);
+  }
   if (isRestorable && native === null) return;
-  throw new UnsupportedValue(objectReason(value, isKnown, unregistrableReason));
+  const exported = native === null && prototype !== null ? allowed.automatic.classOf(prototype, ctor) : undefined;
+  if (exported === undefined)
+    throw new UnsupportedValue(objectReason(value, isKnown, unregistrableReason, allowed.automatic.reason(ctor)));
+  if (copyable.has(exported)) return;
+  // A registered class gets only a warning for this, because its owner has vouched for it.
+  const reason = hasPrivateState(exported)
+    ? `${PRIVATE_STATE}; ${rebuildAdvice(value)}`
+    : attempt(() => uncopiedStateReason(value, exported));
+  if (reason) throw new UnsupportedValue(reason);
+  copyable.add(exported);
 }
+
+/** The classes with an automatic name of which an instance has been accepted. */
+const copyable = new WeakSet<Callable>();
 
 /** Whether `prototype` belongs to the built-in class itself (Map, Array, etc.) rather than to a subclass. */
 function isOwnPrototype(value: object, prototype: object, base: Leaf | Composite | null): boolean {

@@ -1,4 +1,5 @@
 import { CAPTURE_REJECTIONS, portableKey, restoreEmitter } from "../../runtime/values/emitters.ts";
+import { AUTOMATIC_PREFIX } from "../automatic/name.ts";
 import { OpaqueValue } from "../classes/opaque.ts";
 import type { DecodeContext } from "../context.ts";
 import type { Composite, Leaf } from "../extension.ts";
@@ -15,6 +16,7 @@ import {
   isOpaqueClass,
   OPAQUE_CLASS,
 } from "./extras.ts";
+import { applyClassHint, applyConstantHint, CLASS_HINT, CONSTANT_HINT, hintsOf } from "./hints.ts";
 
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;
@@ -73,6 +75,10 @@ export const withExtras: Composite = {
       flags += flagsOf(descriptor);
       members.push(portableKey(value, key) ?? key, member);
     }
+    for (const [key, text] of base === null ? [] : hintsOf(value, encoder)) {
+      flags += CONFIGURABLE;
+      members.push(key, text);
+    }
     return [value, type, level, flags, ...members];
   },
 
@@ -90,7 +96,7 @@ export const withExtras: Composite = {
     const [, type, level, flags] = fields;
     if (typeof flags !== "string" || fields.length !== FIRST_KEY + flags.length * 2) return false;
     if (object instanceof OpaqueValue) {
-      object.around = fields.slice(1);
+      object.around = fields.slice(1).map((field, i) => (isRefusedHint(fields, i + 1, decoder) ? "" : field));
       return true;
     }
     if (isOpaqueClass(type)) {
@@ -103,10 +109,19 @@ export const withExtras: Composite = {
       Object.setPrototypeOf(object, prototype);
     }
     let accessors: unknown[] | undefined;
+    let constant: string | undefined;
+    let hasClass = typeof type === "function";
     for (let i = 0; i < flags.length; i++) {
       const key = fields[FIRST_KEY + i * 2];
       const value = fields[FIRST_KEY + 1 + i * 2];
       const bits = flags.charCodeAt(i) - 0x30;
+      if (isHint(fields, FIRST_KEY + 1 + i * 2)) {
+        if (key === CONSTANT_HINT) constant = value as string;
+        else hasClass ||= type === null && applyClassHint(object, value as string, decoder);
+        // A decoder that keeps unknown classes passes the hint on.
+        const isKept = !hasClass && decoder.options?.unknown === "keep";
+        if (!isKept || isRefusedHint(fields, FIRST_KEY + 1 + i * 2, decoder)) continue;
+      }
       if (key === ACCESSORS) {
         if (decoder.code) accessors = accessorSupport().defineAccessors(object, value as never, decoder);
         // A decoder that only converts the message defines none, and passes the list on.
@@ -115,9 +130,21 @@ export const withExtras: Composite = {
       if (key === CAPTURE_REJECTIONS) restoreEmitter(object, value === true);
       else if (!define(object, key, accessors?.includes(key) ? NONE : value, bits)) return false;
     }
-    return setIntegrityLevel(object, level);
+    if (!setIntegrityLevel(object, level)) return false;
+    return constant === undefined || applyConstantHint(object, constant, decoder);
   },
 };
+
+/** Whether field `index` of a `withExtras` payload is the text of a hint. */
+function isHint(fields: readonly unknown[], index: number): boolean {
+  const key = fields[index - 1];
+  if (key !== CLASS_HINT && key !== CONSTANT_HINT) return false;
+  return typeof fields[index] === "string" && hiddenAt(fields, index) !== undefined;
+}
+
+function isRefusedHint(fields: readonly unknown[], index: number, { options }: DecodeContext): boolean {
+  return options?.refusal !== undefined && isHint(fields, index) && String(fields[index]).includes(AUTOMATIC_PREFIX);
+}
 
 const NONE = Symbol("none");
 

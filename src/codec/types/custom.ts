@@ -44,6 +44,13 @@ export function isForeign(object: object): boolean {
   return foreign?.has(object) === true;
 }
 
+/** Records that a decoded value includes an object that existed before, which must be neither copied nor frozen. */
+export function markForeign(object: object): object {
+  built++;
+  foreign?.add(object);
+  return object;
+}
+
 function isOwnBuilder(build: Callable): boolean {
   // Arrow tables are built by the application's library.
   return (
@@ -74,6 +81,7 @@ export const reduced: Composite = {
     if (problem !== null)
       throw new UnsupportedValue(`its reduce method returned ${problem}; return [build, args] or [build, args, state]`);
     const fields = result as readonly unknown[];
+    checkBuilder(fields[0] as Callable, encoder);
     return fields[2] === undefined ? [fields[0], fields[1]] : fields;
   },
 
@@ -83,11 +91,14 @@ export const reduced: Composite = {
     if (build instanceof OpaqueName) return new OpaqueValue(c.EXT_REDUCED, build, [build, args]);
     if (typeof build !== "function") return null;
     if (!isSafeBuilder(build as Callable)) return null;
+    if (!decoder.mayCall(build))
+      throw new Error(`the message calls ${build.name}, which no reducer of its module returns`);
     built++;
     const object = isClass(build as Callable)
-      ? (Reflect.construct(build, DECODES_LAZILY in build ? [args[0], decoder.options] : args) as unknown)
+      ? (Reflect.construct(build, DECODES_LAZILY in build ? [args[0], decoder.options ?? {}] : args) as unknown)
       : (build as (...args: unknown[]) => unknown)(...args);
     const value: { [VIEW_FIELDS]?(): ViewFields[] } = expectObject(object, build.name || "the build function");
+    if (decoder.options?.rebuild !== undefined && DECODES_LAZILY in build) return decoder.options.rebuild(value);
     if (foreign !== undefined && !isOwnBuilder(build as Callable)) foreign.add(value);
     if (decoder.views === null) return value;
     if (VIEW_FIELDS in value) for (const fields of value[VIEW_FIELDS]!()) decoder.views.fields.push(fields);
@@ -143,7 +154,7 @@ export const serialized: Composite = {
 
   create([type, data], decoder) {
     if (type instanceof OpaqueName) return new OpaqueValue(c.EXT_SERIALIZED, type, [type, data]);
-    if (typeof type !== "function") return null;
+    if (typeof type !== "function" || !decoder.mayCall(type)) return null;
     const serializer = serializerOf(type as Callable);
     if (serializer === undefined) {
       throw new Error(`class ${type.name} has no serializer here; registerSerializer(${type.name}, …) before decoding`);
@@ -157,6 +168,14 @@ export const serialized: Composite = {
 
   fill: (_, fields) => fields.length === 2,
 };
+
+/** Refuses a builder with an automatic name that a reader would not call. */
+function checkBuilder(build: Callable, { code, automatic }: EncodeContext): void {
+  if (code || nameOf(build) !== undefined || automatic.nameOf(build)?.isBuilder() !== false) return;
+  throw new UnsupportedValue(
+    `its reduce method returns ${build.name || "a function"}, which a reader calls only if it is registered, is a class with a reducer, or is exported by the same module as this class; return one of those, or register() it on both sides`,
+  );
+}
 
 /** Describes a wrong result of a reduce method; null if it is valid. */
 function describeInvalid(result: unknown): string | null {

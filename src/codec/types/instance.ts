@@ -9,7 +9,7 @@ import { hasNoExtraKeys, setProperty } from "./property.ts";
 
 const step: Step = (index, key) => (index === 1 ? ".constructor" : memberStep(index, key));
 
-/** A registered class's instance, encoded as the map `{ null: class, ...properties }`. Decoding runs no constructor. */
+/** A class's instance, encoded as the map `{ null: class, ...properties }`. Decoding runs no constructor. */
 export const instance: Composite<Record<string, unknown>> = {
   kind: "composite",
   code: c.EXT_INSTANCE,

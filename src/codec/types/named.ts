@@ -1,19 +1,19 @@
+import { knownNameOf } from "../automatic/names.ts";
 import type { Callable, Name } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName } from "../classes/opaque.ts";
-import { functionReason } from "../classes/unsupported-reasons.ts";
 import type { DecodeContext, EncodeContext } from "../context.ts";
 import type { Leaf } from "../extension.ts";
 import * as c from "../wire/constants.ts";
 
-/** A registered class or function: its name, then the module specifier if it came from `registerModule`. */
+/** A class or function, or a constant that can't be copied: its name, then its module unless it is from `register`. */
 export const named: Leaf<Callable> = {
   kind: "leaf",
   prototypes: [],
   readers: new Map([[c.EXT_NAMED, readNamed]]),
-  unsupportedReason: value => (nameOf(value) === undefined ? functionReason(value) : null),
+  unsupportedReason: () => null,
 
-  write: (encoder, value, p) => writeName(encoder, nameOf(value) ?? encoder.refuse(value), p),
+  write: (encoder, value, p) => writeName(encoder, nameOf(value) ?? knownNameOf(value) ?? encoder.refuse(value), p),
 };
 
 /** Writes an unresolved name back as it was read. */

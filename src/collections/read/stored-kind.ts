@@ -1,3 +1,4 @@
+import { isAutomatic } from "../../codec/automatic/name.ts";
 import type { Name } from "../../codec/classes/callable.ts";
 import { findNamed } from "../../codec/classes/names.ts";
 import { OpaqueName } from "../../codec/classes/opaque.ts";
@@ -18,13 +19,15 @@ export interface Classes {
 export class StoredKind implements Kind {
   readonly traits: number;
   readonly className: Name | null;
-  /** The class that was found last, and its prototype. A name can be unregistered, so it is looked up every time. */
+  /** The class that was found last, and its prototype. A registered name can be removed, so it is looked up every time. */
   #type: unknown = null;
   #prototype: object | null = null;
+  readonly #isAutomatic: boolean;
 
   private constructor(traits: number, className: Name | null) {
     this.traits = traits;
     this.className = className;
+    this.#isAutomatic = className !== null && isAutomatic(className);
   }
 
   /** Reads the kind with which a shape or an object starts, or returns null if it is plain. */
@@ -41,11 +44,12 @@ export class StoredKind implements Kind {
   /**
    * Returns the prototype of an instance, or null if its class is unknown and the decoder keeps it opaque.
    *
-   * @throws DecodeError if the class is not registered, or is not one whose instances are written as properties
+   * @throws DecodeError if the class is unknown, or is not one whose instances are written as properties
    */
   prototypeIn(classes: Classes): object | null {
     const { name, module } = this.className!;
-    return findNamed(name, module) === this.#type ? this.#prototype : this.#resolve(classes);
+    const isCurrent = this.#isAutomatic ? this.#type !== null : findNamed(name, module) === this.#type;
+    return isCurrent ? this.#prototype : this.#resolve(classes);
   }
 
   #resolve(classes: Classes): object | null {

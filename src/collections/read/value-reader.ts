@@ -25,6 +25,9 @@ const MAX_RESERVED_LENGTH = 1 << 16;
 const SMALL_BYTES = 4 << 20;
 const SMALL_PACING_SHIFT = 3;
 
+/** The options of a collection that this thread has built, instead of decoded. */
+const BUILT_HERE: DecoderOptions = { automaticNames: true };
+
 type DecoderClass = new (options: DecoderOptions | undefined, isChecked: true) => Decoder;
 
 /** An embedded message, as views of its collection. */
@@ -357,7 +360,7 @@ export class ValueReader extends Cursor implements Classes {
   }
 
   withDecoder<T>(work: (decoder: Decoder) => T): T {
-    this.#decoder ??= new this.#decoderClass(this.#options, true);
+    this.#decoder ??= new this.#decoderClass(this.#options ?? BUILT_HERE, true);
     return this.#keepingPosition(() => work(this.#decoder!));
   }
 

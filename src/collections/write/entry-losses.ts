@@ -1,3 +1,4 @@
+import { AutomaticNames } from "../../codec/automatic/names.ts";
 import type { TypeOptions } from "../../codec/context.ts";
 import { Encoder } from "../../codec/encoder.ts";
 import { warnOfLosses } from "../../codec/graph/losses.ts";
@@ -6,6 +7,9 @@ import { warnOfLosses } from "../../codec/graph/losses.ts";
 export class EntryLosses implements TypeOptions {
   readonly code = false;
   readonly plainErrors = true;
+  /** The builder itself writes only instances and enumerable properties, none of which are optional. */
+  readonly automatic: AutomaticNames = new AutomaticNames(true).force();
+  readonly hintsClasses = true;
   readonly repairs = null;
   readonly suspects: Map<unknown, object> = new Map();
   /** Whether a message of the entry omitted unencodable parts. Finding them again is slow. */
@@ -14,8 +18,9 @@ export class EntryLosses implements TypeOptions {
 
   /** Warns about the suspects that the codec does not preserve, and forgets them. */
   check(value: unknown, path: string): void {
-    this.#checker ??= new Encoder({ acceptReferences: true });
+    this.#checker ??= new Encoder({ acceptReferences: true, automaticNames: true });
     const checker = this.#checker;
+    checker.automatic.reset();
     if (this.needsRepairs) checker.repairs = checker.findRepairs(value);
     this.needsRepairs = false;
     checker.suspects = new Map(this.suspects);

@@ -60,7 +60,11 @@ export class Messages {
       this.#newRefs.add(number);
       return number;
     };
-    this.#encoder = new EmbeddedEncoder({ bufferThreshold: IN_PLACE_BYTES, references: { index } });
+    this.#encoder = new EmbeddedEncoder({
+      bufferThreshold: IN_PLACE_BYTES,
+      references: { index },
+      automaticNames: true,
+    });
     this.#encoder.losses = losses;
     this.#encoder.copiesShared = true;
     this.#encoder.sizeLimit = ENTRY_LIMIT;
