@@ -566,8 +566,9 @@ function memoryOf(value: object): object {
 /** Deep-copies a value through the codec. */
 function copyOf(value: unknown, sharesArrays = true): unknown {
   const buffers: Uint8Array[] | undefined = sharesArrays ? [] : undefined;
+  const options = { buffers, automaticNames: true };
   // A value that contains an ObjectRef can't be encoded outside a store.
-  return attempt(() => decode(encode(value, { buffers }), { buffers })) ?? value;
+  return attempt(() => decode(encode(value, options), options)) ?? value;
 }
 
 /** Returns undefined if `result` rejects or takes over `timeoutMs`. With 0, waits for one event loop iteration. */

@@ -4,6 +4,7 @@ import { OptionNames } from "../base/option-names.ts";
 import { type Duration, parseDuration, tryParseDuration } from "../base/units/duration.ts";
 import type { Size } from "../base/units/size.ts";
 import { random } from "../runtime/values/random.ts";
+import type { OpenOptions } from "../store/options.ts";
 
 /** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;
@@ -48,7 +49,9 @@ export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
 }
 
 /** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
-export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {
+export interface CacheOptions<T = unknown>
+  extends Omit<GetOrSetOptions<T>, "signal" | "tags">,
+    Pick<OpenOptions, "resolve" | "imports" | "unknown"> {
   /**
    * The space for values, in bytes or as a string like `"256MiB"`. The first process that states it sets it. Default:
    * that of the existing cache, or as for a new store.
@@ -107,6 +110,9 @@ export const OPEN_OPTION_NAMES = GET_OR_SET_OPTION_NAMES.extend<CacheOptions & G
   gc: 1,
   decoded: 1,
   decodedBytes: 1,
+  resolve: 1,
+  imports: 1,
+  unknown: 1,
 });
 
 /** The cache's time settings, parsed. All but `jitter` are in milliseconds. */

@@ -67,7 +67,15 @@ export function pendingOf(store: GatedStore): PendingObjects {
 export interface ValueAccess {
   readonly codec: Pick<
     ObjectCodec,
-    "snapshot" | "preserve" | "recording" | "withEncoded" | "withLongMessages" | "wrapsValues" | "disallowUserCode"
+    | "snapshot"
+    | "preserve"
+    | "recording"
+    | "withEncoded"
+    | "withLongMessages"
+    | "wrapsValues"
+    | "disallowUserCode"
+    | "importWith"
+    | "resolveOptions"
   >;
   readonly writer: Pick<Writer, "putAsync" | "putWhenFits" | "tryPut" | "requestedBytes">;
   readonly objectWriter: Pick<ObjectWriter, "tryWriteSmall">;

@@ -4,6 +4,7 @@ import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
+import type { Callable, Name } from "../codec/classes/callable.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import type { StoredFormat } from "../codec/wire/header.ts";
 import { GC_MODES, type GcMode } from "../gc/policy.ts";
@@ -115,6 +116,15 @@ export interface OpenOptions {
    * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
   code?: boolean;
+  /** Called for the name of a class or function that is neither registered nor loaded, as in `decode`. Default: none. */
+  resolve?: (name: Name) => Callable | undefined;
+  /**
+   * The modules that a read may import to find a class. Relative specifiers resolve against the working directory.
+   * Default: none.
+   */
+  imports?: readonly string[];
+  /** With `"keep"`, an instance of an unknown class is read as an OpaqueValue. Default: `"refuse"`, which throws. */
+  unknown?: "refuse" | "keep";
   /**
    * Preserves shared objects and cycles in the values that this Store writes, including those of its channels and task
    * calls. With false, puts are faster, but an object that occurs twice is stored twice, and a cycle throws
@@ -175,6 +185,9 @@ export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
   quota: 1,
   spill: 1,
   code: 1,
+  resolve: 1,
+  imports: 1,
+  unknown: 1,
   identity: 1,
   format: 1,
   callSites: 1,

@@ -4,6 +4,7 @@ import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/system/process-id.ts";
 import type { Size } from "../base/units/size.ts";
+import { retryAfterImport } from "../codec/automatic/pending-import.ts";
 import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { Segment } from "../native/segment.ts";
 import type { CodecMode } from "../object/object-codec.ts";
@@ -165,7 +166,9 @@ export class Store implements Disposable {
   }
 
   static #open(name: string, options: OpenOptions, mode: CodecMode): Store {
-    const codec = { mode, identity: options.identity !== false, format: messageFormatOf(options) };
+    const { resolve, imports, unknown } = options;
+    const classes = { resolve, imports, unknown };
+    const codec = { mode, identity: options.identity !== false, format: messageFormatOf(options), classes };
     const settings = {
       codec,
       fullTimeoutMs: fullTimeoutOf(options),
@@ -434,8 +437,13 @@ export class Store implements Disposable {
         ? this.#internals.pendingReads.get(target as Target, options)
         : Promise.resolve(found.value);
     } catch (error) {
-      return Promise.reject(error);
+      return this.#getAgain(error, target, options);
     }
+  }
+
+  // A closure in `get` would cost every call an allocation.
+  #getAgain(error: unknown, target: Target | readonly Target[], options: GetOptions | undefined): Promise<unknown> {
+    return retryAfterImport(error, () => this.get(target, options));
   }
 
   /**

@@ -1,5 +1,6 @@
 import { isIntegerIn, showValue } from "../../base/arguments.ts";
 import { InvalidArgumentError, StoreFullError, TimedOutError } from "../../base/errors.ts";
+import { retryAfterImport } from "../../codec/automatic/pending-import.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isInProcess } from "../../native/backend.ts";
 import { Code } from "../../native/code.ts";
@@ -85,6 +86,8 @@ export class PendingReads {
     };
     try {
       await this.#waits.until(poll, options, () => this.#timedOut(read.target), undefined, interest);
+    } catch (error) {
+      return retryAfterImport(error, () => this.get(target, options, resolver));
     } finally {
       read.restore.end();
     }
@@ -93,10 +96,14 @@ export class PendingReads {
 
   /** Reads a list of targets. Those already available are read in as few native calls as possible. */
   async getMany(targets: readonly Target[], options: WaitOptions | undefined): Promise<unknown[]> {
-    const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.IN_MEMORY);
-    const pending = absent.map(i => this.#pendingRead(targets[i]!, i));
-    if (pending.length > 0) await this.#complete(pending, values, options);
-    return values;
+    try {
+      const { values, absent } = this.#resolver.resolveMany(targets, ReadMode.IN_MEMORY);
+      const pending = absent.map(i => this.#pendingRead(targets[i]!, i));
+      if (pending.length > 0) await this.#complete(pending, values, options);
+      return values;
+    } catch (error) {
+      return retryAfterImport(error, () => this.getMany(targets, options));
+    }
   }
 
   getSync(target: Target, options: WaitOptions | undefined): unknown {
