@@ -15,6 +15,7 @@ import { type OpenOptions, STORE_OPTION_NAMES } from "../store/options.ts";
 import { Store } from "../store/store.ts";
 import type { ActorPool, FoundActor, NewActor } from "./client/actor.ts";
 import { putArguments } from "./client/call-sender.ts";
+import { importClasses } from "./client/class-imports.ts";
 import { PoolClient } from "./client/client.ts";
 import { currentCaller, currentContext } from "./client/context.ts";
 import { currentPool, enterPool } from "./client/current.ts";
@@ -151,6 +152,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     const { queue = 100_000, resources, maxTasksPerWorker, code } = options;
     this.queueLimit = queue;
     this.store = store;
+    importClasses(store);
     this.workers = workers;
     const limits = { workers, minWorkers, idleMs, resources, maxTasksPerWorker, maxMemory: maxMemoryOf(options) };
     this.#host = new TaskHost(store, {

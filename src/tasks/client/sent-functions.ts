@@ -1,6 +1,7 @@
-import { decode, Encoder } from "../../codec/index.ts";
+import { retryAfterImport } from "../../codec/automatic/pending-import.ts";
+import { Decoder, Encoder } from "../../codec/index.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { refsOf, storeOfRef } from "../../store/access.ts";
+import { refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { Task, TaskSettings } from "./task.ts";
 
@@ -48,7 +49,12 @@ export class SentFunctions {
     const { retryOn, retries, retryDelayMs, returns } = task.options;
     let bytes: Uint8Array;
     try {
-      this.#encoder ??= new Encoder({ code: true, acceptReferences: true, bufferThreshold: Number.POSITIVE_INFINITY });
+      this.#encoder ??= new Encoder({
+        code: true,
+        automaticNames: true,
+        acceptReferences: true,
+        bufferThreshold: Infinity,
+      });
       bytes = this.#encoder.encode({ run: task.run, options: { retryOn, retries, retryDelayMs, returns } });
     } catch (error) {
       if (last?.captured.length !== 0) throw error;
@@ -78,7 +84,16 @@ export async function functionOf(store: Store, code: SentCode): Promise<TaskFunc
   if (cached?.ref.equals(ref)) return cached.sent;
   // Borrowed, because the cache outlives the call.
   const references = (Array.isArray(code) ? code.slice(1) : []).map(one => refsOf(store).borrow(one));
-  const sent = decode(await store.get(ref), { code: true, references }) as TaskFunction;
+  const bytes = await store.get(ref);
+  const decoder = new Decoder({ ...valuesOf(store).codec.resolveOptions, code: true }, true);
+  const read = async (): Promise<unknown> => {
+    try {
+      return decoder.decode(bytes, null, references);
+    } catch (error) {
+      return await retryAfterImport(error, read);
+    }
+  };
+  const sent = (await read()) as TaskFunction;
   if (functions.size === MAX_CACHED_FUNCTIONS) functions.clear();
   functions.set(ref.slot, { ref: weakCopyOf(ref), sent });
   return sent;

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { WaitGroup } from "../../base/async/wait-group.ts";
 import { LockTimeoutError } from "../../base/errors.ts";
 import { now, type Timeout } from "../../runtime/time/clock.ts";
@@ -157,6 +158,7 @@ export class TaskHost {
         gc: attachmentOf(store).gc.mode,
         polling: attachmentOf(store).waits.pollingOption,
         forwardsLines,
+        modules: served?.rules.paths.map(path => resolve(path)) ?? true,
         takesBack: true,
         node,
         ...this.welcome,

@@ -15,6 +15,7 @@ import { LocalServer } from "../../store/cluster-client/local-server.ts";
 import type { OpenOptions } from "../../store/options.ts";
 import { Store } from "../../store/store.ts";
 import { checkSignal, timeoutOf, type WaitOptions } from "../../store/wait/wait-options.ts";
+import { importClasses } from "../client/class-imports.ts";
 import {
   EXECUTABLE_HEADER,
   PROTOCOL_HEADER,
@@ -59,6 +60,7 @@ async function openServerLink(
   const { connection, welcome } = await handshake(server, message => link?.onMessage(message), signal, timeoutMs);
   try {
     const store = Store.open(server.store, { ...server.opening, mustExist: true });
+    importClasses(store);
     if (welcome.isNode)
       attachmentOf(store).clusterNames = new ClusterNames(
         store,

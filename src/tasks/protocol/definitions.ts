@@ -35,6 +35,11 @@ const DEFINING_COPIES = Symbol.for("plasmid.definingCopies");
 const definingCopies: Map<string, string> = Reflect.get(globalThis, DEFINING_COPIES) ?? new Map();
 Reflect.set(globalThis, DEFINING_COPIES, definingCopies);
 
+/** Returns the files in which tasks or actors have been defined. */
+export function definingModules(): Iterable<string> {
+  return definingCopies.keys();
+}
+
 /** A module's `import.meta`, or the `module` of CommonJS. */
 export type ModuleMeta = Partial<ImportMeta> & { readonly exports?: unknown };
 

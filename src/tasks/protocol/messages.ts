@@ -130,6 +130,11 @@ export interface OpenMessage extends Welcome {
   readonly gc?: string;
   /** See `OpenOptions`. Earlier releases neither send nor read it. */
   readonly polling?: boolean;
+  /**
+   * The paths within which the worker may import the modules of automatic names, or true for anywhere. Earlier releases
+   * neither send nor read it.
+   */
+  readonly modules?: readonly string[] | true;
   /** Set if the host handles `returnsQueue`. Earlier releases neither send nor read it. */
   readonly takesBack?: boolean;
   /** The name of the host's node, in a cluster. Earlier releases neither send nor read it. */

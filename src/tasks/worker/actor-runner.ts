@@ -1,4 +1,5 @@
 import { attempt } from "../../base/attempt.ts";
+import { reader } from "../../codec/automatic/reader.ts";
 import { refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
@@ -126,6 +127,7 @@ export class ActorRunner {
     const { module, type, file, args, made, isRestart, relocation } = this.#message;
     try {
       if (relocation !== undefined) setRelocation(relocation);
+      reader.file = module;
       if (definedActors.find(module, type) === undefined) {
         actorProcess.isImporting = true;
         await importModule(file ?? module).finally(() => (actorProcess.isImporting = false));

@@ -11,6 +11,7 @@ import { parentChannel } from "../../runtime/process/subprocess.ts";
 import { attachmentOf } from "../../store/access.ts";
 import { Store } from "../../store/store.ts";
 import { watchBlocking } from "../../store/wait/thread-waits.ts";
+import { importClasses } from "../client/class-imports.ts";
 import { abortedCalls, currentJob } from "../client/context.ts";
 import { SERVER_IN_WORKER } from "../process/bundle.ts";
 import "../client/names.ts";
@@ -129,6 +130,8 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   await replayed;
   if (inherited !== undefined) await inherit(inherited);
   store = openStore(settings);
+  const { modules = [] } = settings;
+  importClasses(store, modules === true ? undefined : file => checkServed(file, modules));
   // The store is shared by all tasks in this process, so a task's `using` block must not close it.
   attachmentOf(store).staysOpen = true;
   if (settings.forwardsLines) forward = forwardLines(send);
@@ -141,6 +144,11 @@ async function start(open: OpenMessage, inherited: Inherited | undefined): Promi
   const waiting = early;
   early = undefined;
   if (!isStopping) for (const message of waiting) receive(message);
+}
+
+function checkServed(file: string, paths: readonly string[]): void {
+  const { ModuleRules } = require("../code/module-rules.ts") as typeof import("../code/module-rules.ts");
+  new ModuleRules(paths, false).admit(file);
 }
 
 function onBlocking(isBlocked: boolean): void {

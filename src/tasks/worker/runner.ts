@@ -1,3 +1,4 @@
+import { reader } from "../../codec/automatic/reader.ts";
 import { refAt } from "../../object/ref.ts";
 import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
@@ -298,6 +299,7 @@ export class Runner {
     const known = isUnverified ? undefined : definedTasks.find(module, task);
     const found = code ? undefined : (known ?? (await this.#import(number)));
     setRelocation(relocation);
+    reader.file = code ? undefined : module;
     // Without a ticket, the host cannot take the call back.
     if (isUnverified && call.ticket !== 0 && !this.#verify(module)) {
       this.#send({ stale: module });
