@@ -4,7 +4,7 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { Duration, ProcessId, Size } from "./index.js";
+import type { Duration, OpenOptions, ProcessId, Size } from "./index.js";
 
 export { Duration } from "./index.js";
 
@@ -197,7 +197,9 @@ export interface CacheCounters {
 export type CacheFigures = CacheCounters;
 
 /** The settings of a cache. Options of `getOrSet` and `set` that are given here become their defaults. */
-export interface CacheOptions<T = unknown> extends Omit<GetOrSetOptions<T>, "signal" | "tags"> {
+export interface CacheOptions<T = unknown>
+  extends Omit<GetOrSetOptions<T>, "signal" | "tags">,
+    Pick<OpenOptions, "resolve" | "imports" | "unknown"> {
   /**
    * The space for values, in bytes or as a string like `"256MiB"`. The first process that states it sets it. Default:
    * that of the existing cache, or as for a new store.

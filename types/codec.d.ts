@@ -230,6 +230,11 @@ export interface EncoderOptions {
    * evaluates. Declare the variables they close over with `capture`. Default: false.
    */
   code?: boolean;
+  /**
+   * Names classes and functions that are not registered after the module that exports them, as a store does. The decoder
+   * needs the same option. Default: false.
+   */
+  automaticNames?: boolean;
   /** Includes error stacks, as structured clone does. Default: true. */
   errorStacks?: boolean;
   /**
@@ -411,11 +416,11 @@ export interface ReferenceEncoder {
  * @example `decode(bytes, { unknown: "keep", resolve: ({ name }) => (name === "Point" ? class Point {} : undefined) });`
  */
 export interface ResolveOptions {
-  /** Called for unregistered names. Return undefined if the name is unknown. Default: none. */
+  /** Called for names that are neither registered nor exported by a loaded module. Return undefined if the name is unknown. Default: none. */
   resolve?: (name: Name) => Callable | undefined;
   /**
-   * Specifiers of the modules that the decoder may import, as the sender registered them. Relative ones resolve against
-   * the working directory. Default: none, because importing runs code.
+   * Specifiers of the modules that the decoder may import: as the sender registered them, or any that export a class
+   * with an automatic name. Relative ones resolve against the working directory. Default: none, because importing runs code.
    */
   imports?: readonly string[];
   /**
@@ -423,6 +428,11 @@ export interface ResolveOptions {
    * returns an OpaqueValue, which encodes back to the same bytes. Default: `"refuse"`.
    */
   unknown?: "refuse" | "keep";
+  /**
+   * Looks up automatic names among the loaded modules, as a store does. The message then chooses which exported classes
+   * its objects get, so enable it only for trusted senders. Default: false.
+   */
+  automaticNames?: boolean;
 }
 
 /** The result of `inspectSerializability`. */
@@ -545,7 +555,7 @@ export declare function explain(value: unknown, options?: ExplainOptions): Expla
 export declare function inspectSerializability(value: unknown, options?: InspectOptions): Serializability;
 
 /**
- * Registers a class or function under a name, so that messages can refer to it. Both sides must use the same name; the
+ * Gives a class or function a name for messages, which takes precedence over that of its export. Both sides must use the same name; the
  * class's own name does not matter. A value can have several names: encoders use the first, and decoders accept all. A
  * reloaded module may register its names again, after which old instances decode as the new classes.
  *

@@ -36,7 +36,7 @@ export type ScalarKey = string | number | bigint;
  * An immutable list that every process reads in place. A read decodes one element, or one field of it, and returns a
  * new ordinary value each time.
  *
- * Reads throw a DecodeError if the bytes are damaged, or an element's class is not registered.
+ * Reads throw a DecodeError if the bytes are damaged, or an element's class is unknown.
  *
  * @example
  * ```ts
@@ -121,7 +121,7 @@ export declare class SharedList<T = unknown> implements Iterable<T> {
  * new ordinary value each time. Keys are strings, numbers or BigInts, compared as a Map compares them, or arrays of
  * those, compared element by element.
  *
- * Reads throw a DecodeError if the bytes are damaged, or a value's class is not registered.
+ * Reads throw a DecodeError if the bytes are damaged, or a value's class is unknown.
  *
  * @example
  * ```ts

@@ -5,7 +5,7 @@ declare global {
   interface AbortSignal {}
 }
 
-import type { MessageFormat } from "./codec.js";
+import type { Callable, MessageFormat, Name } from "./codec.js";
 
 export {
   DecodeError,
@@ -813,6 +813,15 @@ export interface OpenOptions {
    * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
   code?: boolean;
+  /** Called for the name of a class or function that is neither registered nor loaded, as in `decode`. Default: none. */
+  resolve?: (name: Name) => Callable | undefined;
+  /**
+   * The modules that a read may import to find a class. Relative specifiers resolve against the working directory.
+   * Default: none.
+   */
+  imports?: readonly string[];
+  /** With `"keep"`, an instance of an unknown class is read as an OpaqueValue. Default: `"refuse"`, which throws. */
+  unknown?: "refuse" | "keep";
   /**
    * Preserves shared objects and cycles in the values that this Store writes, including those of its channels and task
    * calls. With false, puts are faster, but an object that occurs twice is stored twice, and a cycle throws

@@ -1,6 +1,6 @@
 import { decodeText } from "../base/text/text-file.ts";
 import { encodePieces } from "../codec/encode.ts";
-import { decode, EncodeError, encode, type MessageFormat } from "../codec/index.ts";
+import { EncodeError, encode, type MessageFormat } from "../codec/index.ts";
 import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
 import type { StoredFormat } from "../codec/wire/header.ts";
 import type { Destination } from "../codec/wire/parts.ts";
@@ -8,6 +8,7 @@ import type { TensorData } from "../tensor/dtype.ts";
 import { fromNpy, Tensor, toNpy } from "../tensor/index.ts";
 import { npyPieces } from "../tensor/npy.ts";
 import { fromArrow, isTable, toArrow, toArrowPieces } from "./arrow.ts";
+import { readEncoded } from "./encoded-input.ts";
 import { parseJson } from "./parse-json.ts";
 import type { Pieces } from "./pieces.ts";
 import { isJson, writeJson } from "./write-json.ts";
@@ -22,8 +23,8 @@ export interface DataFormat {
   write(value: unknown): Uint8Array;
   /** Like `write`, but returns views of large arrays, not copies. Returns a promise if the value contains Blobs. */
   pieces?(value: unknown): Pieces | Promise<Pieces>;
-  /** @throws if the bytes are not in this format */
-  read(body: Uint8Array): unknown;
+  /** `refusal` is for `readEncoded`. @throws if the bytes are not in this format */
+  read(body: Uint8Array, refusal?: string): unknown;
 }
 
 function bytesOf(value: unknown): Uint8Array {
@@ -65,8 +66,7 @@ export function encodedFormat(readerFormat: StoredFormat): DataFormat {
     fits: () => true,
     write: value => encode(value, { format }),
     pieces: value => (readerFormat === ENVELOPE_FORMAT ? encodePieces : piecesForEarlierRelease)(value, format),
-    // Keep instances of unknown classes as opaque values, because this process doesn't have the application's classes.
-    read: body => decode(body, { unknown: "keep" }),
+    read: readEncoded,
   };
 }
 
@@ -78,14 +78,14 @@ export const DATA_FORMATS: readonly DataFormat[] = [
     type: "text/plain",
     fits: value => typeof value === "string" && value.isWellFormed(),
     write: value => utf8.encode(value as string),
-    read: decodeText,
+    read: body => decodeText(body),
   },
   {
     name: "json",
     type: "application/json",
     fits: isJson,
     write: value => utf8.encode(writeJson(value)),
-    read: parseJson,
+    read: body => parseJson(body),
   },
   {
     name: "npy",
@@ -93,7 +93,7 @@ export const DATA_FORMATS: readonly DataFormat[] = [
     fits: value => value instanceof Tensor || isNumeric(value),
     write: value => toNpy(asTensor(value)),
     pieces: value => npyPieces(asTensor(value)),
-    read: fromNpy,
+    read: body => fromNpy(body),
   },
   {
     name: "arrow",
@@ -101,7 +101,7 @@ export const DATA_FORMATS: readonly DataFormat[] = [
     fits: isTable,
     write: value => toArrow(value as Parameters<typeof toArrow>[0]),
     pieces: value => toArrowPieces(value as Parameters<typeof toArrow>[0]),
-    read: fromArrow,
+    read: body => fromArrow(body),
   },
   // Whoever reads a file or a response may run an earlier release.
   encodedFormat(1),

@@ -1,4 +1,5 @@
 import { types } from "node:util";
+import { shortName } from "../codec/automatic/name.ts";
 import { OpaqueValue } from "../codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
@@ -131,7 +132,8 @@ class Writer {
     if (value instanceof SharedList) return this.#sequence(value.length, value.values());
     if (value instanceof Set || value instanceof SharedSet) return this.#sequence(value.size, value.values());
     if (value instanceof Map || value instanceof SharedMap) return this.#map(value);
-    if (value instanceof OpaqueValue) return this.#properties({ class: value.class.name, value: opaqueFields(value) });
+    if (value instanceof OpaqueValue)
+      return this.#properties({ class: shortName(value.class), value: opaqueFields(value) });
     if (value instanceof Error) {
       const { name, message, cause, errors } = value as AggregateError;
       // A chain of causes may be circular. Cut it off rather than throwing.

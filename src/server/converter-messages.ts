@@ -9,7 +9,13 @@ export const OVER_LIMIT_EXIT_CODE = 77;
 /** A request for a converter process. Its body follows on the process's stdin. */
 export interface Job {
   readonly kind: "put" | "checkArrow" | "removeEntries" | "render";
-  readonly settings: { directory?: string; checksum?: boolean; maxBody: number; maxExpansion: number };
+  readonly settings: {
+    directory?: string;
+    checksum?: boolean;
+    maxBody: number;
+    maxExpansion: number;
+    allowClasses?: boolean;
+  };
   readonly store: string;
   /** The name or ref of the object. */
   readonly name: string;

@@ -46,8 +46,11 @@ const KINDS = {
 } as const;
 type Kind = keyof typeof KINDS;
 
+const CLASS_REFUSAL = "if you trust the file, add --allow-classes";
+
 interface Options extends Omit<StoreOptions, "json">, Partial<Record<Kind, true>>, CollectionFlags {
   allowEmpty?: true;
+  allowClasses?: true;
   pin?: true;
   pinName?: true;
   create?: true;
@@ -97,6 +100,7 @@ put
   .option("--merge", "with --key or --as: keep the other entries of the name's map or set, if it has one")
   .option("--replace", "rebind the name if it is already taken")
   .option("--allow-empty", "with --replace: rebind the name even if the input is empty")
+  .option("--allow-classes", "with --encoded: accept the automatic names of exported classes, if you trust the file")
   .option("--pin", "keep the object until it is unpinned or removed")
   .option("--pin-name", "keep the object as long as the name is bound to it")
   .option(...MAX_EXPANSION_OPTION)
@@ -128,7 +132,7 @@ put
         };
         const read =
           request === undefined
-            ? await readValue(kind, reader, file, limit)
+            ? await readValue(kind, reader, file, limit, options.allowClasses ? undefined : CLASS_REFUSAL)
             : await readCollection(await openInput(chunksOf(reader), limit.count), { ...request, onDecompress });
         warning = read.warning;
         if (options.merge) {
@@ -217,6 +221,7 @@ async function readValue(
   reader: ByteReader,
   file: string,
   limit: MemoryLimit,
+  refusal: string | undefined,
 ): Promise<ReadValue> {
   const tooLarge = () => new Failure("the input must be smaller than 4 GiB");
   let bytes = await reader.take(MAX_VIEW_BYTES);
@@ -226,11 +231,17 @@ async function readValue(
     bytes = await readAll(
       limited((await openInput(chunksIn(bytes), limit.count)).chunks, MAX_VIEW_BYTES - 1, tooLarge),
     );
-  const value = await parse(kind, bytes, file, limit);
+  const value = await parse(kind, bytes, file, limit, refusal);
   return { value, isBlank: (kind === "text" || kind === "jsonLines") && (value as string | unknown[]).length === 0 };
 }
 
-async function parse(kind: Kind, bytes: Uint8Array, file: string, limit: MemoryLimit): Promise<unknown> {
+async function parse(
+  kind: Kind,
+  bytes: Uint8Array,
+  file: string,
+  limit: MemoryLimit,
+  refusal?: string,
+): Promise<unknown> {
   if (kind === "arrow") await loadArrow();
   try {
     if (kind === "arrow") {
@@ -238,7 +249,9 @@ async function parse(kind: Kind, bytes: Uint8Array, file: string, limit: MemoryL
       limit.count(convertedBytes);
       return read();
     }
-    return kind === "jsonLines" ? parseJsonLines(bytes) : DATA_FORMATS.find(({ name }) => name === kind)!.read(bytes);
+    return kind === "jsonLines"
+      ? parseJsonLines(bytes)
+      : DATA_FORMATS.find(({ name }) => name === kind)!.read(bytes, refusal);
   } catch (error) {
     const explanation = explainFormat(bytes, kind, format =>
       format === "save" ? useCommandFor(format) : `use ${optionOf(format)}`,

@@ -1,6 +1,7 @@
 import { type InspectOptions, inspect, types } from "node:util";
 import { printable, printableLines } from "../../base/text/printable.ts";
 import { padCells } from "../../base/text/table.ts";
+import { shortName } from "../../codec/automatic/name.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
@@ -68,8 +69,8 @@ function inspectHook(this: object, depth: number, options: InspectOptions): unkn
   if (depth >= 0 && isNumbers(this)) return numbersText(this, NESTED_ARRAY_LENGTH);
   if (this instanceof OpaqueValue)
     return depth < 0
-      ? `[${this.class.name}]`
-      : `${this.class.name} ${inspect(opaqueFields(this), { ...options, depth })}`;
+      ? `[${shortName(this.class)}]`
+      : `${shortName(this.class)} ${inspect(opaqueFields(this), { ...options, depth })}`;
   // On Bun, Node's `inspect` would show a Blob or Headers as empty.
   if (this instanceof Blob || this instanceof Headers) return inspectNatively(this);
   return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;

@@ -45,8 +45,12 @@ export const BODY_TYPES: readonly string[] = [...FORM_TYPES, JSON_LINES];
 /** JSON Lines has no registered media type, so clients use several. */
 const JSON_LINES_TYPES = /^(?:application|text)\/(?:x-)?(?:ndjson|jsonl|json-?lines|json-seq)$/;
 
+const CLASS_REFUSAL =
+  "uploads can name exported classes only if the server has --allow-classes; otherwise, register() the class";
+
 /** Decodes a request body. @throws HttpError if the media type is unsupported or the body doesn't match it */
-export function parseBody(request: RequestHead, body: Uint8Array): unknown {
+export function parseBody(request: RequestHead, body: Uint8Array, allowClasses: boolean): unknown {
+  const refusal = allowClasses ? undefined : CLASS_REFUSAL;
   const type = typeOf(request);
   const form = DATA_FORMATS.find(form => form.type === type);
   if (form === undefined) {
@@ -56,7 +60,7 @@ export function parseBody(request: RequestHead, body: Uint8Array): unknown {
   }
   // Store text exactly as sent. `form.read` is meant for hand-edited files and normalizes line endings.
   return asBodyOf(type, body, () =>
-    form.name === "text" ? decodeExactly(body, request.headers["content-type"]) : form.read(body),
+    form.name === "text" ? decodeExactly(body, request.headers["content-type"]) : form.read(body, refusal),
   );
 }
 

@@ -1,6 +1,7 @@
 import { types } from "node:util";
 import { isPlainObject } from "../../base/arguments.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
+import { shortName } from "../../codec/automatic/name.ts";
 import { OpaqueValue } from "../../codec/index.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { Group, rowsOf } from "../../formats/cells.ts";
@@ -101,7 +102,7 @@ function containerOf(value: unknown): Container | undefined {
   }
   if (value instanceof OpaqueValue) {
     const { parts } = value;
-    return { type: `${value.class.name}, unknown class`, count: parts.length, entries: () => numbered(parts) };
+    return { type: `${shortName(value.class)}, unknown class`, count: parts.length, entries: () => numbered(parts) };
   }
   if (!isPlainObject(value)) return undefined;
   const keys = Object.keys(value);

@@ -60,20 +60,20 @@ export async function removeEntries(call: JobCall): Promise<void> {
 
 /** Returns the change that sets one entry to a body. @throws (rejects) HttpError if `?key` may name a field of the body */
 export async function entryChange(call: JobCall, body: Uint8Array): Promise<Change> {
-  const { request, query, store, name } = call;
+  const { request, query, store, name, allowClasses } = call;
   const text = keyOf(call)!;
   const isJson = formatOfType(typeOf(request)) === "json";
   const mayBeField = query.has("key");
   // curl and fetch send a media type even if the user has chosen none, so bytes and text may be records too.
   if (mayBeField && (isJson ? isGzip(body) : await resemblesRecords(body, text))) throw ambiguousKey(call);
   // An empty body suits a set, whatever its media type.
-  const value = body.length === 0 ? undefined : parseBody(request, body);
+  const value = body.length === 0 ? undefined : parseBody(request, body, allowClasses);
   if (mayBeField && isJson && Array.isArray(value) && fieldOf(value[0], text) !== undefined) throw ambiguousKey(call);
   return old => {
     const collection = checkKeyed(old, { store: store.name, name });
     const key = keyToSet(collection, text);
     if (collection instanceof SharedMap)
-      return collection.with([[key, body.length === 0 ? parseBody(request, body) : value]]);
+      return collection.with([[key, body.length === 0 ? parseBody(request, body, allowClasses) : value]]);
     if (body.length === 0 || value === true) return collection.with([key]);
     throw badRequest("a member of a set has no value: send no body, or true as JSON");
   };

@@ -65,7 +65,7 @@ async function reply(outcome: Pick<Reply, "result" | "error">, pieces: Pieces = 
 }
 
 async function run({ kind, settings, name, request, bodyBytes, ...job }: Job, limit: MemoryLimit): Promise<void> {
-  const { directory, checksum, maxBody, maxExpansion } = settings;
+  const { directory, checksum, maxBody, maxExpansion, allowClasses = false } = settings;
   try {
     // The limit is for bodies. Whatever is in the store already must remain readable.
     if (bodyBytes > 0) limit.begin(maxExpansion);
@@ -75,7 +75,16 @@ async function run({ kind, settings, name, request, bodyBytes, ...job }: Job, li
     using store = Store.open(job.store, { directory, checksum, mustExist: true });
     valuesOf(store).codec.disallowUserCode();
     const query = new URLSearchParams(job.query);
-    const call = { request, query, store, name, maxBody, signal: () => undefined, countInput: limit.count };
+    const call = {
+      request,
+      query,
+      store,
+      name,
+      maxBody,
+      allowClasses,
+      signal: () => undefined,
+      countInput: limit.count,
+    };
     await JOBS[kind](call, body, (result, pieces) => reply({ result }, pieces));
   } catch (error) {
     const httpError = httpErrorOf(error);

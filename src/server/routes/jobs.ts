@@ -21,6 +21,7 @@ export interface JobCall {
   /** The name or ref of the object. */
   readonly name: string;
   readonly maxBody: number;
+  readonly allowClasses: boolean;
   /** Ends waits. Undefined in a converter, which is killed instead. */
   signal(): AbortSignal | undefined;
   /** Raises a converter's memory limit for more input, such as the result of decompressing. */
@@ -34,8 +35,8 @@ export class SlowJob extends Error {}
 
 export function jobCallOf(call: ServerCall, store: Store, name: string): JobCall {
   const { request, query, context } = call;
-  const { maxBody } = context.settings;
-  return { request, query, store, name, maxBody, isInServer: true, signal: () => requestSignal(call) };
+  const { maxBody, allowClasses } = context.settings;
+  return { request, query, store, name, maxBody, allowClasses, isInServer: true, signal: () => requestSignal(call) };
 }
 
 /** Runs a job in a converter. Without `isShared`, it is cancelled if the client disconnects. @throws HttpError */
@@ -48,10 +49,10 @@ export function convert(
 ): Promise<Converted> {
   // Fail if the store was destroyed. Otherwise the converter could open an unrelated store with the same name.
   store.stats();
-  const { directory, checksum, maxBody, maxExpansion } = call.context.settings;
+  const { directory, checksum, maxBody, maxExpansion, allowClasses } = call.context.settings;
   const job: Job = {
     kind,
-    settings: { directory, checksum, maxBody, maxExpansion },
+    settings: { directory, checksum, maxBody, maxExpansion, allowClasses },
     store: store.name,
     name,
     request: { method, headers },

@@ -121,7 +121,9 @@ export async function putWhole(call: JobCall, body: Uint8Array): Promise<Stored>
 }
 
 function decoded(call: JobCall, body: Uint8Array): unknown {
-  return formatOfType(typeOf(call.request)) === "arrow" ? openTable(call, body).read() : parseBody(call.request, body);
+  return formatOfType(typeOf(call.request)) === "arrow"
+    ? openTable(call, body).read()
+    : parseBody(call.request, body, call.allowClasses);
 }
 
 /** Like `openArrow`. @throws HttpError, also if the body must be converted and exceeds `max-body` before or after */

@@ -183,6 +183,11 @@ const DEFINITIONS = {
     defaultValue: "64MiB",
     reloads: true,
   },
+  "allow-classes": {
+    kind: "flag",
+    about: "accept encoded uploads that name exported classes, which readers then use and a pool may import",
+    defaultValue: false,
+  },
   "max-expansion": {
     kind: "text",
     value: "FACTOR",
