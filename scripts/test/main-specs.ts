@@ -20,6 +20,7 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   codec: `accessors alone buffers classes code copy-bytes dictionaries encoder engine-classes error-values errors forged format graphs
     hidden isomorphic losses messagepack msgpack-suite names ordinary-values out-of-band ranges ray reentrant round-trip
     structured-clone types vectors whole-view-message windows`,
+  "codec/automatic": "modules values",
   collections: "merging model queries store",
   compat: "compat names",
   formats: "change-collection collections json-records pieces",

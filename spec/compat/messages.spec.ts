@@ -2,9 +2,10 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { decode, encode } from "../../src/codec/index.ts";
+import { decode, encode, register, unregister } from "../../src/codec/index.ts";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import { Store } from "../../src/index.ts";
+import { Money, PaymentError, Role } from "../codec/automatic/exported.ts";
 import { TestFolder } from "../server/serve.ts";
 import { Child, endProcesses } from "../store/process.ts";
 import { startDirectory, withoutDirectory } from "../support/directory.ts";
@@ -91,11 +92,33 @@ describe("the decoders of the releases", () => {
   }
 });
 
+for (const release of LATER_RELEASES.filter(({ runs }) => runs))
+  test(`${release.name} reads what only has hints at automatic names`, () => {
+    const hiding = Object.defineProperty({ id: 1 }, "price", { value: new Money(1) });
+    const write = (value: unknown, code = false) => encode(value, { automaticNames: true, format: 1, code });
+    register("Role", Role);
+    const messages = [
+      write(new PaymentError(new Money(1))),
+      write(hiding),
+      write(Role.GUEST),
+      write(new Money(1), true),
+    ];
+    unregister("Role");
+    const codec = join(installed.get(release)!.path, "src/codec/index.ts");
+    const setup = `import { register } from ${JSON.stringify(codec)}; register("Role", class {});`;
+    expect(decodeWith(codec, messages, setup)).toEqual([
+      { amount: { cents: 1 } },
+      { id: 1 },
+      { name: "guest" },
+      { cents: 1 },
+    ]);
+  }, 30_000);
+
 /** Decodes messages in another process, with the module `codec`. Returns their values, or the messages of the errors. */
-function decodeWith(codec: string, messages: Uint8Array[]): unknown[] {
-  const program = `
+function decodeWith(codec: string, messages: Uint8Array[], setup = ""): unknown[] {
+  const program = `${setup}
     import { Decoder } from ${JSON.stringify(codec)};
-    const read = hex => { try { return new Decoder().decode(Uint8Array.fromHex(hex)); } catch (error) { return error.message; } };
+    const read = hex => { try { return new Decoder({ code: true }).decode(Uint8Array.fromHex(hex)); } catch (error) { return error.message; } };
     console.log(JSON.stringify((await Bun.stdin.json()).map(read)));`;
   const stdin = Buffer.from(JSON.stringify(messages.map(bytes => bytes.toHex())));
   return JSON.parse(Bun.spawnSync([process.execPath, "-e", program], { env, stdin }).stdout.toString());

@@ -1,0 +1,297 @@
+import { describe, expect, test } from "bun:test";
+import { Cache } from "../../../src/cache/index.ts";
+import { Channel } from "../../../src/channel/index.ts";
+import {
+  DecodeError,
+  decode,
+  type EncodeOptions,
+  encode,
+  encodeAsync,
+  inspectSerializability,
+  OpaqueName,
+  OpaqueValue,
+  register,
+  unregister,
+} from "../../../src/codec/index.ts";
+import { SharedList, SharedMap } from "../../../src/collections/index.ts";
+import { cleanUpAfterEach, directory, freshStore } from "../../store/fresh.ts";
+import * as app from "./exported.ts";
+
+cleanUpAfterEach();
+
+const { Money, PaymentError, Role, Secret } = app;
+const AUTOMATIC = { automaticNames: true };
+const MODULE = "auto:plasmid-store/spec/codec/automatic/exported";
+
+const write = (value: unknown, options?: EncodeOptions) => encode(value, { ...AUTOMATIC, ...options });
+const copy = <T>(value: T, code = false): T => decode(write(value, { code }), { ...AUTOMATIC, code }) as T;
+const moduleOfMoney = () => (decode(write(new Money(1)), { unknown: "keep" }) as OpaqueValue).class.module!;
+const lossOf = (value: unknown) => inspectSerializability(value, { code: false, stream: null }).losses[0]?.reason;
+
+describe("what travels by its export", () => {
+  test("instances, with their cycles and base types", () => {
+    const price = Object.assign(new Money(250), { self: {} });
+    price.self = price;
+    const value = copy({ price, tally: new app.Tally([["a", 1]]), frozen: Object.freeze(new Money(1)) });
+    expect(value.price).toBeInstanceOf(Money);
+    expect([value.price.euros, value.price.self === value.price]).toEqual([2.5, true]);
+    expect([value.tally instanceof app.Tally, value.tally.get("a")]).toEqual([true, 1]);
+    expect([value.frozen instanceof Money, Object.isFrozen(value.frozen)]).toEqual([true, true]);
+    expect(moduleOfMoney().split("?")[0]).toBe(MODULE);
+  });
+
+  test("an instance whose prototype has no constructor", () => {
+    const value = copy(Reflect.construct(app.Legacy, []));
+    expect([value instanceof app.Legacy, value.double()]).toEqual([true, 4]);
+  });
+
+  test("functions, static methods and built-in classes", () => {
+    const values = [app.ascending, Money.compare, Money, Float32Array, Array, Map, URL, Buffer, TypeError];
+    for (const [i, value] of copy(values).entries()) expect(value).toBe(values[i]!);
+  });
+
+  test.each(["class", "static", "function"])("a class whose reducer returns a %s", how => {
+    const value = copy(new Secret(7, how));
+    expect([value instanceof Secret, value.value, value.how]).toEqual([true, 7, how]);
+  });
+
+  test("a registered name takes precedence", () => {
+    register("shop.Money", Money);
+    try {
+      expect(decode(write(new Money(1)))).toBeInstanceOf(Money);
+    } finally {
+      unregister("shop.Money");
+    }
+  });
+
+  test("values that are encoded later, or nested deeply", async () => {
+    const blob = new Blob(["a"]);
+    const bytes = await encodeAsync([blob, new Money(1), new PaymentError(), Role.ADMIN, app.ascending], AUTOMATIC);
+    const [, price, error, role, compare] = decode(bytes, AUTOMATIC) as unknown[];
+    expect([price instanceof Money, error instanceof PaymentError, role === Role.ADMIN, compare]).toEqual([
+      ...[true, true, true],
+      app.ascending,
+    ]);
+    let deep: unknown[] = [Role.ADMIN, Role.ADMIN, new Money(1)];
+    for (let i = 0; i < 500; i++) deep = [deep];
+    const [first, second, last] = copy(deep).flat(Infinity);
+    expect([first === Role.ADMIN, second === Role.ADMIN, last instanceof Money]).toEqual([true, true, true]);
+  });
+
+  test("in stores, caches, channels and collections, by default", async () => {
+    const store = freshStore();
+    const value = {
+      price: new Money(5),
+      roles: [Role.ADMIN, Role.GUEST],
+      color: app.Color.RED,
+      error: new PaymentError(),
+    };
+    using fresh = Cache.open<typeof value>("fresh", { directory, capacity: "4MiB", lifetime: "last-close" });
+    using shared = Cache.open<typeof value>("shared", {
+      directory,
+      capacity: "4MiB",
+      lifetime: "last-close",
+      decoded: "shared",
+    });
+    using channel = Channel.open<typeof value>(store, "orders");
+    await channel.send(value);
+    const map = SharedMap.from([["a", value]]);
+    const stored = await store.get(store.put(map.with([["b", value]])));
+    const copies = [
+      await store.get(store.put(value)),
+      (await channel[Symbol.asyncIterator]().next()).value,
+      map.get("a"),
+      stored.get("a"),
+      stored.get("b"),
+      (await store.get(store.put(SharedList.from([value, value])))).at(1),
+    ];
+    for (const cache of [fresh, shared]) {
+      copies.push(await cache.getOrSet("k", () => value));
+      for (let i = 0; i < 5; i++) copies.push(cache.get("k"));
+    }
+    for (const each of copies) {
+      expect([each!.price.euros, each!.error instanceof PaymentError]).toEqual([0.05, true]);
+      expect([each!.roles[0] === Role.ADMIN, each!.roles[1] === Role.GUEST, each!.color === app.Color.RED]).toEqual([
+        true,
+        true,
+        true,
+      ]);
+    }
+    expect([Object.isFrozen(Role.ADMIN), Object.isFrozen(app.Color.RED)]).toEqual([false, false]);
+  });
+});
+
+describe("what is refused", () => {
+  test("a private class or function, with the reason and the advice", () => {
+    expect(() => write(new (class Private {})())).toThrow(
+      /no loaded module exports it \(it is private.*register\("Private"/,
+    );
+    expect(() => write({ by: () => 1 })).toThrow(/\$\.by: .*no loaded module exports it.*code: true/);
+  });
+
+  test("state that a copy would lack", () => {
+    expect(() => write(new app.Color(1))).toThrow("#private fields");
+    expect(() => write(new app.Stepper())).toThrow("#private members");
+    expect(() => write(new app.Index(new WeakMap()))).toThrow("$.state: WeakMap");
+    expect(() => write(new app.Index(() => 1))).toThrow("$.state: ");
+    expect(Reflect.get(copy(new app.Index(new Money(1))), "state")).toBeInstanceOf(Money);
+  });
+
+  test("this package's own objects", () => {
+    expect(() => write(freshStore())).toThrow("can't be encoded");
+    expect(() => write(encode)).toThrow("can't be encoded");
+  });
+
+  test("signs of state outside the instance cause a warning", () => {
+    expect(lossOf(new app.Texture())).toContain("dispose(), so it may hold a resource");
+    expect(lossOf(new app.Ticket())).toMatch(/close\(\).*if copies do work, register\(\)/);
+    expect(lossOf(new app.Slots())).toContain("the object TOMBSTONE");
+    expect(lossOf(new app.Labelled())).toContain("WeakMap");
+    expect([new Money(1), new app.Scaled(), new app.Tally(), Role.ADMIN].map(lossOf).filter(Boolean)).toEqual([]);
+    register("Ticket", app.Ticket);
+    register("Texture", app.Texture);
+    try {
+      expect([lossOf(new app.Ticket()), lossOf(new app.Texture())]).toEqual([
+        undefined,
+        expect.stringContaining("dispose"),
+      ]);
+    } finally {
+      unregister("Ticket");
+      unregister("Texture");
+    }
+  });
+});
+
+describe("bytes from outside", () => {
+  test("encode and decode use automatic names only with the option", () => {
+    expect(() => encode(new Money(1))).toThrow("its class is not registered");
+    expect(() => encode(Float32Array)).toThrow("can't be encoded");
+    for (const value of [new Money(1), app.ascending, Float32Array, new app.Tally(), app.Color.RED])
+      expect(() => decode(write(value))).toThrow("automaticNames: true");
+    const map = decode(encode(SharedMap.from([["a", new Money(1)]]))) as SharedMap;
+    expect(() => map.get("a")).toThrow("automaticNames: true");
+    expect(decode(write(new PaymentError()))).not.toBeInstanceOf(PaymentError);
+  });
+
+  const calling = (name: string, module: string, type = 53) => {
+    const build = new OpaqueName(name, module);
+    return encode(new OpaqueValue(type, build, [build, ["target"]]));
+  };
+
+  test("a message can call nothing but a reducer's builder", () => {
+    const module = moduleOfMoney();
+    for (const name of ["launch", "Launcher", "Money.compare"])
+      expect(() => decode(calling(name, module), AUTOMATIC)).toThrow("which no reducer of its module returns");
+    for (const name of ["Function", "Array"])
+      expect(() => decode(calling(name, "auto:(global)"), AUTOMATIC)).toThrow("which no reducer of its module returns");
+    expect(() => decode(calling("Launcher", module, 54), AUTOMATIC)).toThrow(DecodeError);
+    expect(app.calls).toEqual([]);
+  });
+
+  test.each([
+    "calls",
+    "current",
+    "Money.prototype",
+    "Money.prototype.constructor",
+    "Money.name",
+    "constructor",
+    "__proto__",
+  ])("a message can't reach %s", name =>
+    expect(() => decode(encode(new OpaqueName(name, moduleOfMoney())), AUTOMATIC)).toThrow(DecodeError),
+  );
+
+  test("a writer refuses a builder that a reader would not call", () => {
+    const value = { [Symbol.for("plasmid.reduce")]: () => [app.launch, []] };
+    expect(() => write(value)).toThrow("its reduce method returns launch");
+  });
+});
+
+describe("a value that needs no automatic name gets none", () => {
+  const hiding = (hidden: unknown) => Object.defineProperty({ id: 1 }, "hidden", { value: hidden });
+
+  test.each([new Money(1), app.ascending, { nested: [new Money(1)] }])(
+    "a non-enumerable property is still omitted",
+    hidden => {
+      expect(Reflect.ownKeys(decode(write(hiding(hidden))) as object)).toEqual(["id"]);
+    },
+  );
+
+  test("but it is kept if the value needs names anyway, in either order", () => {
+    for (const value of [
+      [hiding(new Money(1)), new Money(2)],
+      [new Money(2), hiding(new Money(1))],
+    ])
+      expect(copy(value).map(each => Reflect.get(each, "hidden") ?? each)).toEqual(
+        value.map(each => Reflect.get(each, "hidden") ?? each),
+      );
+  });
+
+  test("an error has its class where that is loaded, and is plain elsewhere", () => {
+    const error = new PaymentError(new Money(250));
+    const restored = copy(error);
+    expect([restored instanceof PaymentError, restored.describe()]).toEqual([true, "402 declined"]);
+    expect((restored.amount as app.Money).euros).toBe(2.5);
+    const plain = decode(write(error)) as app.PaymentError;
+    expect(Object.getPrototypeOf(plain)).toBe(Error.prototype);
+    expect([plain.status, plain.amount]).toStrictEqual([402, { cents: 250 }]);
+    expect(Reflect.ownKeys(plain)).not.toContain("plasmid.class");
+    expect(decode(encode(decode(write(error), { unknown: "keep" })), AUTOMATIC)).toBeInstanceOf(PaymentError);
+  });
+
+  test("an error of a private class gets its nearest exported one", () => {
+    expect(copy(new (class Declined extends PaymentError {})())).toBeInstanceOf(PaymentError);
+  });
+
+  test("an error stays plain if its methods would throw, or with plainErrors", () => {
+    expect(JSON.stringify(copy(new app.SealedError()))).toBe("{}");
+    expect(decode(write(new PaymentError(), { plainErrors: true }), AUTOMATIC)).not.toBeInstanceOf(PaymentError);
+  });
+
+  test("with code, a class is sent as source, and by name only if that fails", () => {
+    const sent = decode(write(new Money(250), { code: true }), { code: true }) as app.Money;
+    expect(sent.euros).toBe(2.5);
+    for (let i = 0; i < 2; i++) {
+      const [price, scaled] = copy([new Money(250), new app.Scaled()] as const, true);
+      expect([Object.getPrototypeOf(price) === Money.prototype, scaled.value]).toEqual([true, 6]);
+    }
+  });
+
+  test("with code, a FormData still needs none in the reader", () => {
+    expect(decode(encode(new FormData(), { code: true }))).toBeInstanceOf(FormData);
+  });
+});
+
+describe("constants", () => {
+  test("keep their identity", () => {
+    const constants = [Role.ADMIN, Role.GUEST, Role.fallback, app.OWNER, app.Roles.EDITOR, app.Color.BLUE, Role.ADMIN];
+    for (const [i, role] of copy(constants).entries()) expect(role).toBe(constants[i]!);
+    const users = copy(Array.from({ length: 200 }, (_, id) => ({ id, role: Role.ADMIN })));
+    expect(users.every(({ role }) => role === Role.ADMIN)).toBe(true);
+    expect(copy(new Map([[Role.ADMIN, 1]])).get(Role.ADMIN)).toBe(1);
+  });
+
+  test("also in a registered class, without any option", () => {
+    class Level {
+      static LOW = new Level();
+      n = 1;
+    }
+    register("Level", Level);
+    try {
+      expect(decode(encode(Level.LOW))).toBe(Level.LOW);
+      expect(decode(encode(new Level()))).not.toBe(Level.LOW);
+    } finally {
+      unregister("Level");
+    }
+  });
+
+  test("an exported variable is copied", () => {
+    expect(copy(app.current)).not.toBe(app.current);
+  });
+
+  test("one whose contents differ is copied, so that no data is lost", () => {
+    Role.fallback.name = "changed";
+    const bytes = write(Role.fallback);
+    Role.fallback.name = "fallback";
+    expect([(decode(bytes, AUTOMATIC) as app.Role).name, Role.fallback.name]).toEqual(["changed", "fallback"]);
+  });
+});
