@@ -15,14 +15,25 @@ import { temporaryFolder } from "../support/program.ts";
 import { once } from "./row.ts";
 import { POSTGRES, POSTGRES_ADDRESS_FILE } from "./rows/databases.ts";
 import { ROWS } from "./rows/index.ts";
+import { STRUCTURES } from "./rows/structures.ts";
 import { type Peer, startPeer } from "./start-peer.ts";
 
 setDefaultTimeout(300_000);
 
+type Runtime = "bun" | "node";
+
 const resources = new AsyncDisposableStack();
 let project: string;
-let bun: Peer;
-let node: Peer;
+let peers: Record<Runtime, Peer>;
+
+/** Starts an application on each runtime. The two share their stores. */
+async function startPeers(): Promise<Record<Runtime, Peer> & AsyncDisposable> {
+  await using stack = new AsyncDisposableStack();
+  const env = environmentOf(stack.use(new TestFolder()).path);
+  const bun = stack.use(await startPeer([process.execPath, "--no-install"], project, env));
+  const node = stack.use(await startPeer([await installNode()], project, env));
+  return Object.assign(stack.move(), { bun, node });
+}
 
 beforeAll(async () => {
   project = resources.use(temporaryFolder("libraries")).path;
@@ -31,9 +42,7 @@ beforeAll(async () => {
   const install = await run([process.execPath, "install", "--frozen-lockfile", "--ignore-scripts"], { cwd: project });
   if (install.code !== 0) throw new Error(install.output);
   await linkForNode(project);
-  const env = environmentOf(resources.use(new TestFolder()).path);
-  bun = resources.use(await startPeer([process.execPath, "--no-install"], project, env));
-  node = resources.use(await startPeer([await installNode()], project, env));
+  peers = resources.use(await startPeers());
 });
 
 afterAll(() => resources.disposeAsync());
@@ -56,43 +65,77 @@ const startPostgres = once(async () => {
 
 const ADVICE = /toObject|toJSON|toJS|registerSerializer|\bregister(?=\()|plain object/;
 
-/** Checks what the writer is told. Returns the first remedy that the message names. */
-async function expectAdvice(name: string, writer: Peer): Promise<string> {
-  const { refused, warned, path = "" } = ROWS[name]!;
+/** Returns the errors and warnings of writing a row's value without its remedy. */
+async function complaintsOf(name: string, writer: Peer): Promise<{ errors: string[]; warnings: string[] }> {
   await writer.call("configure", name, false);
-  const errors = await writer.call("refusals", name);
-  const warnings = await writer.call("takeWarnings");
+  return { errors: await writer.call("refusals", name), warnings: await writer.call("takeWarnings") };
+}
+
+/** Checks that every route refuses the value, or that there is one warning. Returns the messages. */
+async function expectComplaint(name: string, writer: Peer, isRefused: boolean, path = ""): Promise<string[]> {
+  const { errors, warnings } = await complaintsOf(name, writer);
   const messages = [...errors, ...warnings];
   expect({ errors: errors.length, warnings: warnings.length }, messages[0] ?? "accepted silently").toEqual(
-    refused ? { errors: 4, warnings: 0 } : { errors: 0, warnings: 1 },
+    isRefused ? { errors: 5, warnings: 0 } : { errors: 0, warnings: 1 },
   );
-  for (const message of messages) {
-    expect(message.match(/\.payload((?:\.[\w$]+|\[.*?\])*)/)?.[1], message).toBe(path);
-    expect(message.match(ADVICE)?.[0], message).toBeOneOf((refused ?? warned)!.advice);
-  }
+  for (const message of messages) expect(message.match(/\.payload(\S*?):? /)?.[1], message).toBe(path);
+  return messages;
+}
+
+/** Checks what the writer is told. Returns the first remedy that the message names. */
+async function expectAdvice(name: string, writer: Peer): Promise<string> {
+  const { refused, warned, path } = ROWS[name]!;
+  const { advice } = (refused ?? warned)!;
+  const messages = await expectComplaint(name, writer, refused !== undefined, path);
+  for (const message of messages) expect(message.match(ADVICE)?.[0], message).toBeOneOf(advice);
   return messages[0]!.match(ADVICE)![0];
 }
 
-async function expectWorkingCopies(name: string, advice: string, writer: Peer, reader: Peer): Promise<void> {
+async function expectWarnings(name: string, writer: Peer): Promise<void> {
+  const warnings = Object.entries(ROWS[name]!.warnings!).map(([path, reason]) =>
+    expect.stringMatching(
+      new RegExp(`${RegExp.escape(`$.payload${path}: `)}.* is not fully preserved: ${RegExp.escape(reason)}`),
+    ),
+  );
+  expect(await complaintsOf(name, writer)).toEqual({ errors: [], warnings });
+}
+
+async function expectCopies(name: string, advice: string, writer: Peer, reader: Peer): Promise<void> {
+  const { warnings = {}, isCopyBroken } = ROWS[name]!;
   for (const peer of [writer, reader]) await peer.call("configure", name, true);
   const { ids, expected } = await writer.call("write", name, advice);
   expect(expected).toBeString();
   const results = await reader.call("read", name, ids);
-  for (const [route, result] of Object.entries(results)) expect(result, route).toBe(expected);
-  for (const peer of [writer, reader]) {
-    expect(await peer.call("takeWarnings")).toEqual([]);
-    await peer.call("checkLibrary", name, advice);
+  for (const [route, result] of Object.entries(results)) {
+    const copy = expect(result, route);
+    (isCopyBroken ? copy.not : copy).toBe(route === "shared cache" ? expected.split("\n")[0]! : expected);
   }
+  // The writer's worker may repeat the warnings when it returns the value.
+  const isNew = (message: string) => !Object.values(warnings).some(reason => message.includes(reason));
+  expect((await writer.call("takeWarnings")).filter(isNew)).toEqual([]);
+  expect(await reader.call("takeWarnings")).toEqual([]);
+  for (const peer of [writer, reader]) await peer.call("checkLibrary", name, advice);
 }
 
 describe.each(Object.keys(ROWS))("%s", name => {
-  async function check(writer: Peer, reader: Peer): Promise<void> {
+  async function check(from: Runtime, to: Runtime): Promise<void> {
     if (name in POSTGRES) await startPostgres();
-    const { refused, warned } = ROWS[name]!;
-    const advice = refused || warned ? await expectAdvice(name, writer) : "";
-    await expectWorkingCopies(name, advice, writer, reader);
+    const { refused, warned, refusedAt, warnings, needsNewProcesses } = ROWS[name]!;
+    await using own = needsNewProcesses ? await startPeers() : undefined;
+    const { [from]: writer, [to]: reader } = own ?? peers;
+    if (refusedAt !== undefined) return void (await expectComplaint(name, writer, true, refusedAt));
+    if (warnings) await expectWarnings(name, writer);
+    await expectCopies(name, refused || warned ? await expectAdvice(name, writer) : "", writer, reader);
   }
 
-  test("from Bun to Node.js", () => check(bun, node));
-  test("from Node.js to Bun", () => check(node, bun));
+  test("from Bun to Node.js", () => check("bun", "node"));
+  test("from Node.js to Bun", () => check("node", "bun"));
+});
+
+test("at least two in five data structures work with no code of the user's", () => {
+  const rows = Object.values(STRUCTURES);
+  const working = rows.filter(
+    row => (row.setup ?? row.refused ?? row.warned ?? row.refusedAt ?? row.warnings) === undefined,
+  );
+  expect(working.length / rows.length).toBeGreaterThanOrEqual(2 / 5);
 });

@@ -1,6 +1,7 @@
 /** An application on Bun or Node.js, which writes and reads the values of rows when the spec asks it to. */
 import { EncodeError, ObjectRef } from "plasmid-store";
 import { Cache } from "plasmid-store/cache";
+import { Channel } from "plasmid-store/channel";
 import { SharedMap } from "plasmid-store/collections";
 import { Pool } from "plasmid-store/tasks";
 import type { Untyped } from "./row.ts";
@@ -9,7 +10,9 @@ import { configure, inWorker, takeWarnings, use } from "./tasks.ts";
 
 const pool = await Pool.open("main", { workers: 1, capacity: "32MiB" });
 const { store } = pool;
-const cache = Cache.open("values", { capacity: "16MiB", decoded: "shared" });
+const cache = Cache.open("values", { capacity: "16MiB" });
+const sharedCache = Cache.open("shared-values", { capacity: "16MiB", decoded: "shared" });
+const channel = Channel.open<unknown>(store, "values", { capacity: 4 });
 
 /** Holds the refs that the other peer reads. */
 let sent: ObjectRef<unknown>[] = [];
@@ -22,7 +25,7 @@ async function createWithRemedy(name: string, advice: string): Promise<unknown> 
 
 const commands = {
   async configure(name: string, withRemedy: boolean): Promise<void> {
-    configure(name, withRemedy);
+    await configure(name, withRemedy);
     await pool.run(inWorker.configure, name, withRemedy);
   },
 
@@ -30,13 +33,14 @@ const commands = {
     return [...(await takeWarnings()), ...(await pool.run(inWorker.takeWarnings))];
   },
 
-  /** Writes `{ payload: value }` by each of the four routes. Returns the messages of the EncodeErrors. */
+  /** Writes `{ payload: value }` by each of the five routes. Returns the messages of the EncodeErrors. */
   async refusals(name: string): Promise<string[]> {
     const value = { payload: await ROWS[name]!.create() };
     const messages: string[] = [];
     for (const write of [
       () => store.put(value),
       () => cache.set(name, value),
+      () => channel.send(value).then(() => channel.purge()),
       () => store.put(SharedMap.from([["key", value]])),
       () => pool.run(inWorker.ignore, value),
     ]) {
@@ -55,8 +59,11 @@ const commands = {
     const value = await createWithRemedy(name, advice);
     sent = [store.put(value), store.put(SharedMap.from([["key", value]])), inWorker.echo.submit(value)];
     await pool.get(sent[2]!);
-    cache.delete(name);
-    await cache.getOrSet(name, () => value);
+    cache.set(name, value);
+    sharedCache.delete(name);
+    await sharedCache.getOrSet(name, () => value);
+    channel.purge();
+    await channel.send(value);
     return { ids: sent.map(String), expected: await use(name, value) };
   },
 
@@ -69,7 +76,12 @@ const commands = {
       // A pool's workers have its runtime, so an argument crosses runtimes as a ref.
       "task argument": () => pool.run(inWorker.use, name, value),
       "task result": async () => use(name, await store.get(result!)),
-      "shared cache": async () => use(name, cache.get(name)),
+      async channel() {
+        for await (const message of channel) return use(name, message);
+        return "no message";
+      },
+      cache: async () => use(name, cache.get(name)),
+      ...(!ROWS[name]!.writesWhenUsed && { "shared cache": async () => use(name, sharedCache.get(name), true) }),
     };
     const results: Record<string, string> = {};
     for (const [route, read] of Object.entries(routes)) results[route] = await read().catch(String);

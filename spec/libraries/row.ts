@@ -17,8 +17,10 @@ export interface Remedy {
   setup?: Setup;
 }
 
-/** A kind of value. Without `refused` or `warned`, it must be accepted silently. */
+/** A kind of value. Without `refused`, `warned`, `refusedAt` or `warnings`, it must be accepted silently. */
 export interface Row {
+  /** Loads the packages that the application has in all its processes, before they write or read. */
+  load?(): unknown;
   create(): unknown;
   /** What the application has registered in all its processes. */
   setup?: Setup;
@@ -28,11 +30,54 @@ export interface Row {
   warned?: Remedy;
   /** The path of the reported part, if that is not the value itself. */
   path?: string;
+  /** Writing throws an EncodeError for the part with this path. No remedy is tested. */
+  refusedAt?: string;
+  /** Writing succeeds with exactly these warnings, as the start of the reason by path. No remedy is tested. */
+  warnings?: Record<string, string>;
+  /** The `warnings` are justified: no copy works. Otherwise, every copy must work. */
+  isCopyBroken?: true;
+  /** The outcome depends on what a process has done before, such as warning about a class, which it does only once. */
+  needsNewProcesses?: true;
+  /** `use` modifies the value, so it cannot work with the frozen copy in a shared cache. */
+  writesWhenUsed?: true;
   /** Exercises the value, after any conversion. Every copy must return the same JSON as the original. */
   use(value: Untyped): unknown;
+  /** Changes the value, after which it is used again. The frozen copy in a shared cache is not changed. */
+  change?(value: Untyped): unknown;
 }
 
 export type Rows = Record<string, Row>;
+
+/** A row whose functions also receive a package's exports. */
+interface PackageRow extends Omit<Row, "load" | "create" | "use" | "change"> {
+  create(exports: Untyped): unknown;
+  use(value: Untyped, exports: Untyped): unknown;
+  change?(value: Untyped, exports: Untyped): unknown;
+}
+
+function withPackage(loadPackage: () => unknown, { create, use, change, ...rest }: PackageRow): Row {
+  return {
+    ...rest,
+    load: loadPackage,
+    create: async () => create(await loadPackage()),
+    use: async value => use(value, await loadPackage()),
+    change: change && (async value => change(value, await loadPackage())),
+  };
+}
+
+/** Uses `import`, which selects a package's ES module build. The exports of several modules are merged. */
+export function imported(names: string | string[], row: PackageRow): Row {
+  return withPackage(
+    async () => Object.assign({}, ...(await Promise.all([names].flat().map(name => import(name))))),
+    row,
+  );
+}
+
+export const required = (name: string, row: PackageRow): Row => withPackage(() => load(name), row);
+
+/** Uses `import` on Bun and `require` on Node.js, so that the writer and the reader have different builds. */
+export const twoBuilds = (name: string, row: PackageRow): Row =>
+  (process.versions.bun ? imported : required)(name, row);
 
 export function registered(...types: (() => Untyped)[]): Setup {
   return () => {

@@ -16,15 +16,21 @@ export async function takeWarnings(): Promise<string[]> {
 const undo: (() => void)[] = [];
 
 /** Replaces the registrations of the previous row with those of this one. */
-export function configure(name: string, withRemedy: boolean): void {
+export async function configure(name: string, withRemedy: boolean): Promise<void> {
   while (undo.length > 0) undo.pop()!();
   warnings.length = 0;
-  const { setup, refused, warned } = ROWS[name]!;
+  const { load, setup, refused, warned } = ROWS[name]!;
+  await load?.();
   for (const step of [setup, withRemedy && (refused ?? warned)?.setup]) if (step) undo.push(step());
 }
 
-export const use = async (name: string, value: unknown): Promise<string> =>
-  JSON.stringify(await ROWS[name]!.use(value));
+/** Returns one line of JSON for the row's `use`, and another for its `change` and the use after that. */
+export async function use(name: string, value: unknown, isFrozen = false): Promise<string> {
+  const row = ROWS[name]!;
+  const used = JSON.stringify(await row.use(value));
+  if (isFrozen || !row.change) return used;
+  return `${used}\n${JSON.stringify([await row.change(value), await row.use(value)])}`;
+}
 
 export const inWorker = {
   configure: task(import.meta, "configure", configure),

@@ -1,7 +1,7 @@
 /** An application's classes, as its compiler emits them. */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { byRegister, bySerializer, load, type Row, type Rows, registered, serializer } from "../row.ts";
+import { bySerializer, load, once, type Row, type Rows, registered, serializer } from "../row.ts";
 
 const SOURCE = `
   const doubled = (method: any, _: unknown) => function (this: unknown) { return 2 * method.call(this); };
@@ -77,29 +77,32 @@ const COMPILERS: [name: string, compile: () => string, refused: string[]][] = [
 export const COMPILED: Rows = {};
 
 for (const [compiler, compile, refused] of COMPILERS) {
-  const file = join(import.meta.dirname, `${compiler.replaceAll(" ", "-")}.mjs`);
+  const code = once(compile);
   for (const [name, feature] of Object.entries({ ...PRIVATE, ...PUBLIC })) {
-    const type = () => {
-      // The first process that needs the module compiles it for all. The spec never runs two at once.
-      if (!existsSync(file)) writeFileSync(file, compile());
-      return load(file)[name];
-    };
-    const title = `${compiler} class with ${feature}`;
-    const row: Row = { create: () => new (type())(7), use: value => [value instanceof type(), value.total()] };
-    const remedy = bySerializer(
-      serializer(
-        type,
-        value => value.net,
-        (net, type) => new type(net),
-      ),
-    );
-    if (name in PUBLIC) COMPILED[title] = { ...row, refused: byRegister(type) };
-    else
-      COMPILED[`${title}, registered`] = {
-        ...row,
-        setup: registered(type),
-        [refused.includes(name) ? "refused" : "warned"]: remedy,
+    // A process checks a class only once, so each variant has its own copy of the module.
+    for (const variant of ["exported", "registered"]) {
+      const file = join(import.meta.dirname, `${compiler.replaceAll(" ", "-")}-${variant}.mjs`);
+      const type = () => {
+        // The first process that needs the module compiles it for all. The spec never runs two at once.
+        if (!existsSync(file)) writeFileSync(file, code());
+        return load(file)[name];
       };
-    if (name === "Field") COMPILED[`${title}, unregistered`] = { ...row, refused: remedy };
+      const row: Row = {
+        load: type,
+        create: () => new (type())(7),
+        use: value => [value instanceof type(), value.total()],
+      };
+      const remedy = bySerializer(
+        serializer(
+          type,
+          value => value.net,
+          (net, type) => new type(net),
+        ),
+      );
+      if (variant === "registered") row.setup = registered(type);
+      if (name in PRIVATE) row[variant === "exported" || refused.includes(name) ? "refused" : "warned"] = remedy;
+      if (name === "Memoized" && variant === "exported") row.warnings = { "": "its methods look it up in a WeakMap" };
+      COMPILED[`${compiler} class with ${feature}, ${variant}`] = row;
+    }
   }
 }

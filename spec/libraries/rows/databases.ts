@@ -5,6 +5,7 @@ import {
   byRegister,
   load,
   once,
+  type Row,
   type Rows,
   registered,
   serializer,
@@ -61,17 +62,25 @@ class User {
   }
 }
 
-async function typeorm(): Promise<unknown> {
+export class ExportedUser extends User {}
+
+async function typeorm(target: typeof User): Promise<unknown> {
   const { DataSource, EntitySchema } = load("typeorm");
   const columns = { id: { type: "int", primary: true }, name: { type: "text" } };
-  const entities = [new EntitySchema({ name: "User", target: User, tableName: "users", columns })];
+  const entities = [new EntitySchema({ name: target.name, target, tableName: "users", columns })];
   const source = await new DataSource({ type: "postgres", url: url(), entities }).initialize();
   await using _ = { [Symbol.asyncDispose]: () => source.destroy() };
-  return await source.getRepository(User).find();
+  return await source.getRepository(target).find();
 }
 
 const useUser = (user: Untyped) => [user.joined.getTime(), user.tags.join(), user.avatar?.toString("hex"), user];
 const useUsers = (users: Untyped) => Array.from(users, useUser);
+
+const INTERVAL: Row = {
+  load: () => load("pg"),
+  create: async () => (await pg(client => client.query("select interval '90 minutes' as duration"))).rows,
+  use: ([{ duration }]) => duration.toISO(),
+};
 
 export const POSTGRES: Rows = {
   "postgres.js result": { create: () => postgres(sql => sql.unsafe(SELECT)), use: useUsers },
@@ -95,29 +104,32 @@ export const POSTGRES: Rows = {
   "postgres.js error": rejection(
     () => postgres(sql => sql`select * from missing`.simple()),
     error => error.severity,
+    () => (load("postgres").default ?? load("postgres")).PostgresError,
   ),
   "pg rows": { create: async () => (await pg(client => client.query(SELECT))).rows, use: useUsers },
   "pg result": {
     create: () => pg(client => client.query(SELECT)),
     // It holds the parsers of its columns, so registering its class cannot work.
     refused: { advice: ["plain object"], convert: ({ rows, rowCount }) => ({ rows, rowCount }) },
+    path: "._parsers[0]",
     use: result => [result.rowCount, useUsers(result.rows)],
   },
-  "pg interval": {
-    create: async () => (await pg(client => client.query("select interval '90 minutes' as duration"))).rows,
-    refused: byRegister(() => load("postgres-interval")),
-    path: "[0].duration",
-    use: ([{ duration }]) => duration.toISO(),
-  },
+  "pg interval": INTERVAL,
+  "pg interval with register()": { ...INTERVAL, setup: registered(() => load("postgres-interval")) },
   "pg error": rejection(
     () => pg(client => client.query("select * from missing")),
     error => error.severity,
+    () => load("pg").DatabaseError,
   ),
   "drizzle rows": { create: () => pg(drizzle), use: useUsers },
   "Sequelize instance": { create: () => sequelize(users => users.findByPk(1)), refused: TO_JSON, use: useUser },
   "Sequelize raw rows": { create: () => sequelize(users => users.findAll({ raw: true })), use: useUsers },
-  "TypeORM entities": {
-    create: typeorm,
+  "TypeORM entities of an exported class": {
+    create: () => typeorm(ExportedUser),
+    use: users => users.map((user: User) => [user instanceof ExportedUser, user.greet()]),
+  },
+  "TypeORM entities of a private class": {
+    create: () => typeorm(User),
     refused: byRegister(() => User),
     path: "[0]",
     use: users => users.map((user: User) => user.greet()),
@@ -166,6 +178,12 @@ export const MONGOOSE: Rows = {
     path: "._id",
     use: data => edit(Post().hydrate(data)),
   },
+  "Mongoose toObject() with its ObjectId registered": {
+    create: () => Post().hydrate(STORED).toObject(),
+    setup: registered(() => load("mongoose").Types.ObjectId),
+    warnings: { "._id": "its class has #private members or keeps state in a WeakMap" },
+    use: data => [data._id.toHexString(), edit(Post().hydrate(data))],
+  },
   "Mongoose document with all its classes registered": {
     create: () => Page().hydrate(STORED),
     setup: registered(
@@ -188,6 +206,11 @@ export const MONGOOSE: Rows = {
   "Mongoose array": { create: () => Post().hydrate(STORED).tags, use: tags => tags.join() },
   "Mongoose error": rejection(
     () => new (Post())().validate(),
-    error => error.errors.title.kind,
+    error => [
+      error.errors.title.kind,
+      error.errors.title instanceof load("mongoose").Error.ValidatorError,
+      error.toJSON(),
+    ],
+    () => load("mongoose").Error.ValidationError,
   ),
 };

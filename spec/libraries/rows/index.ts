@@ -6,6 +6,7 @@ import { ERRORS } from "./errors.ts";
 import { REQUESTS } from "./requests.ts";
 import { SCALARS } from "./scalars.ts";
 import { STATE } from "./state.ts";
+import { STRUCTURES } from "./structures.ts";
 
 export const ROWS: Rows = {
   ...REQUESTS,
@@ -17,4 +18,5 @@ export const ROWS: Rows = {
   ...STATE,
   ...COMPILED,
   ...SCALARS,
+  ...STRUCTURES,
 };

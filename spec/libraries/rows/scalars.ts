@@ -1,17 +1,6 @@
 /** Dates, decimals and ids. */
 import assert from "node:assert";
-import {
-  byRegister,
-  load,
-  type Remedy,
-  type Row,
-  type Rows,
-  registered,
-  serializer,
-  TO_JSON,
-  TO_OBJECT_OR_JSON,
-  type Untyped,
-} from "../row.ts";
+import { load, type Row, type Rows, registered, serializer, TO_JSON, type Untyped } from "../row.ts";
 
 interface Scalar {
   type(): Untyped;
@@ -22,20 +11,20 @@ interface Scalar {
   /** The default is the constructor. */
   deserialize?(data: Untyped, type: Untyped): unknown;
   use: Row["use"];
-  /** The remedy for an unregistered value. The default is `toJSON()`: a date's `toObject()` omits its offset. */
-  refused?: Remedy;
-  /** The value refers to a locale object of its library, so registering its class is not enough. */
-  hasLocale?: true;
+  /** The path of a locale object, whose class the library does not export. Registering the value's class is not enough. */
+  locale?: string;
 }
 
 /** Returns a row for each way to send the value. */
 function scalar(name: string, options: Scalar): Rows {
-  const { type, data, use, refused = TO_JSON } = options;
+  const { type, data, use, locale } = options;
   const { serialize = value => value.toString(), deserialize = (data, type) => new type(data) } = options;
   const create = () => deserialize(data, type());
   return {
-    [`${name} without setup`]: { create, refused, use: refused.convert ? converted => converted : use },
-    ...(!options.hasLocale && { [`${name} with register()`]: { create, setup: registered(type), use } }),
+    [`${name} without setup`]: locale
+      ? { load: type, create, refused: TO_JSON, path: locale, use: converted => converted }
+      : { load: type, create, use },
+    ...(!locale && { [`${name} with register()`]: { create, setup: registered(type), use } }),
     [`${name} with a serializer`]: { create, setup: serializer(type, serialize, deserialize), use },
   };
 }
@@ -50,15 +39,14 @@ export const SCALARS: Rows = {
     data: [ISO, "Asia/Tokyo"],
     serialize: date => [date.toISO(), date.zoneName],
     deserialize: ([iso, zone], DateTime) => DateTime.fromISO(iso, { zone }),
-    hasLocale: true,
+    locale: ".loc",
     use: date => [date.weekday, date.weekNumber, date.zoneName, date.plus({ days: 1 }).toISO()],
   }),
   ...scalar("Luxon Duration", {
     type: () => load("luxon").Duration,
     data: "PT1H30M",
     deserialize: (iso, Duration) => Duration.fromISO(iso),
-    hasLocale: true,
-    refused: TO_OBJECT_OR_JSON,
+    locale: ".loc",
     use: duration => duration.plus({ minutes: 5 }).as("minutes"),
   }),
   ...scalar("moment", {
@@ -66,7 +54,7 @@ export const SCALARS: Rows = {
     data: ISO,
     serialize: date => date.toISOString(true),
     deserialize: iso => load("moment").parseZone(iso),
-    hasLocale: true,
+    locale: "._locale",
     use(date) {
       // Parsing writes to the global locale, but only the first time, so it would not reveal a frozen one.
       assert(!Object.isFrozen(load("moment").localeData()), "the global locale is frozen");
@@ -103,7 +91,6 @@ export const SCALARS: Rows = {
   ...scalar("bson Long", {
     type: () => load("bson").Long,
     data: "9007199254740993",
-    refused: byRegister(() => load("bson").Long),
     use: long => long.add(2).toString(),
   }),
   ...scalar("bson Decimal128", {

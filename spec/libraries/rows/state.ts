@@ -37,6 +37,14 @@ class Counter {
   }
 }
 
+export class ExportedCounter {
+  count = 2;
+
+  constructor() {
+    mobx().makeAutoObservable(this);
+  }
+}
+
 export const STATE: Rows = {
   "Vue reactive object": snapshot(cart => vue().reactive(cart)),
   "Vue readonly object": snapshot(cart => vue().readonly(cart)),
@@ -61,6 +69,7 @@ export const STATE: Rows = {
   "MobX observable map": {
     create: () => mobx().observable.map({ tea: 2 }),
     refused: TO_JSON,
+    path: ".enhancer_",
     use: entries => new Map(entries).get("tea"),
   },
   "MobX class with a computed value, registered": {
@@ -75,6 +84,7 @@ export const STATE: Rows = {
     ),
     use: counter => [++counter.count, counter.double],
   },
+  "MobX class, exported": { create: () => new ExportedCounter(), refusedAt: "", use: counter => counter.count },
   "valtio proxy": snapshot(cart => valtio().proxy(cart)),
   "valtio snapshot": snapshot(cart => valtio().snapshot(valtio().proxy(cart))),
   "immer result": snapshot(cart =>
@@ -85,8 +95,24 @@ export const STATE: Rows = {
     draft.items.push({ price: 4 });
     return draft;
   }),
-  "Immutable.js Map without setup": { create: () => immutable().fromJS(cart()), refused: TO_JS, use: useCart },
-  "Immutable.js List": { create: () => immutable().List([1, 2]), refused: TO_JS, use: Object.values },
+  "Immutable.js Map without setup": {
+    create: () => immutable().fromJS(cart()),
+    refused: TO_JS,
+    path: "._root",
+    use: useCart,
+  },
+  "Immutable.js List": {
+    create: () => immutable().List([1, 2]),
+    refused: TO_JS,
+    path: "._tail",
+    use: Object.values,
+  },
+  "Immutable.js Stack": {
+    load: immutable,
+    create: () => immutable().Stack([1, 2]),
+    warnings: { "": "its methods compare with the object NOT_SET" },
+    use: stack => [stack.push(0).toJS(), stack.equals(immutable().Stack([1, 2]))],
+  },
   "Immutable.js Record": { create: () => immutable().Record(cart())(), refused: TO_JS, use: useCart },
   "Immutable.js Map with a serializer": {
     create: () => immutable().Map({ tea: 2 }),
