@@ -71,16 +71,15 @@ async function write(): Promise<void> {
 }
 
 async function stream(): Promise<void> {
-  for (const frameBytes of [2 ** 20, 2 ** 16]) {
-    const series = await measure(times(5, 1), RUNTIMES, async turn => {
-      if (turn.medium === "file") return await run("copy", turn, frameBytes);
-      await using receiver = start("receive", turn, frameBytes);
-      await receiver.receive();
-      const sentAt = await run("send", turn, frameBytes);
-      return (await receiver.receive<Outcome<"receive">>()) - sentAt;
-    });
-    rows(`2 GiB in frames of ${formatBytes(frameBytes, "short")}`, "TypedArray.set", series, ms => ms);
-  }
+  const frameBytes = 2 ** 16;
+  const series = await measure(times(5, 1), RUNTIMES, async turn => {
+    if (turn.medium === "file") return await run("copy", turn, frameBytes);
+    await using receiver = start("receive", turn, frameBytes);
+    await receiver.receive();
+    const sentAt = await run("send", turn, frameBytes);
+    return (await receiver.receive<Outcome<"receive">>()) - sentAt;
+  });
+  rows(`2 GiB in frames of ${formatBytes(frameBytes, "short")}`, "TypedArray.set", series, ms => ms);
 }
 
 /** The order is shuffled, because the cost of a fresh page varies severalfold with what was freed just before. */

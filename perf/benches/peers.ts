@@ -29,8 +29,7 @@ const MAX_BYTES = 2 ** 26;
  */
 const SIZES = [
   { bytes: 1024, warmUps: 300, rounds: times(1_000) },
-  { bytes: 2 ** 20, warmUps: 20, rounds: times(200) },
-  { bytes: MAX_BYTES, warmUps: times(3, 1), rounds: times(30) },
+  { bytes: MAX_BYTES, warmUps: 4, rounds: times(30) },
 ];
 /** Each round of messages in quick succession starts with untimed ones, because polling has stopped in between. */
 const SUCCESSION = { warmUps: 20, rounds: times(20), untimed: 200, timed: 200 };
@@ -95,7 +94,7 @@ const SENDERS: Record<Name, () => Promise<Sender>> = {
         const name = `handed/${i++}`;
         store.put({ startNs: nowNs(), bytes }, { name });
         const arrival = await child.receive<Arrival>();
-        // Free the object so that the next put reuses its pages, as the other senders do.
+        // A later put reuses the pages, once the receiver has collected its view.
         store.free(name);
         return arrival;
       },

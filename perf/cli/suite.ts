@@ -28,6 +28,8 @@ const ORDER = [
   "steps",
   "wake",
   "peers",
+  "hand-off",
+  "put-loop",
   "ycsb",
   "collection-updates",
   "everyday",
@@ -49,7 +51,9 @@ const QUICK = [
   "seal",
   "get-large",
   "mapped-file:write",
-  "mapped-file:stream",
+  "peers",
+  "hand-off:6MiB",
+  "put-loop",
   "peek",
   "get-await",
   "peek-held",
@@ -65,6 +69,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   codec: Object.keys({ ...DATA, ...NPM_DATA }),
   collections: Object.keys(DATA_SETS),
   everyday: ["update", "read", "build"],
+  "hand-off": ["1MiB", "6MiB", "1MiB-large-heap", "6MiB-large-heap"],
   "mapped-file": ["read", "write", "stream"],
 };
 

@@ -18,7 +18,7 @@ export const HEADLINES: readonly Headline[] = [
   { label: "YCSB C, 4 clients", bench: "ycsb", what: "YCSB C, 4 clients" },
   { label: "put of 256 MiB", bench: "put-warm", what: "put of 256 MiB" },
   { label: "a new reader, 256 MiB", bench: "mapped-file:read", what: "get and 100,000 random reads" },
-  { label: "1 MiB to a process", bench: "peers", what: "1 MiB to a process", peer: "a mapped file" },
+  { label: "1 MiB to a process", bench: "hand-off:1MiB", what: "get, 1 MiB" },
   { label: "channel, 1 KiB", bench: "patterns-channel", what: "channel, 1 KiB, one at a time" },
   { label: "cache hit", bench: "patterns-cache", what: "hit, shared value" },
   { label: "lock and unlock", bench: "patterns-sync", what: "lock, uncontended" },

@@ -41,13 +41,36 @@ function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
     row("Put 256 MiB", "read", "the first put of 256 MiB"),
     row("256 puts of 1 MiB", "write", "256 puts of 1 MiB", { isHeadline: true }),
     row("Allocate, fill and seal 256 MiB", "write", "allocate, fill and seal 256 MiB"),
-    row("2 GiB through a channel in frames of 1 MiB", "stream", "2 GiB in frames of 1 MiB"),
-    row("The same in frames of 64 KiB", "stream", "2 GiB in frames of 64 KiB"),
+    row("2 GiB through a channel in frames of 64 KiB", "stream", "2 GiB in frames of 64 KiB"),
   ];
 }
 
 function send(size: string, peer: string, isHeadline = false): Selection {
   return { label: `Send ${size} to another process`, bench: "peers", what: size, peer, pages: "warm", isHeadline };
+}
+
+/** Selects the rows of streams of frames. */
+function frames(runtime: "Bun" | "Node.js"): Selection[] {
+  const ways = { get: "`get`", "lease.use": "`lease.use`", channel: "a channel", "pool.run": "`pool.run`" };
+  const handOffs = [1, 6].flatMap(mib =>
+    Object.entries(ways).map(([way, label]) => ({
+      label: `Frames of ${mib} MiB to another process, with ${label}`,
+      bench: `hand-off:${mib}MiB`,
+      what: `${way}, ${mib} MiB, ${runtime}`,
+      peer: "a ring",
+    })),
+  );
+  const large = { bench: "hand-off:6MiB-large-heap", what: `get, 6 MiB, large heap, ${runtime}` };
+  const loop = { bench: "put-loop", what: `put of 8 MiB with using, ${runtime}` };
+  return [
+    ...handOffs,
+    { ...large, label: "Frames of 6 MiB with `get`, and 500,000 records in each heap", peer: "a ring" },
+    { ...large, label: "Their 99th percentile", what: `${large.what}: 99th`, peer: "a ring" },
+    { ...large, label: "Memory that they touch", what: `${large.what}: memory` },
+    { ...large, label: "Their full collections", what: `${large.what}: full` },
+    { ...loop, label: "A loop of `using ref = store.put(frame)`, 8 MiB each", peer: "put and free" },
+    { ...loop, label: "Memory that it touches", what: `${loop.what}: memory` },
+  ];
 }
 
 /** Selects the rows of the benchmarks that run on both runtimes. Their names end with the runtime. */
@@ -86,7 +109,6 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "Put 256 MiB", bench: "put-warm", what: "put of 256 MiB", peer: "TypedArray.set", pages: "warm" },
     send("64 MiB", MAPPED, true),
     ...[IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
-    send("1 MiB", MAPPED),
     send("1 KiB", MAPPED, true),
     ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
     { label: "Send 1 KiB in quick succession", bench: "peers", what: "messages of 1 KiB", peer: IPC },
@@ -107,6 +129,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     { label: "The same without the code cache", bench: "start-up", what: "the same without the code", peer: "lmdb" },
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
   ],
+  "Streams of frames": frames("Bun"),
   "Live data": [
     {
       label: "Longest event loop pause of a reader, with updates of a value of 100 KiB",
@@ -205,6 +228,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peerLabel: "child_process IPC",
       pages: "warm",
     },
+    ...frames("Node.js"),
     ...everyday("Node.js"),
   ],
   Cluster: [

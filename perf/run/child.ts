@@ -10,6 +10,8 @@ export interface ChildOptions {
   runtime?: string;
   /** Extra environment variables for the child. */
   env?: Record<string, string>;
+  /** A file for the child's stderr, which it otherwise shares with this process. */
+  stderr?: string;
   /** How long a response may take: 2 minutes by default. */
   timeoutMs?: number;
   /** Kills the child on abort. */
@@ -23,7 +25,7 @@ const TIMEOUT_MS = 120_000;
  * JSON lines. It shares the benchmark's process group, so `bun perf` kills it if the benchmark does not.
  */
 export class Child implements AsyncDisposable {
-  readonly #process: Bun.Subprocess<"pipe", "pipe", "inherit">;
+  readonly #process: Bun.Subprocess<"pipe", "pipe", "inherit" | Bun.BunFile>;
   readonly #responses: AsyncGenerator<unknown, void>;
   readonly #name: string;
   readonly #timeoutMs: number;
@@ -35,7 +37,7 @@ export class Child implements AsyncDisposable {
     this.#timeoutMs = timeoutMs;
     this.#process = Bun.spawn([...commandPrefix, options.runtime ?? process.execPath, script, ...args], {
       env: { ...process.env, ...env },
-      stdio: ["pipe", "pipe", "inherit"],
+      stdio: ["pipe", "pipe", options.stderr === undefined ? "inherit" : Bun.file(options.stderr)],
       ...(ipc && { ipc: () => {} }),
       ...(signal && { signal, killSignal: "SIGKILL" }),
     });

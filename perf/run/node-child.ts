@@ -34,6 +34,7 @@ export async function nodeChildren(): Promise<
   await Bun.write(join(BUILT, "package.json"), '{ "type": "module" }');
   await Bun.build({
     entrypoints: [...new Bun.Glob("node-*.ts").scanSync({ cwd: CHILDREN, absolute: true })],
+    root: CHILDREN,
     outdir: BUILT,
     target: "node",
     packages: "external",

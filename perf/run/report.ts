@@ -48,6 +48,11 @@ export function withinBudget(budget: number, measured: Sample): Pick<Result, "me
   return { measured, limit: { what: BUDGET, measured: exactly(budget) }, goal: 1 };
 }
 
+/** Like `withinBudget`, for a quantity that also depends on the machine or its load. A miss is only a missed goal. */
+export function withinTarget(target: number, measured: Sample): Pick<Result, "measured" | "limit" | "goal"> {
+  return { measured, limit: { what: "the target", measured: exactly(target) }, goal: 1 };
+}
+
 function speedUps(row: Pick<Row, "better" | "unit">, values: readonly number[], limits: readonly number[]): number[] {
   return directionOf(row) === "more" ? quotients(values, limits) : quotients(limits, values);
 }

@@ -12,7 +12,4 @@ const name = process.argv[2];
 const store = name === undefined ? undefined : openStore(name);
 process.on("message", (payload: Payload) => process.send!(read(payload)));
 process.send!("ready");
-for (let i = 0; store !== undefined; i++) {
-  await store.wait([`handed/${i}`]);
-  process.send!(store.lease<Payload>(`handed/${i}`).use(read));
-}
+for (let i = 0; store !== undefined; i++) process.send!(read(await store.get<Payload>(`handed/${i}`)));

@@ -30,7 +30,7 @@ async function send(transport: keyof typeof receivers, bytes: Uint8Array): Promi
   if (transport === "ipc") receivers.ipc.send(payload);
   else store.put(payload, { name: `handed/${sent}` });
   const [arrival] = await once(receivers[transport], "message");
-  // Free the object so that the next put reuses its pages.
+  // A later put reuses the pages, once the receiver has collected its view.
   if (transport === "plasmid") store.free(`handed/${sent++}`);
   return arrival;
 }

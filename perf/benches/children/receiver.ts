@@ -67,11 +67,9 @@ const receive: Record<Transport, () => Promise<void>> = {
   ipc: () => onNotice(({ bytes }) => bytes!),
 };
 
-/** Waits for an object and reads it. The lease ends on return, so that the sender's next put reuses the same pages. */
 async function readFromStore(store: Store, name: string): Promise<Arrival> {
-  await store.wait([name]);
-  using lease = store.lease<{ startNs: number; bytes: Uint8Array }>(name);
-  return arrivalOf(lease.value.startNs, lease.value.bytes);
+  const { startNs, bytes } = await store.get<{ startNs: number; bytes: Uint8Array }>(name);
+  return arrivalOf(startNs, bytes);
 }
 
 await receive[transport]();

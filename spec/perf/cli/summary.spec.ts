@@ -124,15 +124,15 @@ describe("the summary of a run", () => {
 
   test("shows a missed goal with its ratio, and compares headlines only with measured peers", () => {
     const text = summary([
-      row("peers", "1 MiB to a process that waits", 1, {
-        limit: { what: "Redis: not installed", measured: exactly(Number.NaN) },
+      row("tasks-calls", "null task by pool.run, many", 1, {
+        limit: { what: "piscina: not installed", measured: exactly(Number.NaN) },
       }),
-      row("peers", "1 MiB to a process that waits", 3, { limit: { what: "LMDB", measured: exactly(6) } }),
+      row("tasks-calls", "null task by pool.run, many", 3, { limit: { what: "BullMQ", measured: exactly(6) } }),
       // JSON turns NaN into null.
       row("put-warm", "put of 256 MiB", 1, { measured: JSON.parse(JSON.stringify(exactly(Number.NaN))) }),
       row("preload", "start", 0.5, { goal: "at least 0.77", reached: false }),
     ]);
-    expect(text).toContain("3.00 times faster than LMDB");
+    expect(text).toContain("3.00 times faster than BullMQ");
     expect(text).toMatch(/put of 256 MiB +not measured$/m);
     expect(text).toMatch(/start {2}0\.500 {2}goal: at least 0\.77/);
   });
