@@ -13,6 +13,8 @@ import { tracksLength } from "./isomorphic.ts";
 
 // A value as JSON, with its identities: what a decoder in any language can say of what it has read. Kept beside each vector.
 
+const WITHOUT_NAMES = { automatic: { isEnabled: false } } as never;
+
 export type Description =
   | null
   | boolean
@@ -92,7 +94,7 @@ class Describer {
     if (name !== undefined) return { type: "name", ...describeName(name) };
     return isEncodedByName(value)
       ? { type: "builtin", parts: this.all(builtinType.fields(value, null as never)) }
-      : { type: "function", parts: this.all(functionType.fields(value, null as never).map(withoutState)) };
+      : { type: "function", parts: this.all(functionType.fields(value, WITHOUT_NAMES).map(withoutState)) };
   }
 
   private custom(value: object): Record<string, Description> | null {
