@@ -1,8 +1,9 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { decode, encode } from "../../src/codec/index.ts";
+import { decode, encode, OpaqueName } from "../../src/codec/index.ts";
 import { SharedList, SharedMap } from "../../src/collections/index.ts";
+import { readEncoded } from "../../src/formats/encoded-input.ts";
 import { Store } from "../../src/index.ts";
 import { ascending, Money, PaymentError } from "../codec/automatic/exported.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -47,6 +48,18 @@ test("uploads can't choose classes", async () => {
   expect((await upload(server, new PaymentError(), "entry=k")).ok).toBe(true);
   const map = await store.get<SharedMap<string, object>>("v");
   expect([map.get("own")!.constructor, map.get("k")!.constructor]).toEqual([Money, Error]);
+});
+
+test("a name in a collection is found in UTF-16 at any offset, and the search is bounded", () => {
+  const list = SharedList.from([new OpaqueName("ascending", "auto:shop/m?\ud800")]);
+  for (const padding of ["", "x"])
+    expect(() => readEncoded(encode([padding, list]), "no")).toThrow("the message names");
+  let nested: SharedList = SharedList.from(["auto:"]);
+  for (let depth = 0; depth < 9; depth++) {
+    const reduced = Reflect.get(nested, Symbol.for("plasmid.reduce")).call(nested);
+    nested = SharedList.from([Array.from({ length: 10 }, () => ({ [Symbol.for("plasmid.reduce")]: () => reduced }))]);
+  }
+  expect(() => readEncoded(encode(nested), "no")).toThrow("repeat their bytes");
 });
 
 test("with --allow-classes they can, and downloads keep the names", async () => {

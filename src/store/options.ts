@@ -358,6 +358,22 @@ export function messageFormatOf({ format }: OpenOptions): StoredFormat {
   return ENVELOPE_FORMAT;
 }
 
+/** Only warns about invalid values, because earlier releases ignored properties with these names. */
+export function classOptionsOf(options: OpenOptions): Pick<OpenOptions, "resolve" | "imports" | "unknown"> {
+  const checked = <K extends keyof OpenOptions>(name: K, isValid: boolean, advice: string) => {
+    if (isValid || options[name] === undefined) return options[name];
+    warnOnce(name, () => `${name} is ${showValue(options[name])}, and is ignored. Pass ${advice}.`);
+    return undefined;
+  };
+  const { resolve: find, imports, unknown } = options;
+  const areStrings = Array.isArray(imports) && imports.every(specifier => typeof specifier === "string");
+  return {
+    resolve: checked("resolve", typeof find === "function", "a function"),
+    imports: checked("imports", areStrings, "an array of specifiers"),
+    unknown: checked("unknown", unknown === "keep" || unknown === "refuse", '"keep" or "refuse"'),
+  };
+}
+
 /** Returns 0 if the option is not set. @throws InvalidArgumentError if it is out of range. */
 export function copyThreadsOf(options: OpenOptions): number {
   return integerOption(options, "copyThreads", 1, 64);

@@ -4,7 +4,6 @@ import { LOCATION } from "../base/identity.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isThisProcess } from "../base/system/process-id.ts";
 import type { Size } from "../base/units/size.ts";
-import { retryAfterImport } from "../codec/automatic/pending-import.ts";
 import { DecodedViews } from "../codec/tables/decoded-views.ts";
 import { Segment } from "../native/segment.ts";
 import type { CodecMode } from "../object/object-codec.ts";
@@ -31,6 +30,7 @@ import {
   ALLOCATE_ASYNC_OPTION_NAMES,
   ALLOCATE_OPTION_NAMES,
   type CreationDefaults,
+  classOptionsOf,
   copyThreadsOf,
   fullTimeoutOf,
   gcModeOf,
@@ -166,8 +166,7 @@ export class Store implements Disposable {
   }
 
   static #open(name: string, options: OpenOptions, mode: CodecMode): Store {
-    const { resolve, imports, unknown } = options;
-    const classes = { resolve, imports, unknown };
+    const classes = classOptionsOf(options);
     const codec = { mode, identity: options.identity !== false, format: messageFormatOf(options), classes };
     const settings = {
       codec,
@@ -443,7 +442,7 @@ export class Store implements Disposable {
 
   // A closure in `get` would cost every call an allocation.
   #getAgain(error: unknown, target: Target | readonly Target[], options: GetOptions | undefined): Promise<unknown> {
-    return retryAfterImport(error, () => this.get(target, options));
+    return this.#internals.pendingReads.retry(error, options, () => this.get(target, options));
   }
 
   /**

@@ -159,3 +159,29 @@ export class Scaled {
     return this.n * FACTOR;
   }
 }
+
+export class Job {
+  launch = "now";
+  static of(): Job {
+    return new Job();
+  }
+  [REDUCE](): unknown[] {
+    return [Job.of, [this.launch, launch, this.launch]];
+  }
+}
+
+const descending = (a: number, b: number): number => b - a;
+export let order = ascending;
+export function reverseOrder(): void {
+  order = descending;
+}
+
+export class Settings {
+  static DEFAULT = new Settings();
+  static instance = new Settings();
+  part: unknown = null;
+}
+export class Session {
+  static current = new Session();
+  user = "";
+}

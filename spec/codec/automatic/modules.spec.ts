@@ -32,6 +32,13 @@ const project = new Project({
     for (const key of ["Lazy", "Other"])
       Object.defineProperty(exports, key, { enumerable: true, get() { console.error("called"); return Plain; } });
     exports.Made = class Made { static get Instance() { return new Made; } constructor() { console.error("built"); } };`,
+  "src/compiled.cjs": `Object.defineProperty(exports, "__esModule", { value: true }); exports.default = class User {};`,
+  "src/order.js": `export let order = (a, b) => a - b;`,
+  "dist/money.js": MONEY,
+  "a/package.json": { name: "app", type: "module" },
+  "a/model.js": "export class Item {}",
+  "b/package.json": { name: "app", type: "module" },
+  "b/model.js": "export class Item {}",
   "src/chunk.js": `class Money {} export { Money as a };`,
   "node_modules/dual/package.json": {
     name: "dual",
@@ -113,6 +120,24 @@ describe.each(PAIRS)("from %s to %s", (writer, reader) => {
     }
   });
 
+  test("sources match compiled files, also the default export of CommonJS", async () => {
+    const imports = `import compiled from "./src/compiled.cjs"; const User = compiled.default ?? compiled;`;
+    await project.run(writer, `${imports} import { Money } from "./src/money.ts"; save([new Money(1), new User()]);`);
+    const read = `${imports} import { Money } from "./dist/money.js"; const [price, user] = await load();
+      await print([price instanceof Money, user instanceof User]);`;
+    expect(await project.run(reader, read)).toEqual([true, true]);
+  });
+
+  test("two files with one name are refused by a writer and a reader that have both", async () => {
+    const [first, second] = [`import { Item } from "./a/model.js";`, `import "./b/model.js";`];
+    const clash = expect.stringContaining("have the same automatic name");
+    expect(await project.run(writer, `${first}${second} await print(await failure(() => save(new Item())));`)).toEqual(
+      clash,
+    );
+    await project.run(writer, `${first} save(new Item());`);
+    expect(await project.run(reader, `${first}${second} await print(await failure(load));`)).toEqual(clash);
+  });
+
   test("a workspace package has one name for its sources and its bundle", async () => {
     const link = join(project.path, `node_modules/@shop/${writer}`);
     mkdirSync(join(link, ".."), { recursive: true });
@@ -176,11 +201,7 @@ describe.each(PAIRS)("from %s to %s", (writer, reader) => {
     await project.run(writer, `${imports} save(Role.ADMIN);`);
     expect(await project.run(reader, read)).toEqual([true, [], []]);
     await project.run(writer, `${imports} Role.ADMIN.rights.push("all"); save(Role.ADMIN);`);
-    expect(await project.run(reader, read)).toEqual([
-      false,
-      ["all"],
-      [expect.stringContaining("Role.ADMIN had other contents")],
-    ]);
+    expect(await project.run(reader, read)).toEqual([false, ["all"], [expect.stringContaining("Role.ADMIN differs")]]);
   });
 
   test("with code, a reader uses its own class if it has the module, and otherwise the source", async () => {
@@ -213,6 +234,20 @@ describe.each(EACH)("on %s", runtime => {
   test("the exports between a bundler's chunks are not names", async () => {
     const program = `import { a } from "./src/chunk.js"; await print(await failure(() => save(new a())));`;
     expect(await project.run(runtime, program)).toContain("part of a bundle");
+  });
+
+  test("a variable is not a name, and invalid options warn", async () => {
+    const program = `import { order } from "./src/order.js";
+      await print([await failure(() => save(order, { imports: "x", resolve: 5, unknown: "drop" })), warnings]);`;
+    const [message, warnings] = await project.run(runtime, program);
+    expect([message, warnings.length]).toEqual([expect.stringContaining("exported as a variable"), 3]);
+  });
+
+  test("a module that is loaded after many searches in vain is found at once", async () => {
+    const program = `for (let i = 0; i < 40; i++) save(new (class Private extends Error {})());
+      const { NotFound } = await import("./src/errors.js");
+      save(new NotFound()); await print((await load()) instanceof NotFound);`;
+    expect(await project.run(runtime, program)).toBe(true);
   });
 
   test("a Worker finds its own modules", async () => {

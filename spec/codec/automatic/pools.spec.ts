@@ -18,6 +18,17 @@ const project = new Project({
   "node_modules/grid/package.json": { name: "grid", version: "1.0.0", type: "module", exports: "./lib/index.js" },
   "node_modules/grid/lib/index.js": `import { Cell } from "./cell.js"; export const cell = () => new Cell(); ${classOf("Grid")}`,
   "node_modules/grid/lib/cell.js": classOf("Cell"),
+  "package.json": { name: "shop", type: "module", dependencies: { grid: "1", atlas: "1" } },
+  "node_modules/atlas/package.json": { name: "atlas", type: "module", main: "index.js", dependencies: { grid: "2" } },
+  "node_modules/atlas/index.js": `export { Grid as NewGrid } from "grid";`,
+  "node_modules/atlas/node_modules/grid/package.json": {
+    name: "grid",
+    version: "2.0.0",
+    type: "module",
+    main: "index.js",
+  },
+  "node_modules/atlas/node_modules/grid/index.js": `export class Grid { get kind() { return "Grid 2"; } }`,
+  "app/stuck.js": `if (!process.env.PLASMID_TASK_WORKER) await new Promise(() => {}); ${classOf("Stuck")}`,
   "app/tasks.js": `
     import { actor, task } from "plasmid-store/tasks";
     const create = async (file, name) => new (await import(file))[name]();
@@ -53,6 +64,18 @@ describe.each(EACH)("a pool on %s", runtime => {
         (await keeper.swap(new Slow())).map(value => value instanceof Slow || value),
       ]);`;
     expect(await inPool(program)).toEqual([["Cell", "Grid", "Money", "Slow"], ["Slower"], ["Receipt"], ["Slow", true]]);
+  });
+
+  test("workers import the writer's version, also from a dependency of a dependency", async () => {
+    const program = `import { Grid } from "grid"; import { NewGrid } from "atlas";
+      await print([await pool.run(kinds, [new Grid(), new NewGrid()]), warnings]);`;
+    expect(await inPool(program)).toEqual([["Grid", "Grid 2"], []]);
+  });
+
+  test("a get's timeout also ends its wait for a module", async () => {
+    const program = `const ref = make.submit("./stuck.js", "Stuck"); await pool.store.wait([ref]);
+      await print(await failure(() => pool.get(ref, { timeout: 50 })));`;
+    expect(await inPool(program)).toContain("Importing the module of a class took longer");
   });
 
   test("callers import the modules of results, but not those of errors", async () => {

@@ -137,6 +137,11 @@ describe("what is refused", () => {
     expect(Reflect.get(copy(new app.Index(new Money(1))), "state")).toBeInstanceOf(Money);
   });
 
+  test("a function that is exported only as a variable", () => {
+    app.reverseOrder();
+    expect(() => write(app.order)).toThrow();
+  });
+
   test("this package's own objects", () => {
     expect(() => write(freshStore())).toThrow("can't be encoded");
     expect(() => write(encode)).toThrow("can't be encoded");
@@ -180,7 +185,7 @@ describe("bytes from outside", () => {
 
   test("a message can call nothing but a reducer's builder", () => {
     const module = moduleOfMoney();
-    for (const name of ["launch", "Launcher", "Money.compare"])
+    for (const name of ["launch", "Launcher", "Money.compare", "Job"])
       expect(() => decode(calling(name, module), AUTOMATIC)).toThrow("which no reducer of its module returns");
     for (const name of ["Function", "Array"])
       expect(() => decode(calling(name, "auto:(global)"), AUTOMATIC)).toThrow("which no reducer of its module returns");
@@ -286,6 +291,31 @@ describe("constants", () => {
 
   test("an exported variable is copied", () => {
     expect(copy(app.current)).not.toBe(app.current);
+    expect(copy(app.Session.current)).not.toBe(app.Session.current);
+  });
+
+  test("also in an error", () => {
+    for (const role of [Role.ADMIN, app.OWNER]) expect(copy(new PaymentError(role)).amount).toBe(role);
+  });
+
+  test.each([
+    ["private state", new Secret(1), new Secret(2)],
+    ["class", new Money(1), { cents: 1 }],
+    ["native state", new URLSearchParams("a=1"), new URLSearchParams("a=2")],
+    ["function", app.ascending, Money.compare],
+    ["entry", new Map([[1, [2]]]), new Map([[1, [3]]])],
+    ["bytes", Uint8Array.of(1), Uint8Array.of(2)],
+  ])("a part with another %s is not replaced by the reader's", (_, written, own) => {
+    app.Settings.DEFAULT.part = written;
+    const bytes = write(app.Settings.DEFAULT);
+    app.Settings.DEFAULT.part = own;
+    expect(decode(bytes, AUTOMATIC)).not.toBe(app.Settings.DEFAULT);
+  });
+
+  test("an edit by a process that only passes the hint on is kept", () => {
+    const opaque = decode(write(Role.GUEST), { unknown: "keep" }) as OpaqueValue;
+    (opaque.parts as unknown[])[opaque.parts.indexOf("guest")] = "edited";
+    expect((decode(encode(opaque), AUTOMATIC) as app.Role).name).toBe("edited");
   });
 
   test("one whose contents differ is copied, so that no data is lost", () => {

@@ -5,7 +5,7 @@ import { currentExports } from "../../runtime/modules/loaded-modules.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
-import { IDENTIFIER, keysOf, memberOf } from "./members.ts";
+import { IDENTIFIER, isCapitalized, keysOf, memberOf } from "./members.ts";
 import { type LoadedModule, listModules, modules } from "./modules.ts";
 
 /** A place where a value is exported. */
@@ -37,8 +37,6 @@ export function updateIndex(isOptional: boolean): void {
     if (state !== undefined && addModule(module, state.exports) && state.isComplete) indexed.set(module, state.exports);
   }
 }
-
-const isCapitalized = (key: string): boolean => key.charCodeAt(0) >= 0x41 && key.charCodeAt(0) <= 0x5a;
 
 /** Returns false if an export is not initialized yet. */
 function addModule(module: LoadedModule, exports: unknown): boolean {

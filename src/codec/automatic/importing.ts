@@ -2,35 +2,65 @@
 
 import { realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { mainFile, resolveFrom } from "../../runtime/process/process.ts";
+import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
 import { requireModule } from "../classes/module-name.ts";
 import type { Importer, ReaderOptions } from "../classes/resolver.ts";
-import { type Found, lookUp } from "./lookup.ts";
+import { type Found, forgetLookups, lookUp } from "./lookup.ts";
 import { modulesOf } from "./modules.ts";
-import { GLOBAL, MAIN_SCRIPT, parseModule } from "./name.ts";
+import { formatName, GLOBAL, MAIN_SCRIPT, parseModule } from "./name.ts";
 import { hiddenReason } from "./naming.ts";
 import { type Package, packageAt, specifiersOf, splitSpecifier } from "./packages.ts";
 import { ImportFailure } from "./pending-import.ts";
+import { reader } from "./reader.ts";
 
 const EXTENSIONS = ["", ".ts", ".tsx", ".mts", ".cts", ".js", ".jsx", ".mjs", ".cjs"];
 
+/** The names for which an importer or a list of `imports` has nothing more to import. Bounded like a cache. */
+const exhausted = new WeakMap<object, Set<string>>();
+const MAX_EXHAUSTED = 10_000;
+
 /**
- * Imports what the options allow until a module has the name.
+ * Finds a name among the loaded modules, and otherwise imports what the options allow.
  *
  * @throws ImportFailure, or the error of a module in `imports`
  */
-export function importName(name: Name, { imports, importer }: ReaderOptions): Found | undefined {
+export function findOrImport(name: Name, options: ReaderOptions): Found | undefined {
+  let found = lookUp(name, options.resolve !== undefined || options.unknown === "keep");
+  if (found !== undefined && found.otherVersion === undefined) return found;
+  const tried = getOrInsertComputed(exhausted, options, () => new Set());
+  const key = `${reader.file} ${formatName(name)}`;
+  if (!tried.has(key)) {
+    found = importName(name, options) ?? found;
+    if (tried.size >= MAX_EXHAUSTED) tried.clear();
+    if (found?.value === undefined || found.otherVersion !== undefined) tried.add(key);
+  }
+  if (found?.otherVersion !== undefined) {
+    const { specifier, version } = parseModule(name.module!);
+    const text = `A value was stored with ${splitSpecifier(specifier)[0]} ${version}, and is read with ${found.otherVersion}, whose classes may expect other properties. Store it again, or use the same version.`;
+    warnOnce(text, undefined, "PLASMID_OTHER_VERSION");
+  }
+  return found;
+}
+
+function importName(name: Name, { imports, importer }: ReaderOptions): Found | undefined {
   const { specifier, version } = parseModule(name.module!);
-  for (const allowed of Array.isArray(imports) ? imports : []) {
+  const lookUpAgain = () => {
+    forgetLookups();
+    return lookUp(name, false);
+  };
+  for (const allowed of [imports ?? []].flat()) {
     // A path could be any file of the package.
-    if (/^[./]/.test(allowed) || splitSpecifier(allowed)[0] === splitSpecifier(specifier)[0]) requireModule(allowed);
-    const found = lookUp(name, false);
+    if (!/^[./]/.test(allowed) && splitSpecifier(allowed)[0] !== splitSpecifier(specifier)[0]) continue;
+    requireModule(allowed);
+    const found = lookUpAgain();
     if (found !== undefined) return found;
   }
   if (importer === undefined || version === MAIN_SCRIPT || specifier === GLOBAL) return undefined;
-  const file = fileFor(specifier, importer);
+  const file = fileFor(specifier, version, importer);
   if (file === undefined || file === attempt(() => realpathSync(mainFile()))) return undefined;
   importer.check?.(file);
   try {
@@ -38,7 +68,7 @@ export function importName(name: Name, { imports, importer }: ReaderOptions): Fo
   } catch (cause) {
     throw new ImportFailure(file, cause);
   }
-  return lookUp(name, false);
+  return lookUpAgain();
 }
 
 /** Says which module to import for a specifier. */
@@ -55,21 +85,30 @@ export function importAdvice(specifier: string): string {
 }
 
 /** Finds the file that has a specifier. Whatever the message says, that is a module of the package that it names. */
-function fileFor(specifier: string, importer: Importer): string | undefined {
+function fileFor(specifier: string, version: string | undefined, importer: Importer): string | undefined {
   const [name, path] = splitSpecifier(specifier);
   if (path.split(/[/\\]/).some(part => part === ".." || part === "node_modules")) return undefined;
-  const directories = importer.directories();
-  const owners = [
-    ...directories.map(packageAt),
-    ...directories.flatMap(directory => installedIn(directory, name) ?? []),
-    ...modulesOf(name).map(module => module.package),
-  ];
-  for (const owner of new Set(owners.filter(owner => owner.name === name)))
+  for (const owner of packagesCalled(name, version, importer.directories()))
     for (const candidate of candidatesIn(owner, specifier, path)) {
       const file = attempt(() => (statSync(candidate).isFile() ? realpathSync(candidate) : undefined));
       if (file !== undefined && specifiersOf(file, owner).some(({ text }) => text === specifier)) return file;
     }
   return undefined;
+}
+
+/** Yields the packages with a name that these directories can reach, those of this version first. */
+function* packagesCalled(name: string, version: string | undefined, directories: string[]): Generator<Package, void> {
+  const reached = new Set([
+    ...directories.map(packageAt),
+    ...directories.flatMap(directory => installedIn(directory, name) ?? []),
+    ...modulesOf(name).map(module => module.package),
+  ]);
+  // An alias, or a dependency of a dependency in an isolated install, is found only through the package that lists it.
+  for (const owner of reached) {
+    if (owner.name === name && owner.version === version) yield owner;
+    for (const dependency of owner.dependencies) reached.add(installedIn(owner.directory, dependency) ?? owner);
+  }
+  yield* [...reached].filter(owner => owner.name === name && owner.version !== version);
 }
 
 /** Not with the runtime's resolver, with which Bun would download a package that is missing. */

@@ -2,7 +2,6 @@
 
 import { sep } from "node:path";
 import { isModuleNamespaceObject } from "node:util/types";
-import { warnOnce } from "../../base/arguments.ts";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
@@ -21,6 +20,8 @@ export interface Found {
   /** Undefined for a built-in class. */
   readonly module: LoadedModule | undefined;
   readonly exports: unknown;
+  /** Set if the module's version is not compatible with the writer's. */
+  readonly otherVersion?: string | undefined;
 }
 
 /** By the reader's file, the name's module, and its path. */
@@ -35,7 +36,12 @@ export function preferModule(name: Name, module: LoadedModule): void {
   if (!written.has(key)) written.set(key, module);
 }
 
-/** Returns undefined if no loaded module has the name. */
+/** Lets names be looked up again, after an import. */
+export function forgetLookups(): void {
+  caches.clear();
+}
+
+/** Returns undefined if no loaded module has the name. @throws if two files of applications have it */
 export function lookUp(name: Name, isOptional: boolean): Found | undefined {
   const cache = getOrInsertComputed(caches, reader.file, newMap);
   const known = cache.get(name.module!)?.get(name.name);
@@ -65,20 +71,26 @@ function search(name: Name): Found | undefined {
       +(module.package.version !== version),
       +!areCompatible(module.package.version, version),
       -sharedDepth(module.package.directory, reader.file),
-      +(module !== own),
+      +(module.package.isLibrary && module !== own),
       rank!,
       // If both builds are loaded, the application is more likely to use this one, and its dependencies the other.
       +!isModuleNamespaceObject(exports),
     ];
     return [{ value, module, exports, scores }];
   });
-  const [found] = candidates.sort((a, b) => a.scores.map((score, i) => score - b.scores[i]!).find(Boolean) ?? 0);
-  if (found !== undefined && !areCompatible(found.module.package.version, version)) {
-    const { name: owner, version: loaded } = found.module.package;
-    const text = `A value was stored with ${owner} ${version}, and is read with ${loaded}, whose classes may expect other properties. Store it again, or use the same version.`;
-    warnOnce(text, undefined, "PLASMID_OTHER_VERSION");
-  }
-  return found;
+  const [found, ...others] = candidates.sort(
+    (a, b) => a.scores.map((score, i) => score - b.scores[i]!).find(Boolean) ?? 0,
+  );
+  if (found === undefined) return undefined;
+  const { file, package: owner } = found.module;
+  const isTied = ({ scores }: typeof found) => scores.slice(0, -1).every((score, i) => score === found.scores[i]);
+  const twin = others.find(other => other.value !== found.value && other.module.file !== file && isTied(other));
+  if (twin !== undefined && !owner.isLibrary) throw new Error(sameNameReason(file, twin.module.file));
+  return { ...found, otherVersion: areCompatible(owner.version, version) ? undefined : owner.version };
+}
+
+export function sameNameReason(file: string, other: string): string {
+  return `${file} and ${other} have the same automatic name: rename one, or give each package.json its own name`;
 }
 
 /** Whether two versions are compatible under semantic versioning, or one is unknown. */

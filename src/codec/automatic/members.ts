@@ -10,6 +10,8 @@ const MAX_KEYS = 3;
 
 export const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;
 
+export const isCapitalized = (key: string): boolean => key.charCodeAt(0) >= 0x41 && key.charCodeAt(0) <= 0x5a;
+
 /** Escapes an identifier or the path of an export for a regular expression. */
 export const escaped = (name: string): string => name.replace(/[$.]/g, "\\$&");
 
@@ -64,29 +66,29 @@ export function exportAt(exports: unknown, path: string): unknown {
 
 const builders = new WeakSet<object>();
 
-function reducerOf(type: unknown): unknown {
+/** Empty if the value is not a class with a reducer. */
+function reducerSourceOf(type: unknown): string {
   let at = typeof type === "function" ? memberOf(type, "prototype") : undefined;
   while (isObject(at) && !Object.hasOwn(at, REDUCE)) at = Object.getPrototypeOf(at);
-  return isObject(at) ? Object.getOwnPropertyDescriptor(at, REDUCE)!.value : undefined;
+  const reducer: unknown = isObject(at) && Object.getOwnPropertyDescriptor(at, REDUCE)!.value;
+  return typeof reducer === "function" ? Function.prototype.toString.call(reducer) : "";
 }
 
 /**
- * Whether a message may call a function that a module exports. It must be a class with a reducer, or start an array in
- * the reducer of a class that the same module exports.
+ * Whether a message may call a function that a module exports. The reducer of that class, or of a class of the same module,
+ * must return it.
  */
 export function isBuilder(build: object, exports: unknown): boolean {
   if (builders.has(build)) return true;
-  if (typeof reducerOf(build) !== "function" && !isReturnedByReducer(build, exports)) return false;
-  builders.add(build);
-  return true;
-}
-
-function isReturnedByReducer(build: object, exports: unknown): boolean {
   const name = memberOf(build, "name");
-  if (typeof name !== "string" || !IDENTIFIER.test(name)) return false;
-  const returned = new RegExp(String.raw`\[\s*(?:[\w$]+\.)*${escaped(name)}\s*,`);
-  return ["default", ...keysOf(exports)].some(key => {
-    const reducer = reducerOf(exportAt(exports, key));
-    return typeof reducer === "function" && returned.test(Function.prototype.toString.call(reducer));
-  });
+  const word = typeof name === "string" && IDENTIFIER.test(name) ? escaped(name) : "constructor";
+  // Compilers call a decorated class `Name_1`.
+  const itself = new RegExp(String.raw`(?<![\w$])(?:constructor|${word}(?:_\d+)?)(?![\w$.])`);
+  // It starts an array that is not the second element of another, and is not a property of the instance.
+  const first = new RegExp(String.raw`[^,[\s]\s*\[\s*(?!this\.(?!constructor\.))(?:[\w$]+\.)*${word}\s*,`);
+  const isFound =
+    itself.test(reducerSourceOf(build)) ||
+    ["default", ...keysOf(exports)].some(key => first.test(reducerSourceOf(exportAt(exports, key))));
+  if (isFound) builders.add(build);
+  return isFound;
 }

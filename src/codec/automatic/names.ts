@@ -8,6 +8,7 @@ import type { AutomaticName } from "./naming.ts";
 const known = new WeakMap<object, AutomaticName>();
 /** The classes for which `optionalNameOf` has searched the modules in vain. */
 const unexported = new WeakSet<object>();
+let lastUnexported: string | undefined;
 
 /** Returns the automatic name that an earlier lookup has found. */
 export function knownNameOf(value: object): AutomaticName | undefined {
@@ -30,10 +31,13 @@ function findName(value: object): AutomaticName | undefined {
 /** Returns the name of a class for a hint, without which the value is still readable. Searches only once for each class. */
 export function optionalNameOf(type: Callable): AutomaticName | undefined {
   if (unexported.has(type) || known.has(type)) return known.get(type);
-  search().updateIndex(true);
+  // Only a factory's classes, which have one name, can be so many that their searches must be limited.
+  search().updateIndex(type.name === lastUnexported);
   const name = findName(type);
-  if (name === undefined) unexported.add(type);
-  return name;
+  if (name !== undefined) return name;
+  unexported.add(type);
+  lastUnexported = type.name;
+  return undefined;
 }
 
 const OFF = 0;
@@ -119,6 +123,6 @@ export class AutomaticNames {
   /** Explains why a class or function that is not registered has no automatic name either. */
   reason(value: object | undefined): string {
     if (!this.isEnabled) return "";
-    return `, and no loaded module exports it (${search().unexportedReason(value)})`;
+    return `, and ${search().namelessReason(value)}`;
   }
 }

@@ -6,9 +6,9 @@ import { isBundled } from "../../runtime/bundle.ts";
 import { HIDES_RUNNING_MODULES, listingFailure } from "../../runtime/modules/loaded-modules.ts";
 import { mainFile } from "../../runtime/process/process.ts";
 import type { Name } from "../classes/callable.ts";
-import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
+import { globalClass, isClassLike, isEngineClass } from "../classes/intrinsics.ts";
 import { type Site, sitesOf } from "./exports.ts";
-import { preferModule } from "./lookup.ts";
+import { forgetLookups, lookUp, preferModule, sameNameReason } from "./lookup.ts";
 import { escaped, exportAt, IDENTIFIER, isBuilder, memberOf } from "./members.ts";
 import { type LoadedModule, textOf } from "./modules.ts";
 import { automaticModule, GLOBAL, MAIN_SCRIPT } from "./name.ts";
@@ -25,6 +25,9 @@ const mainScript = withoutExtension(attempt(() => realpathSync(mainFile())) ?? m
 
 let mainText: string | undefined;
 
+/** Why an exported value has no name. */
+const obstacles = new WeakMap<object, string>();
+
 /** Returns the name of a built-in class, or of a value that is in the index. */
 export function nameFor(value: object): AutomaticName | undefined {
   const ownName = String(memberOf(value, "name") ?? "");
@@ -33,16 +36,41 @@ export function nameFor(value: object): AutomaticName | undefined {
   const sites = sitesOf(value).filter(
     site => !isMinified(site, ownName) && exportAt(site.module.state?.exports, site.path) === value,
   );
-  if (sites.length === 0) return undefined;
-  const { module, path } = choose(sites, ownName);
+  // Another module may export the variable again, without showing that it is one.
+  const variables = new Set(sites.filter(site => isVariable(site, value)).map(({ path }) => path));
+  const fixed = sites.filter(({ path }) => !variables.has(path));
+  if (variables.size > 0) obstacles.set(value, "it is exported as a variable, which may differ in the reader");
+  if (fixed.length === 0) return undefined;
+  const { module, path } = choose(fixed, ownName);
   const isMain = withoutExtension(module.file) === mainScript;
   const name = {
     name: path,
     module: automaticModule(module.specifiers[0]!.text, isMain ? MAIN_SCRIPT : module.package.version),
   };
   preferModule(name, module);
+  const clash = module.package.isLibrary ? undefined : clashOf(name, value, module.file);
+  if (clash !== undefined) return void obstacles.set(value, clash);
   const exports = module.state?.exports;
   return { ...name, isInLibrary: module.package.isLibrary, isBuilder: () => isBuilder(value, exports) };
+}
+
+/** Explains why a reader with the modules of this process could take the name for another value. */
+function clashOf(name: Name, value: object, file: string): string | undefined {
+  try {
+    forgetLookups();
+    const other = lookUp(name, true);
+    return other === undefined || other.value === value || other.module!.file === file
+      ? undefined
+      : sameNameReason(file, other.module!.file);
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** Whether a function is exported with `let`. Compilers also use that for a decorated class. */
+function isVariable({ module, path }: Site, value: object): boolean {
+  if (module.isInstalled || typeof value !== "function" || isClassLike(value)) return false;
+  return new RegExp(`^(?:export )?let ${escaped(path)}(?![\\w$])`, "m").test(module.text());
 }
 
 function isGlobalClass(value: unknown, name: string): boolean {
@@ -111,7 +139,11 @@ export function hiddenReason(): string | undefined {
 }
 
 /** Explains why a class or function has no automatic name. */
-export function unexportedReason(value: object | undefined): string {
+export function namelessReason(value: object | undefined): string {
+  return (value && obstacles.get(value)) ?? `no loaded module exports it (${unexportedReason(value)})`;
+}
+
+function unexportedReason(value: object | undefined): string {
   const hidden = hiddenReason();
   if (hidden !== undefined) return hidden;
   if (!HIDES_RUNNING_MODULES) return "it is private to its module, or part of a bundle";

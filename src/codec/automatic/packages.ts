@@ -11,6 +11,8 @@ interface Manifest {
   readonly exports?: unknown;
   readonly main?: unknown;
   readonly module?: unknown;
+  readonly dependencies?: object;
+  readonly peerDependencies?: object;
 }
 
 export interface Package {
@@ -22,6 +24,7 @@ export interface Package {
   readonly hasExports: boolean;
   /** Set only for a library. */
   readonly version: string | undefined;
+  readonly dependencies: readonly string[];
   /** Each subpath with each of its targets, under any condition. */
   readonly entries: readonly (readonly [subpath: string, target: string])[];
 }
@@ -33,6 +36,9 @@ export interface Specifier {
 }
 
 const RANK = { root: 0, subpath: 1, inBuild: 2, path: 3 } as const;
+
+const OUTPUTS = ["dist", "build", "out"];
+const SOURCE_OR_OUTPUT = /^(?:src|dist|build|out)(?=\/)/;
 
 const EXTENSION = /\.(?:[cm]?[jt]s|[jt]sx|node)$/;
 const INSTALLED = /^.*[/\\]node_modules[/\\]((?:@[^/\\]+[/\\])?[^./\\][^/\\]*)(?=[/\\]|$)/s;
@@ -67,7 +73,7 @@ export function packageAt(directory: string): Package {
 }
 
 function readPackage(directory: string, installedAs: string | undefined): Package {
-  const { name, version, exports, main, module } = manifestIn(directory) ?? {};
+  const { name, version, exports, main, module, dependencies, peerDependencies } = manifestIn(directory) ?? {};
   const hasName = typeof name === "string" && name !== "";
   const isLibrary = installedAs !== undefined || (hasName && exports !== undefined);
   const entries: [string, string][] = [];
@@ -82,6 +88,7 @@ function readPackage(directory: string, installedAs: string | undefined): Packag
     isLibrary,
     hasExports: exports !== undefined,
     version: isLibrary && typeof version === "string" ? version : undefined,
+    dependencies: Object.keys({ ...dependencies, ...peerDependencies }),
     entries,
   };
 }
@@ -110,6 +117,10 @@ export function specifiersOf(file: string, owner: Package): Specifier[] {
     if (isRoot && stem.startsWith(build)) add(`./${stem.slice(build.length)}`, RANK.inBuild);
   }
   add(`./${stem}`, owner.isLibrary ? RANK.path : -1);
+  // Bun often runs an application's sources, and Node.js its compiled files.
+  if (!owner.isLibrary && SOURCE_OR_OUTPUT.test(stem))
+    for (const directory of stem.startsWith("src/") ? OUTPUTS : ["src"])
+      add(`./${stem.replace(SOURCE_OR_OUTPUT, directory)}`, RANK.path);
   return found.sort((a, b) => a.rank - b.rank || a.text.length - b.text.length);
 }
 

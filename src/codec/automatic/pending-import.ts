@@ -17,17 +17,21 @@ export class ImportFailure extends Error {
 /** The files that `retryAfterImport` has imported. A read that still fails for one of them is not repeated. */
 const imported = new Set<string>();
 
-/** Repeats a read that failed for a module that can only be imported asynchronously. Rejects for any other error. */
-export function retryAfterImport<T>(error: unknown, read: () => Promise<T>): Promise<T> {
+/**
+ * Repeats a read that failed for a module that can only be imported asynchronously. Rejects for any other error. `limit`
+ * applies the read's own timeout and signal.
+ */
+export async function retryAfterImport<T>(
+  error: unknown,
+  read: () => Promise<T>,
+  limit: (importing: Promise<unknown>) => Promise<unknown> = importing => importing,
+): Promise<T> {
   const failure = error instanceof Error ? error.cause : undefined;
-  if (!(failure instanceof ImportFailure) || imported.has(failure.file)) return Promise.reject(error);
+  if (!(failure instanceof ImportFailure) || imported.has(failure.file)) throw error;
   const { promise, resolve, reject } = Promise.withResolvers<unknown>();
   const timer = startTimeout(() => reject(error), IMPORT_TIMEOUT_MS);
   importFile(failure.file).then(resolve, () => reject(error));
-  return promise
-    .finally(() => timer.cancel())
-    .then(() => {
-      imported.add(failure.file);
-      return read();
-    });
+  await limit(promise).finally(() => timer.cancel());
+  imported.add(failure.file);
+  return await read();
 }

@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import type { Name } from "../classes/callable.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import type { ReaderOptions } from "../classes/resolver.ts";
@@ -13,7 +14,7 @@ import { GLOBAL, MAIN_SCRIPT, parseModule, parseName } from "./name.ts";
  */
 export function resolveAutomatic(name: Name, options: ReaderOptions | undefined): Found | undefined {
   if (options?.automaticNames !== true) return undefined;
-  const found = search().lookUp(name, false) ?? search().importName(name, options);
+  const found = search().findOrImport(name, options);
   const value = found?.value;
   return typeof value === "function" || (isObject(value) && constantOf(value)?.key !== undefined) ? found : undefined;
 }
@@ -21,7 +22,7 @@ export function resolveAutomatic(name: Name, options: ReaderOptions | undefined)
 /** Returns the value of the automatic name in a hint, if the options allow that and its module is loaded. */
 export function loadedValue(text: string, options: ReaderOptions | undefined): unknown {
   const name = options?.automaticNames === true ? parseName(text) : undefined;
-  return name && search().lookUp(name, true)?.value;
+  return name && attempt(() => search().lookUp(name, true)?.value);
 }
 
 const OTHERWISE = 'or decode with { resolve }, or with { unknown: "keep" }';

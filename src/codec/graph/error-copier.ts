@@ -4,7 +4,7 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
-import { CLASS_HINT, classHintOf } from "../registry/hints.ts";
+import { CLASS_HINT, CONSTANT_HINT, classHintOf, constantHintOf } from "../registry/hints.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
 import { isReference } from "./unsupported-value.ts";
 
@@ -110,8 +110,12 @@ export class ErrorCopier {
     }
     // The methods of other classes may need what was omitted. An error is mostly tested with `instanceof`.
     const hasLostClass = Object.getPrototypeOf(copy) !== Object.getPrototypeOf(original);
-    const hint = this.#hintsClasses && hasLostClass && (isError || isComplete) ? classHintOf(original) : undefined;
-    if (hint !== undefined) Object.defineProperty(copy, CLASS_HINT, { value: hint, configurable: true });
+    if (!this.#hintsClasses || !(isError || isComplete)) return;
+    const type = hasLostClass ? classHintOf(original) : undefined;
+    // Looking up the class has also found its exported constants.
+    const constant = hasLostClass && type === undefined ? undefined : constantHintOf(original, true);
+    if (type !== undefined) Object.defineProperty(copy, CLASS_HINT, { value: type, configurable: true });
+    if (constant !== undefined) Object.defineProperty(copy, CONSTANT_HINT, { value: constant, configurable: true });
   }
 
   #isEncodable(value: unknown): boolean {

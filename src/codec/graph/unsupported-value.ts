@@ -1,4 +1,5 @@
 import { attempt } from "../../base/attempt.ts";
+import { shortName } from "../automatic/name.ts";
 import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
@@ -55,7 +56,7 @@ function holderAdvice(holder: object, part: unknown): string | undefined {
   const type = constructorOf(holder)!;
   const convert = conversionAdvice(holder);
   if (convert === "" && typeof part !== "symbol" && !knownNameOf(type)!.isInLibrary) return undefined;
-  return `it belongs to the ${describe(holder)}; ${convert}copy the data that you need from that to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides. As for this part, `;
+  return `it belongs to an instance of ${shortName(knownNameOf(type)!)}; ${convert}copy the data that you need from that to a plain object, or call registerSerializer(${type.name || "value.constructor"}, …) on both sides. As for this part, `;
 }
 
 /** Errors whose unsupported value was reached through a non-enumerable property or an error of an unregistered class. */

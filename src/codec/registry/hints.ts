@@ -4,7 +4,7 @@
 import { warnOnce } from "../../base/arguments.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
-import { constantOf, fingerprintOf, isSameKind, staticOf } from "../automatic/constants.ts";
+import { constantOf, isSameKind, staticOf } from "../automatic/constants.ts";
 import { formatName } from "../automatic/name.ts";
 import { optionalNameOf } from "../automatic/names.ts";
 import { loadedValue } from "../automatic/resolve.ts";
@@ -15,17 +15,18 @@ import { markForeign } from "../types/custom.ts";
 import { isPlainError } from "../types/error.ts";
 import { basePrototypeOf } from "./by-prototype.ts";
 import { hasPrivateMembers, hasPrivateState } from "./private-state.ts";
+import { hasSameContents } from "./same-contents.ts";
 
 /** Holds the automatic name of the class that an error, or an object in it, had before it became plain. */
 export const CLASS_HINT = "plasmid.class";
-/** Holds the fingerprint of a constant, and where to find it. */
+/** Holds the key of a constant in its class, or its automatic name. */
 export const CONSTANT_HINT = "plasmid.constant";
 
 /** Returns the hints of an object that is not a plain one. */
 export function hintsOf(value: object, allowed: TypeOptions): [key: string, text: string][] {
   const hints: [string, string | undefined][] = [
     [CLASS_HINT, errorHintOf(value, allowed)],
-    [CONSTANT_HINT, constantHintOf(value, allowed)],
+    [CONSTANT_HINT, constantHintOf(value, allowed.automatic.isEnabled)],
   ];
   return hints.filter((hint): hint is [string, string] => hint[1] !== undefined);
 }
@@ -61,13 +62,10 @@ function findClassHint(prototype: object, isError: boolean): string | null {
   return null;
 }
 
-function constantHintOf(value: object, { automatic }: TypeOptions): string | undefined {
-  const constant = constantOf(value);
-  if (constant === undefined) return undefined;
-  const { key, name } = constant;
-  if (key === undefined ? !automatic.isEnabled : staticOf(value, key) !== value) return undefined;
-  const fingerprint = fingerprintOf(value);
-  return fingerprint && `${fingerprint} ${key ?? formatName(name!)}`;
+export function constantHintOf(value: object, allowsAutomatic: boolean): string | undefined {
+  const { key, name } = constantOf(value) ?? {};
+  if (key !== undefined) return staticOf(value, key) === value ? key : undefined;
+  return name !== undefined && allowsAutomatic ? formatName(name) : undefined;
 }
 
 /** Gives a plain copy the class that it had. Returns false if this process lacks that. */
@@ -81,16 +79,17 @@ export function applyClassHint(object: object, text: string, decoder: DecodeCont
 }
 
 /** Returns this process's own constant for a copy, or else the copy. */
-export function applyConstantHint(copy: object, text: string, decoder: DecodeContext): object {
-  const space = text.indexOf(" ");
-  const place = text.slice(space + 1);
+export function applyConstantHint(copy: object, place: string, decoder: DecodeContext): object {
   const own = place.includes(" ") ? loadedValue(place, decoder.options) : staticOf(copy, place);
   if (!isSameKind(own, copy) || own === copy) return copy;
-  if (fingerprintOf(own) === text.slice(0, space)) return decoder.replace(copy, own) ? markForeign(own) : copy;
+  if (hasSameContents(copy, own)) {
+    decoder.replace(copy, own);
+    return markForeign(own);
+  }
   // Other static properties are often variables.
   if (/^[A-Z]/.test(place)) {
     const shown = place.includes(" ") ? place.split(" ")[0] : `${constructorOf(copy)?.name}.${place}`;
-    const warning = `The constant ${shown} had other contents in the writer, so the reader gets a copy, which is not identical to its own. Don't modify it, or compare its properties instead.`;
+    const warning = `The constant ${shown} differs from what was written, or has hidden state, so the reader gets a copy, which is not identical to its own. Don't modify it, or compare its properties instead.`;
     warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
   }
   return copy;

@@ -108,7 +108,8 @@ function isNamedConstant(value: object, { code, automatic }: TypeOptions): boole
   const constant = constantOf(value);
   if (constant?.key === undefined || value instanceof Error) return false;
   if (!(constant.isEnumMember || Object.isFrozen(value))) return false;
-  const isClosure = (member: unknown) => typeof member === "function" && nameOf(member as Callable) === undefined;
+  const isClosure = (member: unknown) =>
+    typeof member === "function" && (nameOf(member as Callable) ?? automatic.nameOf(member as Callable)) === undefined;
   const isUncopyable = hasPrivateState(constructorOf(value)!) || (!code && Object.values(value).some(isClosure));
   return isUncopyable && automatic.nameOf(value) !== undefined;
 }

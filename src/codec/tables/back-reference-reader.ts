@@ -9,9 +9,6 @@ const PENDING = Symbol("not made yet");
 /** In `objects`, stands for the buffer of the preceding view, since reading `.buffer` allocates 300 bytes. */
 const LAZY_BUFFER = Symbol("the buffer of the view before");
 
-/** Bounds the search of `replace`, which nested values would make quadratic. */
-const MAX_REPLACED_OBJECTS = 2048;
-
 /** Adds back references, repeated strings, out-of-band buffers and store refs to `Input`. */
 export abstract class BackReferenceReader extends Input {
   /** @internal The format of the current message. */
@@ -103,16 +100,10 @@ export abstract class BackReferenceReader extends Input {
     if (this.objects !== null) this.objects[slot] = object;
   }
 
-  /** @internal Lets later back references to an object that was just read yield another. Fails for a large object. */
-  replace(object: object, replacement: object): boolean {
-    const { objects } = this;
-    if (objects === null) return true;
-    for (let slot = objects.length - 1; slot >= 0 && objects.length - slot <= MAX_REPLACED_OBJECTS; slot--) {
-      if (objects[slot] !== object) continue;
-      objects[slot] = replacement;
-      return true;
-    }
-    return false;
+  /** @internal Lets later back references to an object that was just read yield another. */
+  replace(object: object, replacement: object): void {
+    const slot = this.objects?.lastIndexOf(object) ?? -1;
+    if (slot >= 0) this.settle(slot, replacement);
   }
 
   /** @internal */

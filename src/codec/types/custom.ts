@@ -173,7 +173,7 @@ export const serialized: Composite = {
 function checkBuilder(build: Callable, { code, automatic }: EncodeContext): void {
   if (code || nameOf(build) !== undefined || automatic.nameOf(build)?.isBuilder() !== false) return;
   throw new UnsupportedValue(
-    `its reduce method returns ${build.name || "a function"}, which a reader calls only if it is registered, is a class with a reducer, or is exported by the same module as this class; return one of those, or register() it on both sides`,
+    `its reduce method returns ${build.name || "a function"}, which a reader calls only if it is registered, or is exported with this class and named in the reducer, as in "return [build, args]"; do that, or register() it on both sides`,
   );
 }
 

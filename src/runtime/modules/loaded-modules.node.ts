@@ -96,7 +96,10 @@ export function stateOf(key: string): ModuleState | undefined {
   const module = (get.call(jobs, key) as ReturnType<Jobs["get"]>)?.javascript?.module;
   const status = module?.getStatus();
   if (status !== EVALUATING && status !== EVALUATED) return undefined;
-  return { exports: module!.getNamespace(), isComplete: status === EVALUATED };
+  const exports = module!.getNamespace();
+  // The wrapper of a CommonJS module ignores `exports.default`, so use the module itself.
+  const wrapped = "module.exports" in exports ? stateOf(fileURLToPath(key)) : undefined;
+  return wrapped ?? { exports, isComplete: status === EVALUATED };
 }
 
 export function currentExports(key: string): unknown {

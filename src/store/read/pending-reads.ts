@@ -12,7 +12,7 @@ import { GET_SYNC_TIMEOUT_MS } from "../timeouts.ts";
 import type { Readiness } from "../wait/readiness.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { BlockingCall } from "../wait/thread-waits.ts";
-import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
+import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { ALL_GROUPS, type Interest, type WaitQueue } from "../wait/wait-queue.ts";
 import { type Absent, type Found, ReadMode, type Spilled } from "./read-mode.ts";
 import type { Resolver } from "./resolver.ts";
@@ -87,7 +87,7 @@ export class PendingReads {
     try {
       await this.#waits.until(poll, options, () => this.#timedOut(read.target), undefined, interest);
     } catch (error) {
-      return retryAfterImport(error, () => this.get(target, options, resolver));
+      return this.retry(error, options, () => this.get(target, options, resolver));
     } finally {
       read.restore.end();
     }
@@ -102,8 +102,16 @@ export class PendingReads {
       if (pending.length > 0) await this.#complete(pending, values, options);
       return values;
     } catch (error) {
-      return retryAfterImport(error, () => this.getMany(targets, options));
+      return this.retry(error, options, () => this.getMany(targets, options));
     }
+  }
+
+  /** Repeats a read that has failed, if it needs a module that must be imported asynchronously. */
+  retry<T>(error: unknown, options: WaitOptions | undefined, read: () => Promise<T>): Promise<T> {
+    const what = "importing the module of a class";
+    return retryAfterImport(error, read, importing =>
+      within(importing, what, options ?? {}, now() + timeoutOf(options), this.#segment.name),
+    );
   }
 
   getSync(target: Target, options: WaitOptions | undefined): unknown {
