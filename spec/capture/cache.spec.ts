@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { Cache, FileLog } from "../../src/capture/cache.ts";
+import { FileLog, TransformCache } from "../../src/capture/cache.ts";
 import { Sources } from "../../src/capture/sources.ts";
 import { logName, versionOf } from "../../src/capture/start.ts";
 import { runProgram, temporaryFolder } from "../support/program.ts";
@@ -21,7 +21,7 @@ const FILTER = /\.ts$/;
 const RUNTIME = "/runtime.ts";
 
 /** Returns the sources of a program that starts with this cache, and the files that it knows from earlier starts. */
-function started(cache: Cache) {
+function started(cache: TransformCache) {
   const files = new FileLog(cache, logName(versionOf(RUNTIME), FILTER)).files();
   const sources = new Sources(FILTER, RUNTIME, cache);
   sources.remember(files);
@@ -67,24 +67,24 @@ test("a changed file is rewritten again despite the cache, and damaged cache fil
 test("a cache directory that other users could change is not used", () => {
   using folder = temporaryFolder("capture-cache");
   const own = join(folder.path, "own");
-  const cache = new Cache([own]);
+  const cache = new TransformCache([own]);
   cache.write("a", Buffer.from("1"));
   expect(String(cache.read("a"))).toBe("1");
   chmodSync(own, 0o770);
-  expect(new Cache([own]).read("a")).toBeUndefined();
+  expect(new TransformCache([own]).read("a")).toBeUndefined();
   chmodSync(own, 0o700);
   chmodSync(folder.path, 0o777);
-  expect(new Cache([own]).read("a")).toBeUndefined();
+  expect(new TransformCache([own]).read("a")).toBeUndefined();
   chmodSync(folder.path, 0o700);
-  expect(String(new Cache([own]).read("a"))).toBe("1");
+  expect(String(new TransformCache([own]).read("a"))).toBe("1");
   writeFileSync(join(folder.path, "file"), "");
-  expect(String(new Cache([join(folder.path, "file", "below"), own]).read("a"))).toBe("1");
+  expect(String(new TransformCache([join(folder.path, "file", "below"), own]).read("a"))).toBe("1");
 });
 
 test("a later start reuses the rewritten source of unchanged files", () => {
   using folder = temporaryFolder("capture-cache");
   const [changed, same] = ["changed.ts", "same.ts"].map(name => join(folder.path, name));
-  const load = () => started(new Cache([join(folder.path, "cache")]));
+  const load = () => started(new TransformCache([join(folder.path, "cache")]));
   for (const path of [changed!, same!]) {
     writeFileSync(path, "const k = 1; export const f = () => k;");
     const longAgo = Date.now() / 1000 - 60;
@@ -110,7 +110,7 @@ test("a later start does not check a file again that needs no rewriting", () => 
   utimesSync(path, longAgo, longAgo);
   Bun.sleepSync(150); // the cache does not trust files that were written just now
   const sizes = [1, 2, 3].map(() => {
-    const { sources } = started(new Cache([cache]));
+    const { sources } = started(new TransformCache([cache]));
     expect(sources.find(path, "/importer.ts")).toBeUndefined();
     return readdirSync(cache).map(name => statSync(join(cache, name)).size);
   });
@@ -120,7 +120,7 @@ test("a later start does not check a file again that needs no rewriting", () => 
 
 test("a program's log is compacted when it has many blocks, and is read up to the first damaged one", () => {
   using folder = temporaryFolder("capture-cache");
-  const cache = new Cache([join(folder.path, "cache")]);
+  const cache = new TransformCache([join(folder.path, "cache")]);
   const paths = Array.from({ length: 40 }, (_, i) => join(folder.path, `${i}.ts`));
   for (const path of paths) writeFileSync(path, "");
   Bun.sleepSync(150); // the cache does not trust files that were written just now
@@ -140,7 +140,7 @@ test("a program's log is compacted when it has many blocks, and is read up to th
 });
 
 test("a cache without a directory accepts writes and returns nothing", () => {
-  const cache = new Cache([]);
+  const cache = new TransformCache([]);
   cache.write("a", Buffer.from("1"));
   cache.append("a", Buffer.from("1"));
   expect(cache.read("a")).toBeUndefined();

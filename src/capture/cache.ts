@@ -23,7 +23,7 @@ const PRUNE_EVERY = 1000;
  * A per-user directory of files that speed up the next run. Cached code is executed, so a directory that another user
  * could modify is never used. I/O errors are ignored: they only make startup slower.
  */
-export class Cache {
+export class TransformCache {
   readonly #directory: string | undefined;
   #writes = 0;
   #isWritable = true;
@@ -95,10 +95,10 @@ export const CLOCK_STEP_MS = 100;
  * their source. Parsing headers in bulk is much faster, so a log with many blocks is compacted into one.
  */
 export class FileLog {
-  readonly #cache: Cache;
+  readonly #cache: TransformCache;
   readonly #name: string;
 
-  constructor(cache: Cache, name: string) {
+  constructor(cache: TransformCache, name: string) {
     this.#cache = cache;
     this.#name = name;
   }

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Cache, CLOCK_STEP_MS, FileLog } from "./cache.ts";
+import { CLOCK_STEP_MS, FileLog, TransformCache } from "./cache.ts";
 import {
   type Closed,
   changedAt,
@@ -19,7 +19,7 @@ import {
  * stale.
  */
 export function noteClosed(directory: string, name: string, filter: RegExp): boolean {
-  const cache = new Cache([directory]);
+  const cache = new TransformCache([directory]);
   new FileLog(cache, name).files();
   const log = readLog(directory, name);
   if (log === undefined) return false;

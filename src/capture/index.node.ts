@@ -6,10 +6,10 @@ import { fileURLToPath } from "node:url";
 import { PACKAGE_ROOT } from "../base/package-root.ts";
 import { injectedHelpers } from "../codec/functions/factory.ts";
 import { sha256 } from "../runtime/values/hash.ts";
-import { Cache } from "./cache.ts";
+import { TransformCache } from "./cache.ts";
 import { offerIsReassigned, versionOf } from "./start.ts";
 
-const cache = new Cache();
+const cache = new TransformCache();
 const version = versionOf("node");
 const own = ["src/", "types/", "prebuilds/"].map(name => join(PACKAGE_ROOT, name));
 

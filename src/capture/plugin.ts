@@ -1,6 +1,6 @@
 import type { PluginBuilder } from "bun";
 import { AfterLoading } from "./after-loading.ts";
-import { Cache } from "./cache.ts";
+import { TransformCache } from "./cache.ts";
 import { Sources } from "./sources.ts";
 import { escapeRegExp, type Hooks, type LoadedFile, pathFilter, runtime, sourceOf } from "./start.ts";
 
@@ -23,7 +23,7 @@ export function addHooks(
   note: () => void,
   isNoted: boolean,
 ): Hooks {
-  const sources = new Sources(filter, runtime, new Cache());
+  const sources = new Sources(filter, runtime, new TransformCache());
   sources.remember(files);
   const load = (path: string) => sourceOf(sources.text(path), path);
   let isResolving = false;

@@ -7,7 +7,7 @@ import { attempt } from "../base/attempt.ts";
 import { resolveFrom } from "../runtime/process/process.ts";
 import { sha256 } from "../runtime/values/hash.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
-import { Cache } from "./cache.ts";
+import { TransformCache } from "./cache.ts";
 import { isShared } from "./cells.ts";
 import { parseModule } from "./module.ts";
 import { versionOf } from "./start.ts";
@@ -15,7 +15,7 @@ import { versionOf } from "./start.ts";
 /** An export, with its origin or else whether a function can assign it. `export *` has the name "*". */
 type Export = [name: string, from: boolean | [specifier: string, name: string]];
 
-const cache = new Cache();
+const cache = new TransformCache();
 const version = versionOf("exports");
 const answers = new Map<string, boolean>();
 

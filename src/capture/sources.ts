@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { type Cache, FileLog } from "./cache.ts";
+import { FileLog, type TransformCache } from "./cache.ts";
 import { bytesOf, CONSUMED, type LoadedFile, logName, type Rewritten, resolve, versionOf } from "./start.ts";
 
 /** An import that needs special handling: its file was rewritten, or it has attributes (`with { type }`). */
@@ -12,7 +12,7 @@ export class Sources {
   added = 0;
   readonly #filter: RegExp;
   readonly #runtime: string;
-  readonly #cache: Cache;
+  readonly #cache: TransformCache;
   readonly #version: string;
   readonly #program: FileLog;
   /** Specifiers that were already inspected, by the importer's directory. */
@@ -28,7 +28,7 @@ export class Sources {
   readonly #unhooked: [specifier: string, importer: string][] = [];
 
   /** `filter` matches the paths that may be rewritten. `runtime` is the module that exports `capture`. */
-  constructor(filter: RegExp, runtime: string, cache: Cache) {
+  constructor(filter: RegExp, runtime: string, cache: TransformCache) {
     this.#filter = filter;
     this.#runtime = runtime;
     this.#cache = cache;
