@@ -36,8 +36,10 @@ export function fileOf(key: string): string | undefined {
 
 /** Returns undefined if the module has been unloaded, or has not started. */
 export function stateOf(key: string): ModuleState | undefined {
+  // bun-ignore TS100093: a compiled program has no automatic names.
   if (!(key in load.cache)) return undefined;
   // If an ES module is first read from the cache, later calls of `require` return it without `__esModule`.
+  // bun-ignore TS100064: the module is loaded already.
   const exports: unknown = load(key);
   return { exports, isComplete: isModuleNamespaceObject(exports) || load.cache[key]?.loaded !== false };
 }
