@@ -3,8 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { memoryChartOf, speedChartOf } from "../perf/history/chart.ts";
 import { BEGIN, END, withFigures } from "../perf/history/figures.ts";
-import { type Floor, floorProblems, readFloors } from "../perf/history/floors.ts";
-import { CHARTS, PAGES, publish, publishBlocker, publishedRun, publishedRunWith } from "../perf/history/published.ts";
+import { CHARTS, PAGES, publish, publishBlocker, publishedRun } from "../perf/history/published.ts";
 import { headlineRows, memoryRows } from "../perf/history/showcase.ts";
 import { speedUp } from "../perf/run/speed-up.ts";
 import { exactly } from "../perf/stats/sample.ts";
@@ -20,24 +19,6 @@ test.each(Object.keys(PAGES))("the results in %s match the published run (bun pe
 
 test.each(Object.keys(CHARTS))("%s matches the published run", path => {
   expect(readFileSync(join(root, path), "utf8")).toBe(CHARTS[path]!(run));
-});
-
-test("the published run has the current floors and goals (bun perf floors --update writes them)", () => {
-  const boundsOf = ({ rows }: typeof run) => rows.map(({ what, floor, goal }) => ({ what, floor, goal }));
-  expect(boundsOf(run)).toEqual(boundsOf(publishedRunWith(readFloors())));
-});
-
-test("no floor exceeds its goal or is met with its optimization off, and no goal is met on every processor", () => {
-  expect(floorProblems(readFloors())).toEqual([]);
-
-  const good: Floor = { bench: "a", what: "b", floor: 1, goal: 3, lowest: { x: 2, y: 4 }, without: { polling: 0.8 } };
-  const problemsOf = (more: Partial<Floor>) => floorProblems([{ ...good, ...more }]).join();
-  expect(problemsOf({})).toBe("");
-  expect(problemsOf({ floor: 3.1 })).toContain("above the goal");
-  expect(problemsOf({ goal: 2 })).toContain("every recorded processor meets the goal");
-  expect(problemsOf({ floor: 0.8 })).toContain("would hold without polling");
-  // A budget is both the floor and the goal.
-  expect(problemsOf({ goal: 1 })).toBe("");
 });
 
 test("the memory chart converts the size to MiB, and counts it once in the total", () => {

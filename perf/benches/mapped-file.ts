@@ -124,7 +124,7 @@ function rows<T>(
   }
 }
 
-/** Whether the system offers huge pages. Without them, the floors of some rows are out of reach. */
+/** Whether the system offers huge pages. Without them, some rows measure something else. */
 function hasHugePages(): boolean {
   const setting = "/sys/kernel/mm/transparent_hugepage/enabled";
   const canCollapse = release().localeCompare("6.1", "en", { numeric: true }) >= 0;

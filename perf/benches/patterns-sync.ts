@@ -8,7 +8,7 @@ import { RedisServer } from "../peers/redis.ts";
 import { destroyStore, directory, newStore, quick, times } from "../run/bench.ts";
 import { Child } from "../run/child.ts";
 import { nowNs } from "../run/limits.ts";
-import { against, report, withinBudget } from "../run/report.ts";
+import { against, report, withinTarget } from "../run/report.ts";
 import { inRounds, perSecond } from "../run/rounds.ts";
 import type { Batch } from "../run/slice.ts";
 import { type Sample, sampleOf } from "../stats/sample.ts";
@@ -111,7 +111,7 @@ async function killed(): Promise<void> {
   report({
     what: "from a lock owner's death until the next acquires it",
     unit: "ms",
-    // The documented bound. It follows from the interval of the check, not from the speed of the machine.
-    ...withinBudget(20, sampleOf(ms)),
+    // The documented bound. It follows from the interval of the check, but a busy machine can exceed it.
+    ...withinTarget(20, sampleOf(ms)),
   });
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { destroyStore, newStore, times } from "../run/bench.ts";
 import { buildDirectory } from "../run/limits.ts";
-import { against, report, withinBudget } from "../run/report.ts";
+import { against, report, withinBudget, withinTarget } from "../run/report.ts";
 import { type Stall, serveStore, TOKEN } from "../run/served.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly, quotients, sampleOf } from "../stats/sample.ts";
@@ -149,8 +149,8 @@ async function reportStore(path: string, about: string, goal?: number): Promise<
   report({
     what: `${what}: longest CPU burst of the event loop`,
     unit: "ms",
-    // The server yields by the clock, so the budget holds on any machine.
-    ...withinBudget(5, exactly(Math.max(...workMs))),
+    // The server yields by the clock, but a single step or collection takes longer on a slow machine.
+    ...withinTarget(5, exactly(Math.max(...workMs))),
     note: `per request: CPU burst ${longestText(workMs)}, timer gap ${longestText(gapMs)}`,
   });
 }

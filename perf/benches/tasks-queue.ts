@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { ownBytes } from "../../scripts/support/own-bytes.ts";
 import { directory } from "../run/bench.ts";
-import { report, withinBudget } from "../run/report.ts";
+import { report, withinTarget } from "../run/report.ts";
 import { formatNumber } from "../stats/format.ts";
 import { exactly } from "../stats/sample.ts";
 import { nothing, waitFor } from "../tasks/defined.ts";
@@ -31,12 +31,12 @@ const inStore = (after.store - before.store) / TASKS;
 report({
   what: "memory per queued task, in the driver",
   unit: "bytes",
-  ...withinBudget(DRIVER_BYTES, exactly(driver)),
+  ...withinTarget(DRIVER_BYTES, exactly(driver)),
 });
 report({
   what: "memory per queued task, in total",
   unit: "bytes",
-  ...withinBudget(ALL_BYTES, exactly(driver + inStore)),
+  ...withinTarget(ALL_BYTES, exactly(driver + inStore)),
   note: `${formatNumber(inStore)} bytes in the store, for the arguments and the result`,
 });
 

@@ -1,19 +1,20 @@
 import type { Row } from "../run/row.ts";
 import { textOf } from "../stats/format.ts";
 import { columns } from "./columns.ts";
-import { standingText } from "./floor-text.ts";
+import { standingText } from "./standing-text.ts";
 
-/** Lists the rows that have a goal or a floor, with their results. */
+/** Lists the rows that have a goal or a floor, or are below their baseline, with their results. */
 export function goalTable(rows: readonly Row[]): string[] {
-  const judged = rows.filter(row => row.goal !== undefined || row.floor !== undefined);
+  const judged = rows.filter(row => row.goal !== undefined || row.floor !== undefined || row.standing === "below");
   return columns(
-    ["goal", "", "reached", "speed-up", "floor"],
+    ["goal", "", "reached", "speed-up", "baseline", "floor"],
     judged.map(row => [
       row.what.trim(),
       row.goal ?? "",
       verdictOf(row),
       row.ratio === undefined ? textOf(row.measured, row.unit) : textOf(row.ratio),
       standingText(row),
+      String(row.floor ?? ""),
     ]),
   );
 }

@@ -2,10 +2,10 @@ import { costsText } from "../run/call-costs.ts";
 import type { Row } from "../run/row.ts";
 import { textOf } from "../stats/format.ts";
 import { columns } from "./columns.ts";
-import { standingText } from "./floor-text.ts";
+import { standingText } from "./standing-text.ts";
 import { throughputOf } from "./throughput.ts";
 
-const HEADS = ["what", "measured", "throughput", "limit or peer", "speed-up", "floor", "goal", "reached"];
+const HEADS = ["what", "measured", "throughput", "limit or peer", "speed-up", "baseline", "floor", "goal", "reached"];
 
 /** Formats rows as a table, with each row's notes below it. */
 export function rowTable(rows: readonly Row[]): string {
@@ -30,6 +30,7 @@ function cellsOf(row: Row): string[] {
     limit,
     row.ratio ? textOf(row.ratio) : "",
     standingText(row),
+    String(row.floor ?? ""),
     row.goal ?? "",
     reached,
   ];

@@ -15,7 +15,7 @@ redis-server. The steps are:
 2. \`bun perf --readme\` writes perf/published.json, the README's table, the page of results and the charts.
 3. Chromium takes screenshots of the dashboard with that run, and of the page of a server under a sample workload.
 
-Nothing is published if a benchmark fails. A row that is below its floor is published, and makes the exit code 1.
+Nothing is published if a benchmark fails. A regression is published, and makes the exit code 1.
 
   --pictures   only step 3, for the run that is already published
   --seconds N  how long the workload runs before the screenshots (default 180)

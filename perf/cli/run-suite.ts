@@ -1,6 +1,8 @@
 import { describeMissing, MAIN_PROGRAMS } from "../../scripts/tools/programs.ts";
+import { thisTree } from "../compare/revision.ts";
 import { ROW_NAMES } from "../contention/workloads.ts";
 import { collect } from "../dashboard/collect.ts";
+import { codeOf, readBaseline, saveBaseline, withResults, withStandings } from "../history/baseline.ts";
 import { currentEnvironment } from "../history/environment.ts";
 import { type Floor, readFloors, withFloor } from "../history/floors.ts";
 import { publish, publishBlocker, publishedRun, withNewBenches } from "../history/published.ts";
@@ -12,14 +14,14 @@ import { RATIO } from "../run/row.ts";
 import { formatNumber } from "../stats/format.ts";
 import { type Call, type Command, UsageError } from "./command.ts";
 import { contentionText } from "./contention-text.ts";
-import { floorCount, repeatsText } from "./floor-text.ts";
 import { Progress } from "./progress.ts";
 import { type BenchResult, repeatMisses } from "./repeat-misses.ts";
 import { rowTable } from "./row-table.ts";
-import { type BenchOptions, runBench } from "./run-bench.ts";
+import { runBench } from "./run-bench.ts";
 import { writeDashboard } from "./run-dashboard.ts";
 import { patternsOf, selectNames } from "./select.ts";
 import { Session } from "./session.ts";
+import { repeatsText, standingText, verdictText } from "./standing-text.ts";
 import { allBenches, quickBenches } from "./suite.ts";
 import { summaryOf } from "./summary.ts";
 
@@ -29,9 +31,10 @@ Runs all benchmarks, or those whose names contain a pattern. An exact name selec
 shown next to a limit or peer measured in the same run. Without a pattern it is a quick run of about 3 minutes, which
 leaves the slowest benchmarks to --full.
 
-The exit code is 1 if a benchmark fails, or a row is below its floor: a ratio that the code is known to reach. A row that
-misses its floor is measured again at the end, up to twice, and fails only if it misses every time. The results are
-always those of the first measurement. Goals are only shown.
+The first run of a benchmark records this machine's baseline in build/perf/baseline.json. The exit code is 1 if a
+benchmark fails, a row exceeds a budget, or the code has changed and a row is clearly worse than the baseline. Such a row
+is measured again at the end, up to twice, and fails only if it misses every time. The results are always those of the
+first measurement. Goals, and the floors that other processors have reached, are only shown.
 
 The last full run is saved in build/perf/run.json and the last quick run in build/perf/quick.json. \`bun perf dashboard\`
 shows the newer one. Benchmarks that fail or are interrupted keep their rows from the previous run.
@@ -40,12 +43,13 @@ shows the newer one. Benchmarks that fail or are interrupted keep their rows fro
   --full      all benchmarks, repetitions and peers, for reliable results
   --published like --full, but only the benchmarks that the documentation shows
   --all       print every row of a whole-suite run, not only the summary
+  --accept    replace the baseline of the selected benchmarks with this run, after a deliberate change
   --keep      save the rows of the selected benchmarks; a whole-suite run always does
   --readme    update the results and charts in the documentation from build/perf/run.json, without measuring;
               with a pattern, measure benchmarks that the documentation lacks so far, and add their results
   --only A,B  select rows of \`contention\`: ${ROW_NAMES.join(", ")}
   --floors F  read the floors from this file instead of perf/floors.json
-  --json      print JSON lines: the environment, then each row and each failed benchmark; rows that missed their floors
+  --json      print JSON lines: the environment, then each row and each failed benchmark; rows that were measured again
               come last, with their "repeats"
   --list      list the benchmarks; with --quick or --published, those of that run`;
 
@@ -66,6 +70,7 @@ export const suiteCommand: Command = {
     list: { type: "boolean" },
     only: { type: "string" },
     floors: { type: "string" },
+    accept: { type: "boolean" },
     keep: { type: "boolean" },
     readme: { type: "boolean" },
   },
@@ -100,7 +105,7 @@ export const suiteCommand: Command = {
     for (const line of await describeMissing(MAIN_PROGRAMS, "benchmarks")) console.error(line);
     const below = recording.rows.filter(({ standing }) => standing === "below");
     if (!hasSummary)
-      for (const row of below) console.error(`below its floor: ${row.bench}: ${row.what.trim()}${repeatsText(row)}`);
+      for (const row of below) console.error(`regressed: ${row.bench}: ${row.what.trim()}${repeatsText(row)}`);
     return recording.failed.length > 0 || below.length > 0 ? 1 : 0;
   },
 };
@@ -196,19 +201,22 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
   );
   const benchOptions = { directories, quick, signal, args: options.only === undefined ? [] : rowNames };
   const completed = new Set<string>();
+  const code = codeOf(thisTree());
+  const baseline = readBaseline(recording);
+  const measure = async (bench: string): Promise<BenchResult> => {
+    const rows: RecordedRow[] = [];
+    if (signal.aborted) return { rows, why: "interrupted" };
+    const why = await runBench(bench, { ...benchOptions, onRow: row => rows.push(withFloor(floors, row)) });
+    return { rows: withStandings(options.accept ? {} : baseline, code, rows), why };
+  };
   if (options.json) console.log(JSON.stringify({ ...recording, rows: undefined, failed: undefined, ratio: RATIO }));
   for (const [i, bench] of benches.entries()) {
     if (signal.aborted) break;
     progress.show(bench, i, benches.length);
     const start = performance.now();
-    const why = await runBench(bench, {
-      ...benchOptions,
-      onRow(reported) {
-        const row = withFloor(floors, reported);
-        recording.rows.push(row);
-        if (options.json && row.standing !== "below") console.log(JSON.stringify(row));
-      },
-    });
+    const { rows, why } = await measure(bench);
+    recording.rows.push(...rows);
+    if (options.json) for (const row of rows) if (row.standing !== "below") console.log(JSON.stringify(row));
     progress.clear();
     if (why === undefined) completed.add(bench);
     else {
@@ -221,24 +229,19 @@ export async function runSuite(benches: readonly string[], call: Call): Promise<
     console.error(`${bench.padEnd(24)} ${seconds} s${why === undefined ? "" : `, failed: ${why}`}`);
   }
   // The repeats come last, so that whatever disturbed the machine has had time to pass.
-  const rows = await repeatMisses(recording.rows, floors, (bench, misses) => runAgain(bench, misses, benchOptions));
+  const rows = await repeatMisses(recording.rows, (bench, misses) => {
+    for (const row of signal.aborted ? [] : misses) {
+      const result = `${formatNumber(row.ratio!.median)}, baseline: ${standingText(row)}`;
+      console.error(`measuring again: ${bench}: ${row.what.trim()}: ${result}`);
+    }
+    return measure(bench);
+  });
+  const complete = rows.filter(({ bench }) => completed.has(bench));
+  // Results of code that was edited during the run are of neither version.
+  if (codeOf(thisTree()) === code) saveBaseline(recording, withResults(baseline, code, complete));
   if (options.json) for (const row of rows) if (row.repeats !== undefined) console.log(JSON.stringify(row));
   const partial = benches.filter(bench => !completed.has(bench));
   return { ...recording, rows, ...(partial.length > 0 && { partial }) };
-}
-
-async function runAgain(
-  bench: string,
-  misses: readonly RecordedRow[],
-  options: Omit<BenchOptions, "onRow">,
-): Promise<BenchResult> {
-  const rows: RecordedRow[] = [];
-  if (options.signal.aborted) return { rows, why: "interrupted" };
-  for (const row of misses) {
-    const result = `${formatNumber(row.ratio!.median)}${repeatsText(row)}, floor ${row.floor}`;
-    console.error(`measuring again: ${bench}: ${row.what.trim()}: ${result}`);
-  }
-  return { rows, why: await runBench(bench, { ...options, onRow: row => rows.push(row) }) };
 }
 
 function show(recording: Recording): void {
@@ -255,5 +258,5 @@ function show(recording: Recording): void {
   if (scaling.length > 0) console.log(`\n${contentionText(scaling)}`);
   const judged = rows.filter(row => row.reached !== undefined);
   const goals = `${judged.filter(row => row.reached).length} of ${judged.length} goals reached`;
-  console.log(`\n${floorCount(rows)}${judged.length > 0 ? `; ${goals}` : ""}`);
+  console.log(`\n${verdictText(rows)}${judged.length > 0 ? `; ${goals}` : ""}`);
 }

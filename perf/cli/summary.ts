@@ -6,13 +6,13 @@ import type { Trend } from "../history/trend.ts";
 import { speedUp } from "../run/speed-up.ts";
 import { formatNumber } from "../stats/format.ts";
 import { columns } from "./columns.ts";
-import { floorCount, repeatsText } from "./floor-text.ts";
+import { standingText, verdictText } from "./standing-text.ts";
 
 const WIDTH = 100;
-/** Line limits for missed floors or goals, and for changed rows, so that the summary and the prompt fit on a 40-line screen. */
+/** Line limits for regressions or missed goals, and for changed rows, so that the summary and the prompt fit on a 40-line screen. */
 const MAX_MISSED_LINES = 9;
 const MAX_CHANGED_LINES = 5;
-/** The width of a row's description in the lists of missed floors and goals. */
+/** The width of a row's description in the lists of regressions and missed goals. */
 const DESCRIPTION_WIDTH = 42;
 const BARS = "▁▂▃▄▅▆▇█";
 const MAX_BARS = 16;
@@ -61,19 +61,19 @@ function aligned(cells: readonly (readonly string[])[]): string[] {
   return columns(heads, cells).slice(2);
 }
 
-/** Lists the missed floors. They fail the run, so the missed goals are only listed if there are none. */
+/** Lists the regressions. They fail the run, so the missed goals are only listed if there are none. */
 function verdicts(rows: readonly RecordedRow[]): string[] {
   if (rows.every(({ standing }) => standing === undefined)) return missedGoals(rows, MAX_MISSED_LINES);
   const below = rows.filter(({ standing }) => standing === "below");
-  if (below.length === 0) return [floorCount(rows), ...missedGoals(rows, MAX_MISSED_LINES - 1)];
+  if (below.length === 0) return [verdictText(rows), ...missedGoals(rows, MAX_MISSED_LINES - 1)];
   const cells = below.map(row => [
     `  ${row.bench}`,
     truncate(row.what.trim(), DESCRIPTION_WIDTH),
     formatNumber(row.ratio!.median),
-    `floor: ${row.floor}${repeatsText(row)}`,
+    `baseline: ${standingText(row)}`,
   ]);
   const names = below.map(({ bench }) => bench);
-  return [`${floorCount(rows)}; for details: bun perf floors`, ...limitLines(aligned(cells), names, MAX_MISSED_LINES)];
+  return [`${verdictText(rows)}; see bun perf --help`, ...limitLines(aligned(cells), names, MAX_MISSED_LINES)];
 }
 
 /**

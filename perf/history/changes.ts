@@ -51,7 +51,7 @@ export function timesOf(before: RecordedRow | undefined, after: RecordedRow): nu
   return isRatio || directionOf(after) === "more" ? times : 1 / times;
 }
 
-function hasSpread(sample: Sample | undefined): boolean {
+export function hasSpread(sample: Sample | undefined): boolean {
   return sample !== undefined && sample.median > 0 && sample.count >= MIN_MEASUREMENTS;
 }
 

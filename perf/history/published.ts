@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { memoryChartOf, speedChartOf } from "./chart.ts";
 import { figuresOf, headlinesOf, withFigures } from "./figures.ts";
-import { type Floor, withBounds } from "./floors.ts";
 import { pickEnvironment, type Recording } from "./recording.ts";
 import { withCurrentNames } from "./saved-runs.ts";
 import { publishedBenches } from "./showcase.ts";
@@ -29,12 +28,6 @@ export const PAGES: Readonly<Record<string, (recording: Recording) => string>> =
 
 export function publishedRun(tree = root): Recording {
   return withCurrentNames(JSON.parse(readFileSync(join(tree, RUN), "utf8")));
-}
-
-/** Returns the published run with these floors and their goals. Its measurements are unchanged. */
-export function publishedRunWith(floors: readonly Floor[]): Recording {
-  const run = publishedRun();
-  return { ...run, rows: run.rows.map(row => withBounds(floors, row)) };
 }
 
 /** Returns why a run may not be published, or undefined if it may. */

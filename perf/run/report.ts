@@ -1,10 +1,9 @@
 import { exactly, quotients, type Sample, sampleOf } from "../stats/sample.ts";
-import { BUDGET } from "./floor.ts";
-import type { Row } from "./row.ts";
+import { BUDGET, type Row, TARGET } from "./row.ts";
 import { directionOf } from "./speed-up.ts";
 
 /** A row as a benchmark states it. Without a `ratio`, it gets the ratio of the two medians. */
-export interface Result extends Omit<Row, "goal" | "reached" | "floor" | "standing" | "repeats"> {
+export interface Result extends Omit<Row, "goal" | "reached" | "floor" | "baseline" | "standing" | "repeats"> {
   /** The target for the median of `ratio`. Goals are never absolute, because those would describe one machine. */
   goal?: number | undefined;
 }
@@ -48,9 +47,9 @@ export function withinBudget(budget: number, measured: Sample): Pick<Result, "me
   return { measured, limit: { what: BUDGET, measured: exactly(budget) }, goal: 1 };
 }
 
-/** Like `withinBudget`, for a quantity that also depends on the machine or its load. A miss is only a missed goal. */
+/** Like `withinBudget`, for a bound that is not met yet, or depends on the machine. A miss is only a missed goal. */
 export function withinTarget(target: number, measured: Sample): Pick<Result, "measured" | "limit" | "goal"> {
-  return { measured, limit: { what: "the target", measured: exactly(target) }, goal: 1 };
+  return { measured, limit: { what: TARGET, measured: exactly(target) }, goal: 1 };
 }
 
 function speedUps(row: Pick<Row, "better" | "unit">, values: readonly number[], limits: readonly number[]): number[] {

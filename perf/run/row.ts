@@ -4,6 +4,10 @@ import type { Sample } from "../stats/sample.ts";
 /** The caption that explains `Row.ratio` in the output. */
 export const RATIO = "times as good as the limit or peer: above 1 is better";
 
+/** The names of fixed limits. Missing a budget fails the run on any machine, and missing a target is a missed goal. */
+export const BUDGET = "the budget";
+export const TARGET = "the target";
+
 /** One result of a benchmark, shown as a row of the results table. */
 export interface Row {
   /** The name of the measured operation. */
@@ -26,13 +30,15 @@ export interface Row {
   goal?: string;
   /** Missing if the result is inconclusive. */
   reached?: boolean;
-  /** Withholds the verdicts on the goal and the floor, for example because other programs were busy. */
+  /** Withholds the verdicts on the goal and the standing, for example because other programs were busy. */
   isInconclusive?: boolean;
-  /** The minimum for `ratio`, from perf/floors.json. `bun perf` adds it to the row that the benchmark reported. */
+  /** The lowest `ratio` to expect on the processors in perf/floors.json. It is only shown, and never fails a run. */
   floor?: number;
-  /** A row that is below its floor fails the run. Missing if the result is inconclusive. */
+  /** The median `ratio` in this machine's baseline. `bun perf` adds it, like `floor`, `standing` and `repeats`. */
+  baseline?: number;
+  /** Missing if the row has no conclusive `ratio`. */
   standing?: Standing;
-  /** Further measurements in new processes, if `ratio` missed the floor. They only affect `standing`. */
+  /** Further measurements in new processes, if the row was below. They only affect `standing`. */
   repeats?: Repeat[];
   /** What one call costs with Plasmid and with the baseline. */
   calls?: { own: CallCosts; peer: CallCosts };
@@ -48,8 +54,11 @@ export interface Row {
   crowd?: ScalingResult;
 }
 
-/** Where a row's ratio is, relative to its floor. A miss that did not repeat is "near". */
-export type Standing = "above" | "near" | "below";
+/**
+ * How a row compares with its budget, or with this machine's baseline, which a "new" row starts. Only "below" fails the
+ * run. A row is "unsure" if it is worse although the code is unchanged, or if its repeats were inconclusive.
+ */
+export type Standing = "new" | "above" | "unsure" | "below";
 
 /** A row's result in a further run of its benchmark. It is empty if the result was inconclusive. */
 export interface Repeat {

@@ -13,3 +13,10 @@ export function speedUp(row: Row): number | undefined {
 export function directionOf({ better, unit }: Pick<Row, "better" | "unit">): "more" | "less" {
   return better ?? (unit.endsWith("/s") ? "more" : "less");
 }
+
+/** A row's median ratio. Undefined if its limit or peer was not measured, or the result was inconclusive. */
+export function conclusiveRatio({ ratio, goal, reached, isInconclusive }: Row): number | undefined {
+  // Runs saved by 0.4 only show it by a goal without a verdict.
+  const isWithheld = isInconclusive || (goal !== undefined && reached === undefined);
+  return Number.isFinite(ratio?.median) && !isWithheld ? ratio!.median : undefined;
+}

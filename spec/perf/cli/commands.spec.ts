@@ -17,7 +17,7 @@ import { temporaryFolder } from "../../support/program.ts";
 const saved = temporaryFolder("perf");
 afterAll(() => saved[Symbol.dispose]());
 
-/** Writes floors for `peek-held`, and returns the option for them. The real ones could fail on a busy machine. */
+/** Writes floors for `peek-held`, and returns the option for them. */
 function floorsAt(floor: number): string[] {
   const file = join(saved.path, "floors.json");
   writeFileSync(file, JSON.stringify([{ bench: "peek-held", what: "peek of a held *", floor, lowest: {} }]));
@@ -26,15 +26,18 @@ function floorsAt(floor: number): string[] {
 
 const TINY = ["--pairs", "2", "--most", "2", "--slices", "2", "--slice-ms", "1", "--warm-up-ms", "1"];
 
-function start(...args: string[]) {
+const start = (...args: string[]) => startWith({}, args);
+const perf = (...args: string[]) => perfWith({}, ...args);
+
+function startWith(env: Record<string, string>, args: string[]) {
   return Bun.spawn([process.execPath, join(root, "perf/cli/main.ts"), ...args], {
-    env: { ...process.env, PLASMID_PERF_KEPT: saved.path },
+    env: { ...process.env, PLASMID_PERF_KEPT: saved.path, ...env },
     stdio: ["ignore", "pipe", "pipe"],
   });
 }
 
-async function perf(...args: string[]) {
-  const child = start(...args);
+async function perfWith(env: Record<string, string>, ...args: string[]) {
+  const child = startWith(env, args);
   const [out, err, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
   return { out, err, code };
 }
@@ -152,20 +155,23 @@ describe("bun perf", () => {
     });
     expect(rows).toHaveLength(1);
     expect(rows[0]).toMatchObject({ bench: "peek-held", unit: "/s", measured: { median: expect.any(Number) } });
-    expect(rows[0]).toMatchObject({ floor: 0, standing: "above" });
+    expect(rows[0]).toMatchObject({ floor: 0, standing: "new" });
   }, 30_000);
 
-  test("a row below its floor fails the run, and `floors` lists it until the floors are updated", async () => {
+  test("a row below its floor fails nothing, and `floors` lists it until the floors are updated", async () => {
     expect(await perf("floors")).toMatchObject({ code: 2, err: expect.stringContaining("nothing was measured yet") });
     const floors = floorsAt(1e9);
     const run = await perf("peek-held", "--quick", "--keep", ...floors);
-    expect(run.err.match(/^measuring again: peek-held/gm)).toHaveLength(2);
-    expect(run).toMatchObject({ code: 1, err: expect.stringContaining("below its floor: peek-held") });
-    expect(run.out).toContain("FAILED: 1 of 1 floors missed");
-    expect(run.out).toMatch(/BELOW \(again: [\d.]+, [\d.]+\)/);
-    expect(await perf("floors", ...floors)).toMatchObject({ code: 1, out: expect.stringMatching(/peek-held.*BELOW/) });
+    expect(run).toMatchObject({ code: 0, out: expect.stringContaining("1000000000") });
+    expect(await perf("floors", ...floors)).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/peek-held.*0 of 1/s),
+    });
     const file = join(saved.path, "quick.json");
-    expect(await perf("floors", file, "--update", ...floors)).toMatchObject({ code: 0, out: "1 of 1 floors held\n" });
+    expect(await perf("floors", file, "--update", ...floors)).toMatchObject({
+      code: 0,
+      out: "1 of 1 floors reached\n",
+    });
     expect(await perf("floors", "--floors", file)).toMatchObject({ code: 2, err: expect.stringContaining("a list") });
     expect(await perf("floors", floors[1]!)).toMatchObject({
       code: 2,
@@ -174,13 +180,59 @@ describe("bun perf", () => {
     rmSync(file);
   }, 60_000);
 
-  test("--json prints a row that missed its floor once, with its repeats", async () => {
-    const { out, code } = await perf("peek-held", "--quick", "--json", ...floorsAt(1e9));
+  test("a first run records the baseline, and a planted slowdown fails the next runs until it is accepted", async () => {
+    using own = temporaryFolder("perf");
+    const plant = join(own.path, "plant.ts");
+    // Thousands of times the work, so that no load can hide it.
+    writeFileSync(
+      plant,
+      `import { Store } from ${JSON.stringify(join(root, "src/index.ts"))};
+      const { peek } = Store.prototype;
+      Store.prototype.peek = function (target) {
+        for (let i = 0; i < 2000; i++) peek.call(this, target);
+        return peek.call(this, target);
+      };`,
+    );
+    const clean = { PLASMID_PERF_KEPT: own.path };
+    const slowed = { ...clean, BUN_OPTIONS: `--preload=${plant}` };
+    const run = (env: Record<string, string>, ...args: string[]) => perfWith(env, "peek-held", "--quick", ...args);
+    expect(await run(clean)).toMatchObject({ code: 0, out: expect.stringContaining("1 recorded as this machine's") });
+
+    const second = await run(slowed);
+    expect(second.code).toBe(1);
+    expect(second.err).toContain("regressed: peek-held");
+    expect(second.err.match(/^measuring again: peek-held/gm)).toHaveLength(2);
+    expect(second.out).toMatch(/BELOW \(again: [\d.]+, [\d.]+\).*FAILED: 1 of 1 rows/s);
+
+    // The failed run has not moved the baseline, and --json prints its row once.
+    const { out, code } = await run(slowed, "--json");
     const [, ...rows] = out.trim().split("\n");
     const repeat = { ratio: expect.any(Number) };
     expect(rows.map(line => JSON.parse(line))).toMatchObject([{ standing: "below", repeats: [repeat, repeat] }]);
     expect(code).toBe(1);
-  }, 60_000);
+
+    expect(await run(clean)).toMatchObject({ code: 0 });
+    expect(await run(slowed, "--accept")).toMatchObject({ code: 0 });
+    expect(await run(slowed)).toMatchObject({ code: 0 });
+  }, 180_000);
+
+  test("the streams of frames report their rates, memory and collections", async () => {
+    const { out, code } = await perf("hand-off:6MiB", "--quick", "--json");
+    expect(code).toBe(0);
+    const rows = out
+      .trim()
+      .split("\n")
+      .slice(1)
+      .map(line => JSON.parse(line));
+    const resultOf = (what: string) => rows.find(row => row.what === what).measured.median;
+    for (const way of ["get", "lease.use", "channel", "pool.run"]) {
+      expect(resultOf(`${way}, 6 MiB, Bun`)).toBeGreaterThan(0);
+      expect(resultOf(`${way}, 6 MiB, Bun: memory touched`)).toBeGreaterThanOrEqual(6);
+    }
+    // The views of 360 MiB cannot all be left uncollected.
+    const collections = ["young", "full"].map(kind => resultOf(`get, 6 MiB, Bun: ${kind} collections`));
+    expect(Math.max(...collections)).toBeGreaterThan(0);
+  }, 180_000);
 
   test("Ctrl-C shows the rows of the completed benches, and leaves no files behind", async () => {
     const child = start("peek-held", "wake", "--quick");
@@ -244,7 +296,7 @@ describe("bun perf", () => {
   }, 60_000);
 
   test("a quick run does not replace a run with all repetitions", async () => {
-    const { code } = await perf("peek-held", "--quick", "--keep", ...floorsAt(0));
+    const { code } = await perf("peek-held", "--quick", "--keep");
     expect(code).toBe(0);
     expect(existsSync(join(saved.path, "run.json"))).toBe(false);
     expect(JSON.parse(readFileSync(join(saved.path, "quick.json"), "utf8")).rows).toHaveLength(1);

@@ -1,18 +1,15 @@
 import { expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../../scripts/command.ts";
 import { temporaryFolder } from "../../support/program.ts";
 
 test("bun perf measures a benchmark against its limit, and the dashboard has the result", async () => {
   using saved = temporaryFolder("perf");
-  // A busy machine could miss the real floors.
-  const floors = join(saved.path, "floors.json");
-  writeFileSync(floors, "[]");
   const perf = (...args: string[]) =>
     run([process.execPath, "perf", ...args], { env: { PLASMID_PERF_KEPT: saved.path } });
 
-  expect(await perf("peek-held", "--quick", "--keep", "--floors", floors)).toMatchObject({
+  expect(await perf("peek-held", "--quick", "--keep")).toMatchObject({
     code: 0,
     output: expect.stringMatching(/peek of a held 1 MiB array.*a new view on its buffer/s),
   });

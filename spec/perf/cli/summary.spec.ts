@@ -102,12 +102,12 @@ describe("the summary of a run", () => {
     expect(others).toEqual(["  and 22 more: bench-8", "  and 26 more: bench-4"]);
   });
 
-  test("lists missed floors instead of missed goals, which are no failure", () => {
-    const goal = { goal: "at least 3", reached: false, floor: 1 };
-    const held = row("wait", "a wait", 1.1, { ...goal, standing: "near" });
-    expect(summary([held])).toContain("1 of 1 floors held, 1 narrowly\n1 of 1 goals missed");
+  test("lists regressions instead of missed goals, which are no failure", () => {
+    const goal = { goal: "at least 3", reached: false, baseline: 1, floor: 2 };
+    const held = row("wait", "a wait", 1.1, { ...goal, standing: "above" });
+    expect(summary([held])).toContain("no regression; rows: 1 held\n1 of 1 goals missed");
     const text = summary([held, row("peek", "a peek", 0.5, { ...goal, standing: "below" })]);
-    expect(text).toMatch(/FAILED: 1 of 2 floors missed.*\n +peek +a peek +0\.500 +floor: 1\n\n/);
+    expect(text).toMatch(/FAILED: 1 of 2 rows are below .*\n +peek +a peek +0\.500 +baseline: 1\.00, BELOW\n\n/);
     expect(text).not.toContain("goal");
   });
 

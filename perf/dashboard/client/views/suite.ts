@@ -11,8 +11,8 @@ import type { View } from "../view.ts";
 const TITLE = "The suite against peers and limits";
 /** Half the width of the log scale, which runs from 1/100 to 100 times the baseline's speed. */
 const RANGE = Math.log(100);
-/** Only floors colour a result. A missed goal is no regression. */
-const STANDING_CLASSES = { above: "", near: "unsure", below: "regressed" } as const;
+/** Only this machine's baseline and the budgets colour a result. A missed goal or floor is no regression. */
+const STANDING_CLASSES = { new: "", above: "", unsure: "unsure", below: "regressed" } as const;
 
 export const suite: View = {
   id: "suite",
@@ -80,9 +80,11 @@ function missingIn({ rows }: Recording, bench: string): HTMLElement[] {
   return names.length === 0 ? [] : [el("p", { class: "caption" }, `Not measured: ${names.join(", ")}.`)];
 }
 
-function verdictsOf({ floor, standing = "above", goal, reached }: RecordedRow): string {
+function verdictsOf({ baseline, standing, floor, goal, reached }: RecordedRow): string {
   return [
-    ...(floor === undefined ? [] : [`floor: ${floor}${standing === "above" ? "" : `, ${standing}`}`]),
+    ...(standing === "below" ? ["regressed"] : standing === "unsure" ? ["unsure"] : []),
+    ...(baseline === undefined ? [] : [`baseline: ${threeDigits(baseline)}`]),
+    ...(floor === undefined ? [] : [`floor elsewhere: ${floor}`]),
     ...(goal === undefined ? [] : [`goal: ${goal}${reached === false ? ", missed" : ""}`]),
   ].join("; ");
 }
@@ -96,7 +98,7 @@ function barOf(row: RecordedRow): Bar {
     note: `${row.limit!.what}: ${`${threeDigits(row.limit!.measured.median)} ${row.unit}`.trim()}; ${directionOf(row)} is better${costs && `; per call: ${costs}`}`,
     value: `${threeDigits(row.measured.median)} ${row.unit} · ${threeDigits(times)}×`,
     valueNote: verdictsOf(row),
-    valueClass: row.standing === undefined ? "" : STANDING_CLASSES[row.standing],
+    valueClass: STANDING_CLASSES[row.standing ?? "new"] ?? "",
     from: 0.5,
     to: at,
     color: times >= 1 ? "mine" : "peer",
