@@ -51,7 +51,6 @@ const QUICK = [
   "seal",
   "get-large",
   "mapped-file:write",
-  "peers",
   "hand-off:6MiB",
   "put-loop",
   "peek",
