@@ -847,8 +847,8 @@ enum plasmid_held_by {
 };
 
 /* Returns the size in KiB of the collectable objects that are held as `held_by`, an enum plasmid_held_by, says.
- * An object of at least 4 KiB is collectable if only leases and handles keep its bytes, and it is freed, replaced under
- * its name, or otherwise transient. Lock-free, but scans the object table. */
+ * An object of at least 4 KiB is collectable if only leases and handles keep its bytes, and it is removed, replaced
+ * under its name, or otherwise transient. Lock-free, but scans the object table. */
 PLASMID_API int32_t plasmid_collectable(plasmid_store *store, uint32_t held_by);
 
 /* Returns the capacity in whole MiB, as this process last saw it. Lock-free. */

@@ -4,9 +4,17 @@
 #include "segment/layout/entry.h"
 #include "segment/lock/lock.h"
 
+/* A channel's message that has been received is GONE. */
+static bool is_removed(uint32_t state) {
+	return state == PLASMID_FREED || state == PLASMID_GONE;
+}
+
 /* Only small objects have inline handles, so the scan reads no entry of an object that is not held. */
 static uint64_t holder_bits(const pm_client *client, uint32_t slot, uint32_t word) {
-	return pm_load_relaxed(&pm_leases_at(client, slot)[word]) | pm_load_relaxed(&pm_handles_at(client, slot)[word]);
+	const uint64_t leases = pm_load_relaxed(&pm_leases_at(client, slot)[word]);
+	const uint64_t handles = pm_load_relaxed(&pm_handles_at(client, slot)[word]);
+	/* The handle of a removed object keeps only its slot. */
+	return handles != 0 && !is_removed(pm_state_of(pm_entry_at(client, slot))) ? leases | handles : leases;
 }
 
 static bool is_held_by(const pm_client *client, uint32_t slot, pm_holder_filter filter) {
@@ -41,7 +49,7 @@ PM_RACY static uint32_t collectable_granules(const pm_entry *entry) {
 	uint32_t state = pm_state_of(entry), granules = entry->granules;
 	bool collectable = state == PLASMID_SEALED
 	                       ? pm_entry_transient(entry) && !pm_entry_pinned(entry) && entry->contained == 0
-	                       : state == PLASMID_FREED && entry->node != 0;
+	                       : is_removed(state) && entry->node != 0;
 	return collectable && granules >= PM_COLLECTABLE_GRANULES ? granules : 0;
 }
 

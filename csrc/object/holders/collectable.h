@@ -1,7 +1,7 @@
 /* collectable.h - finds objects whose memory only waits for a garbage collection.
  *
  * An object is collectable if only leases and handles keep its bytes, and they will be released with the last of those:
- * it has been freed, or it is transient (segment/layout/entry.h). The core cannot know whether the application still
+ * it has been removed, or it is transient (segment/layout/entry.h). The core cannot know whether the application still
  * uses the refs and views, so it reports such objects, and the binding decides when to collect garbage. */
 #ifndef PM_OBJECT_COLLECTABLE_H
 #define PM_OBJECT_COLLECTABLE_H
