@@ -19,7 +19,7 @@ function delay(generation: Generation, cause: Cause, facts: Partial<Situation> =
 
 /** Old versions that a young collection has not released. */
 function promoted(mib: number, capacityMib: number, keptMib = 0) {
-  return { bytes: mib * MIB, young: mib * MIB, full: keptMib * MIB, capacity: capacityMib * MIB };
+  return { bytes: mib * MIB, young: mib * MIB, full: keptMib * MIB, capacity: capacityMib * MIB, budget: 16 * MIB };
 }
 
 const justCollected = { last: { young: JUST_NOW, full: JUST_NOW } };

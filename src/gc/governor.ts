@@ -1,14 +1,25 @@
 import { HeldBy } from "../native/code.ts";
 import type { Segment } from "../native/segment.ts";
-import { IS_DELAYED_BY_VIEWS, type Weak, weakRef } from "../runtime/collector/collector.ts";
+import { IS_DELAYED_BY_VIEWS, releaseKeptObjects, type Weak, weakRef } from "../runtime/collector/collector.ts";
 import { GUARDS_IO } from "../runtime/core/ffi.ts";
-import { now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
-import { NewViews } from "./new-views.ts";
-import { type Cause, decide, type GcMode, type Generation, MIN_LARGE_BYTES, type Situation } from "./policy.ts";
-import { collect, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";
+import { inNextTurn, now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
+import { Frames, MIN_FRAME_BYTES } from "./frames.ts";
+import {
+  budgetOf,
+  type Cause,
+  decide,
+  type GcMode,
+  type Generation,
+  GROWTH,
+  MIN_LARGE_BYTES,
+  type Situation,
+} from "./policy.ts";
+import { collect, delayEngine, isEngineDelayed, isHeapSmall, lastRuns, NO_RUN, register } from "./thread.ts";
 
 const GENERATIONS = ["young", "full"] as const;
 const FULL_EVERY = 16;
+/** The share of the store at which views that the engine doesn't count warrant a collection. */
+const BATCH_SHARE = 1 / 8;
 /** After a scan of the object table, wait this many times its duration. */
 const SCAN_PAUSE = 20;
 /** If the timer is overdue by this much, the event loop is assumed to be blocked, and store calls poll instead. */
@@ -25,16 +36,21 @@ export class Governor {
   onRequest: (isHint: boolean) => void = () => undefined;
   /** Differs between two polls if any object of the store may have become collectable in between. */
   changes = 0;
+  readonly frames = new Frames();
   readonly #segment: Segment;
-  /** Undefined if the engine counts views itself. */
-  readonly #newViews: NewViews | undefined;
+  /** The large objects that got a view since the last collection, and their size. */
+  readonly #viewed = new Set<number>();
+  #viewedBytes = 0;
+  /** The same size when it was last compared with the budget. */
+  #checkedBytes = 0;
+  #isCheckDue = false;
   /** Tracked per store, so that one full store can't use up the GC budget and make puts into another store fail. */
   readonly #last = { young: NO_RUN, full: NO_RUN };
   #failedLastResort = NO_RUN;
   #shortages = 0;
   #futileYoung = 0;
   #hasYoungHelped = false;
-  readonly #held = { bytes: 0, young: 0, full: 0, capacity: 0 };
+  readonly #held = { bytes: 0, young: 0, full: 0, capacity: 0, budget: 0 };
   #heldSince = 0;
   #futileFull = 0;
   /** Objects that survive a full GC get one early retry, which becomes "pending" at the next read of a large value. */
@@ -49,8 +65,17 @@ export class Governor {
     this.mode = mode;
     this.close = register(segment, mode);
     // In mode "never", the engine must count views itself to release dropped ones. In-process stores return copies.
-    if (!IS_DELAYED_BY_VIEWS && mode !== "never" && segment.core.host === undefined)
-      this.#newViews = new NewViews(segment);
+    segment.hidesViews = !IS_DELAYED_BY_VIEWS && mode !== "never" && segment.core.host === undefined;
+    if (mode === "auto" && segment.core.host === undefined) segment.onView = (key, bytes) => this.#onView(key, bytes);
+  }
+
+  /** How many bytes of the store may be garbage; see `budgetOf`. */
+  get budget(): number {
+    return this.frames.budget(this.#capacity);
+  }
+
+  get #capacity(): number {
+    return Math.max(0, this.#segment.capacityMiB) * 2 ** 20;
   }
 
   /** When the last collection for this store ended. */
@@ -83,6 +108,21 @@ export class Governor {
     return result;
   }
 
+  /** Collects dropped refs until `isEnough`, as a put that waits would. Returns whether any collection ran. */
+  collectRefs(isEnough: () => boolean): boolean {
+    if (this.mode !== "auto") return false;
+    // A loop that never yields would otherwise need a full collection for the views that it has read.
+    releaseKeptObjects();
+    let hasRun = false;
+    for (const generation of GENERATIONS) {
+      if (!this.#collectIfDue(generation, "waiter", {})) break;
+      hasRun = true;
+      this.#segment.core.plasmid_drain(this.#segment.at);
+      if (isEnough()) break;
+    }
+    return hasRun;
+  }
+
   /** Asks all other threads and processes to collect. Unless `isUrgent`, requests that free nothing back off. */
   requestFromOthers(isUrgent = false): void {
     const { core, at } = this.#segment;
@@ -101,10 +141,7 @@ export class Governor {
   serveRequest(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) === 1) this.#serve();
-    if (this.#newViews?.isBatch) {
-      if (this.#collectIfDue("young", "views", {})) core.plasmid_drain(at);
-      else this.#newViews.reset();
-    }
+    if (this.#viewedBytes > 0 && this.#viewedBytes - this.#checkedBytes > GROWTH * this.budget) this.#checkViews();
     this.pollSoon();
     if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
   }
@@ -142,6 +179,44 @@ export class Governor {
     this.#startTimer();
   }
 
+  #onView(key: number, bytes: number): void {
+    if (bytes < MIN_FRAME_BYTES || this.#viewed.has(key)) return;
+    const wasDue = this.#isCheckDue;
+    this.frames.add(bytes);
+    // A single object never uses up the budget, or every get of it would cause a collection.
+    if (this.#viewed.add(key).size > 1) this.#viewedBytes += bytes;
+    this.#isCheckDue = this.#viewedBytes - this.#checkedBytes >= this.budget;
+    if (this.frames.isFlowing) delayEngine(budgetOf(this.frames.frameBytes, this.#capacity));
+    // By the next turn, the application is usually done with this frame, and the next has not arrived.
+    if (this.#isCheckDue && !wasDue)
+      inNextTurn(() => {
+        if (this.#isCheckDue) this.#checkViews();
+      });
+  }
+
+  #checkViews(): void {
+    const { hidesViews, retiringBytes } = this.#segment;
+    this.#isCheckDue = false;
+    this.#checkedBytes = this.#viewedBytes;
+    this.#measure();
+    const { bytes, young, budget, capacity } = this.#held;
+    // Views of objects that are still in the store are no garbage, but they block eviction and spilling.
+    const isBatch = hidesViews ? this.#viewedBytes - retiringBytes >= capacity * BATCH_SHARE : isEngineDelayed();
+    if (!isBatch && bytes - young < budget / 2) {
+      if (!hidesViews) this.#resetViews();
+    } else if (this.#collectIfDue("young", "views", {})) {
+      this.#measure("young");
+      // The core counts no change when a channel's message is received, so schedule what is due for the survivors.
+      if (this.#held.bytes >= MIN_LARGE_BYTES) this.check("collectable");
+    }
+  }
+
+  #resetViews(): void {
+    this.#viewed.clear();
+    this.#viewedBytes = this.#checkedBytes = 0;
+    this.#isCheckDue = false;
+  }
+
   #serve(): void {
     const { core, at } = this.#segment;
     const cause = core.plasmid_collection_hinted(at) === 1 ? "hint" : "request";
@@ -173,7 +248,7 @@ export class Governor {
     // Mode "never" still allows a young GC for revoked views. For an in-process store, only a full GC releases them.
     const needsFull = this.mode === "never" && this.#segment.core.host !== undefined;
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
-    this.#newViews?.reset();
+    this.#resetViews();
     return true;
   }
 
@@ -195,6 +270,7 @@ export class Governor {
     held.young = after === undefined ? Math.min(held.young, bytes) : bytes;
     held.full = after === "full" ? bytes : Math.min(held.full, bytes);
     held.capacity = core.plasmid_capacity_mib(at) * 2 ** 20;
+    held.budget = this.budget;
   }
 
   #readChanges(): void {

@@ -11,13 +11,26 @@ import {
   type Weak,
   weakRef,
 } from "../runtime/collector/collector.ts";
+import { placeholderBuffer } from "../runtime/core/ffi.ts";
 import { now, startInterval } from "../runtime/time/clock.ts";
-import { type Cause, decide, GC_MODES, type GcMode, type Generation, type Run, type Situation } from "./policy.ts";
+import {
+  type Cause,
+  decide,
+  GC_MODES,
+  type GcMode,
+  type Generation,
+  GROWTH,
+  type Run,
+  type Situation,
+} from "./policy.ts";
 
 /** A full collection of a heap below this size takes 5 to 25 ms. */
 const SMALL_HEAP_BYTES = 48 << 20;
 const RECORD_GARBAGE_BYTES = 4 << 20;
 const POLL_MS = 1000;
+const BALLAST_BUDGETS = 2;
+/** How long the ballast outlasts its stream. */
+const BALLAST_MS = 3000;
 
 export const NO_RUN: Run = { endedAt: -Infinity, costMs: 0 };
 export const lastRuns: Record<Generation, Run> = { young: NO_RUN, full: NO_RUN };
@@ -97,6 +110,40 @@ export function noteGarbage(bytes: number): void {
   if (!IS_DELAYED_BY_VIEWS) return;
   state.garbageLeft -= bytes;
   if (state.garbageLeft < 0) state.garbageLeft = RECORD_GARBAGE_BYTES / (collectIfDue("young", "records") ? 1 : 8);
+}
+
+const ballast = { buffer: undefined as ArrayBuffer | undefined, bytes: 0, neededAt: 0 };
+
+/**
+ * Keeps the engine from collecting before a stream has used its budget. JavaScriptCore counts each view as new heap, and
+ * collects while it creates one, which promotes that view, so that only a full collection can release it. It waits longer
+ * in a larger heap, so this adds a buffer that takes no memory. The canary is in spec/gc/frames.spec.ts.
+ */
+export function delayEngine(budget: number): void {
+  if (!IS_DELAYED_BY_VIEWS) return;
+  ballast.neededAt = now();
+  const bytes = Math.ceil(BALLAST_BUDGETS * budget);
+  if (bytes <= GROWTH * ballast.bytes) return;
+  if (ballast.bytes === 0) dropBallastLater();
+  ballast.bytes = bytes;
+  ballast.buffer = placeholderBuffer(bytes);
+}
+
+/** Whether the governor has to run the young collections that the engine would have run for views. */
+export function isEngineDelayed(): boolean {
+  return ballast.bytes > 0;
+}
+
+function dropBallastLater(): void {
+  const timer = startInterval(() => {
+    if (now() - ballast.neededAt < BALLAST_MS) return;
+    timer.cancel();
+    ballast.buffer = undefined;
+    ballast.bytes = 0;
+    // The engine lowers its threshold only in a full collection. In a large heap, that is not worth a pause.
+    if (isHeapSmall()) collectIfDue("full", "idle");
+  }, POLL_MS);
+  timer.unref();
 }
 
 /** Forces GCs while this thread holds actor proxies but creates none, so that dropped proxies release their actors. */

@@ -1,5 +1,6 @@
+import { MIN_FRAME_BYTES } from "../../gc/frames.ts";
 import type { Governor } from "../../gc/governor.ts";
-import { GROWTH, URGENT_BYTES } from "../../gc/policy.ts";
+import { GROWTH } from "../../gc/policy.ts";
 import { HeldBy } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { now, startTimeout } from "../../runtime/time/clock.ts";
@@ -37,6 +38,7 @@ export class SpaceReuse {
   collect(bytes: number): boolean {
     this.requestedBytes += bytes;
     this.#written += bytes;
+    if (bytes >= MIN_FRAME_BYTES) this.#gc.frames.add(bytes);
     if (this.#written < MIB) return false;
     this.#written = 0;
     // Refresh `#unreleased`, in case a reader that was blocked has since released its objects.
@@ -85,7 +87,7 @@ export class SpaceReuse {
     const held = this.#gc.bytesHeld(HeldBy.ELSEWHERE);
     this.#kept = Math.min(this.#kept, held);
     // Readers need time to move on from the previous version, so one object of this size is no reason to wait.
-    if (held < Math.max(URGENT_BYTES, GROWTH * bytes, GROWTH * this.#kept)) return;
+    if (held < GROWTH * Math.max(this.#gc.budget, bytes, this.#kept)) return;
     const roundMs = Math.min(this.#maxWaitMs, (WAIT_MS_PER_MIB * bytes) / MIB);
     for (let round = 0; round < MAX_ROUNDS; round++) {
       const before = this.#gc.changes;
