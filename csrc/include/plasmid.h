@@ -862,6 +862,15 @@ PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
  * 0. Brief. */
 PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes, uint32_t timeout_ms);
 
+/* Returns a counter of the events that were recorded for subscribers. Lock-free. */
+PLASMID_API int32_t plasmid_event_count(plasmid_store *store);
+
+/* For an object whose id the caller has told nobody. Returns 0 while it is retained or unsealed. Otherwise returns 1,
+ * after removing it if `removes` is set. `events` is plasmid_event_count from before its creation. Brief. Errors: FREED,
+ * LOST; INVALID: it is not in memory, or others may know it through a name, an event or the server. */
+PLASMID_API int32_t plasmid_unreachable(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                        uint32_t d, int32_t events, uint32_t removes);
+
 /* Blocks until space may have been freed since the last call to this function or to plasmid_request_collection.
  * Fails with TIMED_OUT after `timeout_ms`, by which time dead clients have been reaped. */
 PLASMID_API int32_t plasmid_wait_space(plasmid_store *store, uint32_t timeout_ms);

@@ -40,6 +40,7 @@ const FILES: ExceptedFiles = {
   "spec/store/spill-large.spec.ts": DISK,
   "spec/store/sweep.spec.ts": OTHERS,
   "spec/store/termination.spec.ts": OTHERS,
+  "spec/store/unreachable.spec.ts": "an in-process store has no pages to reuse",
   "spec/store/update-processes.spec.ts": OTHERS,
   "spec/store/workers.spec.ts": OTHERS,
   "spec/sync/list-locks.spec.ts": OTHERS,

@@ -7,6 +7,7 @@ import { ObjectRef } from "../../src/object/ref.ts";
 import type { HostReport } from "../../src/tasks/host/report.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { DirectoryServer } from "../support/directory.ts";
+import { putFiller } from "../support/filler.ts";
 import { type Host, hasNamespaces, TestNetwork } from "../support/network.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
@@ -235,7 +236,7 @@ export async function workerOf(node: TestNode): Promise<number> {
 export function evictUnreferenced({ store }: TestNode): void {
   Bun.gc(true);
   const filler = new Uint8Array(2 ** 20);
-  for (let left = 2 * store.stats().capacity; left > 0; left -= filler.length) store.put(filler)[Symbol.dispose]();
+  for (let left = 2 * store.stats().capacity; left > 0; left -= filler.length) putFiller(store, filler);
 }
 
 /** The pins of an object in its home store: its exports, and the one for all other nodes. */

@@ -7,6 +7,7 @@ import { Budget } from "../../src/base/async/budget.ts";
 import { Store } from "../../src/index.ts";
 import { sendLargeJson } from "../../src/server/http/send.ts";
 import { StallWatch } from "../../src/server/http/stall-watch.ts";
+import { putFiller } from "../support/filler.ts";
 import { scaled } from "../support/long.ts";
 import { TestServer } from "./client.ts";
 import { ServeProcess, TestFolder } from "./serve.ts";
@@ -38,7 +39,7 @@ test("50 stalled clients use little memory, and a freed object is still sent com
 
   store.free("large");
   // These objects need more than the free space. They would overwrite the freed object if its space could be reused.
-  for (let i = 0; i < 50; i++) store.put(new Uint8Array(LARGE / 32).fill(9));
+  for (let i = 0; i < 50; i++) putFiller(store, new Uint8Array(LARGE / 32).fill(9));
   for (const { socket } of clients.splice(2)) socket.destroy();
   for (const client of clients) expect(await readRest(client, 7)).toEqual({ bytes: LARGE, wrong: 0 });
 }, 120_000);

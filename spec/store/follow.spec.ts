@@ -12,6 +12,7 @@ import {
   StoreDestroyedError,
 } from "../../src/index.ts";
 import fc from "../support/fast-check.ts";
+import { putFiller } from "../support/filler.ts";
 import { scaled } from "../support/long.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collected, directory, freshStore, repetitions, sameStore } from "./fresh.ts";
@@ -290,7 +291,7 @@ describe.each([undefined, 0])("with retireAfter %p, a current value", retireAfte
     await publish(1, [map, new Uint8Array(2 ** 20).fill(1)]);
     store.free("config");
     if (turns) await until(() => Counted.decoded.length === 2);
-    for (let i = 0; i < 20; i++) store.put(new Uint8Array(2 ** 20))[Symbol.dispose]();
+    for (let i = 0; i < 20; i++) putFiller(store, new Uint8Array(2 ** 20));
     expect(current.value.data).toEqual([map, new Uint8Array(2 ** 20).fill(1)]);
   });
 });

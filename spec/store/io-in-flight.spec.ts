@@ -1,4 +1,5 @@
 // Bun refuses to detach a buffer that I/O is using, and Node.js does not. The guarantees are the same.
+
 import { afterAll, expect, test } from "bun:test";
 import { randomBytes, randomFill } from "node:crypto";
 import { closeSync, openSync, read, readSync, write, writeSync } from "node:fs";
@@ -6,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { deflate, inflateSync } from "node:zlib";
 import { type Draft, DraftBusyError, type Store } from "../../src/index.ts";
+import { putFiller } from "../support/filler.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { cleanUpAfterEach, collected, freshStore, leasedCount } from "./fresh.ts";
@@ -38,7 +40,7 @@ const isAll = (view: Uint8Array, value: number) => view.length > 0 && view.every
 
 /** Writes into all free space. */
 function overwrite(store: Store): void {
-  for (let i = 0; i < 40; i++) store.put(new Uint8Array(1_000_000).fill(99))[Symbol.dispose]();
+  for (let i = 0; i < 40; i++) putFiller(store, new Uint8Array(1_000_000).fill(99));
 }
 
 // The largest is more than a sixth of the store, which the core treats differently.

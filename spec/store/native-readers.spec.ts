@@ -1,6 +1,8 @@
 // Packages with native code may use views on their own threads after the block that returned the view has ended.
+
 import { expect, test } from "bun:test";
 import type { Lease, Store } from "../../src/index.ts";
+import { putFiller } from "../support/filler.ts";
 import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
 import { cleanUpAfterEach, collected, collectOnNode, freshStore, leasedCount } from "./fresh.ts";
@@ -12,7 +14,7 @@ const DELAY_MS = 100;
 
 /** Fills the free space with other bytes. */
 function overwrite(store: Store): void {
-  for (let i = 0; i < 60; i++) store.put(new Uint8Array(1_000_000).fill(99));
+  for (let i = 0; i < 60; i++) putFiller(store, new Uint8Array(1_000_000).fill(99));
 }
 
 const KINDS = {

@@ -1,4 +1,5 @@
 // When the memory of a view returns, and what a transfer does to other readers. spec/views has the slow consumers.
+
 import { beforeEach, describe, expect, test } from "bun:test";
 import { Cache } from "../../src/cache/index.ts";
 import { decode, Encoder, registerSerializer } from "../../src/codec/index.ts";
@@ -6,6 +7,7 @@ import { SharedMap } from "../../src/collections/index.ts";
 import { FreedError, RetiredError, type Store } from "../../src/index.ts";
 import { collectYoung } from "../../src/runtime/collector/collector.ts";
 import { Tensor } from "../../src/tensor/index.ts";
+import { putFiller } from "../support/filler.ts";
 import { until } from "../support/until.ts";
 import {
   cleanUpAfterEach,
@@ -232,7 +234,7 @@ if (!ON_BUN)
       const { rows, other } = (await follower.next()).value!;
       publish(store, 2);
       await until(() => store.stats().leases === 0);
-      for (let i = 0; i < 200; i++) store.put(filled(9))[Symbol.dispose]();
+      for (let i = 0; i < 200; i++) putFiller(store, filled(9));
       expect([rows, store.peek(other)]).toEqual([filled(1), "other"]);
     });
 

@@ -3,6 +3,7 @@ import type { ObjectRef, Store } from "../../src/index.ts";
 import { RateLimiter, type RateLimiterOptions } from "../../src/sync/index.ts";
 import { cleanUpAfterEach, collected, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
+import { putFiller } from "../support/filler.ts";
 
 cleanUpAfterEach();
 removeFoldersAfterEach();
@@ -23,7 +24,7 @@ async function admit(store: Store, options: RateLimiterOptions, from: number, to
 }
 
 function evictAll(store: Store): void {
-  for (let i = 0; i < 40; i++) store.put(new Uint8Array(500_000))[Symbol.dispose]();
+  for (let i = 0; i < 40; i++) putFiller(store, new Uint8Array(500_000));
 }
 
 test.each([

@@ -18,6 +18,7 @@ import {
 } from "../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { outputOf } from "../support/child-output.ts";
+import { putFiller } from "../support/filler.ts";
 import { pauseOutsideLock } from "../support/pause.ts";
 import { temporaryFolder } from "../support/program.ts";
 import { timeoutsEnv } from "../support/timeouts.ts";
@@ -189,7 +190,7 @@ test("a result outlives its killed program while another one has a ref", async (
   await child.exited;
   pool.store.internals.maintenance.reap();
   // The store evicts all that nobody keeps.
-  for (let i = 0; i < 20; i++) pool.store.put(new Uint8Array(4_000_000))[Symbol.dispose]();
+  for (let i = 0; i < 20; i++) putFiller(pool.store, new Uint8Array(4_000_000));
   expect((await pool.get(result)).at(-1)).toBe(7);
 }, 60_000);
 

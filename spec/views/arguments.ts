@@ -1,6 +1,8 @@
 /** Prints as JSON what each consumer gets of the argument of a task or an actor, after the call has returned. */
+
 import { writeSync } from "node:fs";
 import { Pool } from "plasmid-store/tasks";
+import { putFiller } from "../support/filler.ts";
 import { CONSUMERS } from "./consumers.ts";
 import { type Bytes, MiB, overwrite, patternOf } from "./scene.ts";
 import { collectInWorker, SenderActor, send, verdict } from "./tasks.ts";
@@ -21,7 +23,7 @@ for (const [name, callee] of Object.entries(callees)) {
   for (const consumer of Object.keys(CONSUMERS)) {
     await callee.send(consumer, patternOf(0));
     await callee.collect();
-    overwrite(store.stats().capacity, filler => store.put(filler)[Symbol.dispose]());
+    overwrite(store.stats().capacity, filler => putFiller(store, filler));
     verdicts[`${name} | ${consumer}`] = await callee.verdict();
   }
 }

@@ -1,10 +1,12 @@
 // Like the other modules that program.ts imports, this runs on Bun and on Node.js, and uses only the public API.
+
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { ObjectLostError, Store } from "plasmid-store";
 import { Cache } from "plasmid-store/cache";
 import { Channel } from "plasmid-store/channel";
+import { putFiller } from "../support/filler.ts";
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -114,7 +116,7 @@ export class Scene {
 
   overwriteStores(): void {
     for (const store of [this.store, this.spilling])
-      overwrite(store.stats().capacity, filler => store.put(filler)[Symbol.dispose]());
+      overwrite(store.stats().capacity, filler => putFiller(store, filler));
   }
 
   overwriteCache(): void {

@@ -1,4 +1,5 @@
 import { Ref } from "./layout.ts";
+import { shareId } from "./unshared-ids.ts";
 
 /** Identifies an object in a store: the C struct `plasmid_ref`. Every `ObjectRef` is one. */
 export interface RefId {
@@ -21,6 +22,7 @@ export const REF_WORDS = Ref.size / 4;
 
 /** Packs a ref into `words`, from index `at`. `refAt` reads it back. */
 export function writeRef(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
+  shareId(ref);
   words[at] = ref.slot;
   words[at + 1] = ref.a;
   words[at + 2] = ref.b;

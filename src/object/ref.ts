@@ -5,6 +5,7 @@ import type { Duration } from "../base/units/duration.ts";
 import { BORROW_REFERENCE, RETAIN_REFERENCE } from "../codec/wire/constants.ts";
 import { DEAD_ID_WORD } from "../native/code.ts";
 import { type PinName, REF_WORDS, type RefId } from "../native/ref-id.ts";
+import { shareId } from "../native/unshared-ids.ts";
 import { isOfClass, markClass } from "../runtime/modules/hot-reload.ts";
 import { fromHex, toHex } from "../runtime/values/hex.ts";
 import type { CachedViews } from "./cached-views.ts";
@@ -380,7 +381,9 @@ function unboundCopyOf(ref: ObjectRef): ObjectRef {
 }
 
 /** The id as 32 hexadecimal digits. */
-export function idText({ a, b, c, d }: Omit<RefId, "slot">): string {
+export function idText(id: Omit<RefId, "slot">): string {
+  const { a, b, c, d } = id;
+  shareId(id);
   idWords.setInt32(0, a);
   idWords.setInt32(4, b);
   idWords.setInt32(8, c);

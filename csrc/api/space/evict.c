@@ -39,6 +39,39 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	return pm_spill_object(client, slot, id);
 }
 
+static int32_t event_count(const pm_client *client) {
+	return (int32_t)(pm_load_relaxed(&client->super->event_next) & INT32_MAX);
+}
+
+PLASMID_API int32_t plasmid_event_count(plasmid_store *store) {
+	int32_t r = pm_usable(store);
+	return r != 0 ? r : event_count(store->client);
+}
+
+static int32_t is_unreachable(const pm_client *client, const pm_entry *entry, int32_t events) {
+	if (events != event_count(client) || pm_state_of(entry) != PLASMID_SEALED || entry->name_capacity != 0 ||
+	    entry->watched || entry->promised)
+		return PLASMID_E_INVALID;
+	return pm_evictable(entry);
+}
+
+PLASMID_API int32_t plasmid_unreachable(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c,
+                                        uint32_t d, int32_t events, uint32_t removes) {
+	pm_client *client = store->client;
+	const uint32_t id[4] = {a, b, c, d};
+	uint32_t found;
+	int32_t r = pm_enter_briefly(store);
+	if (r != 0)
+		return r;
+	r = pm_locate_sealed(client, slot, id, &found);
+	if (r == 0)
+		r = is_unreachable(client, pm_entry_at(client, found), events);
+	if (r == 1 && removes)
+		pm_evict_object(client, found);
+	pm_exit_call(store);
+	return r == PLASMID_E_NOT_SEALED ? 0 : r;
+}
+
 PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage) {
 	/* Freeing disk space cannot help a process that does not find the spill directory. */
 	if (shortage == PLASMID_SHORT_OF_DISK && pm_usable(store) == 0 && store->client->spill != NULL &&

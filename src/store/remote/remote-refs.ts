@@ -1,6 +1,8 @@
 /** The refs that travel between nodes. Only this module knows how they are packed, for messages and for the core. */
+
 import { Home, Remote } from "../../native/layout.ts";
 import { REF_WORDS, type RefId, writeRef } from "../../native/ref-id.ts";
+import { shareId } from "../../native/unshared-ids.ts";
 import { idText, type ObjectRef, type Origin, refAt } from "../../object/ref.ts";
 
 /** A ref that names its object's home. Its `slot` is the one on that `node`. */
@@ -42,7 +44,9 @@ function writeNode(words: Uint32Array, at: number, node: string): void {
   words[at + 1] = Number.parseInt(node.slice(0, 8), 16);
 }
 
-export function remoteRef({ a, b, c, d }: RefId, { node, slot }: Origin): RemoteRef {
+export function remoteRef(ref: RefId, { node, slot }: Origin): RemoteRef {
+  const { a, b, c, d } = ref;
+  shareId(ref);
   return { slot, a, b, c, d, node };
 }
 

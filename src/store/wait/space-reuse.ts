@@ -5,6 +5,7 @@ import { HeldBy } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { now, startTimeout } from "../../runtime/time/clock.ts";
 import { MAX_BLOCKING_CALL_MS, MAX_REUSE_WAIT_MS } from "../timeouts.ts";
+import { UnreachableObjects } from "./unreachable-objects.ts";
 
 const MIB = 2 ** 20;
 /** How long a write may wait for others, per MiB. That is about what writing to new pages would cost. */
@@ -16,6 +17,7 @@ const MAX_ROUNDS = 3;
 export class SpaceReuse {
   /** The total bytes passed to `collect`. */
   requestedBytes = 0;
+  readonly unreachable: UnreachableObjects;
   readonly #segment: Segment;
   readonly #gc: Governor;
   readonly #maxWaitMs: number;
@@ -31,6 +33,7 @@ export class SpaceReuse {
   constructor(segment: Segment, gc: Governor, fullTimeoutMs: number) {
     this.#segment = segment;
     this.#gc = gc;
+    this.unreachable = new UnreachableObjects(segment, gc);
     this.#maxWaitMs = Math.min(fullTimeoutMs, MAX_REUSE_WAIT_MS);
   }
 
@@ -44,6 +47,7 @@ export class SpaceReuse {
     // Refresh `#unreleased`, in case a reader that was blocked has since released its objects.
     if (this.#unreleased > 0 && bytes >= this.#unreleased / 16) this.expectsRelease();
     this.#gc.poll();
+    this.unreachable.removeBefore(bytes);
     if (!this.#mayBenefit(bytes)) return false;
     this.#gc.check("write");
     return true;

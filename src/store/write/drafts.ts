@@ -67,7 +67,10 @@ export class Drafts implements DraftHome {
     if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
     item.set(type, bytes, options?.name === undefined ? 0 : this.refs.writeName(options.name), flags);
+    const { unreachable } = this.#reclaimer.reuse;
+    const events = unreachable.eventsBefore(options?.name === undefined ? bytes : 0);
     const token = this.#begin(this.#core.plasmid_create(this.#at, item.at), item.at, bytes, options);
+    if (events >= 0) unreachable.add(item.ref, bytes, events);
     return this.#draftOfItem(token, type, bytes);
   }
 

@@ -15,6 +15,7 @@ import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
+import { versionBytes } from "./merge-advice.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
 import type { PutCondition } from "./put-condition.ts";
 import { type AsyncPut, flagsOf, nameOf } from "./put-options.ts";
@@ -74,14 +75,25 @@ export class Writer {
     if (options?.name !== undefined) this.#refs.writeName(options.name);
     const encoded = codec.encodeSmall(value, undefined, options?.identity);
     const objects = this.#objects;
-    if (typeof encoded !== "number")
-      return objects.refOf(objects.write([withOptions(encoded, options)], options?.name));
+    if (typeof encoded !== "number") return this.#write([withOptions(encoded, options)], options?.name)[0]!;
     if (options === undefined) {
       const code = this.#core.plasmid_put_small(this.#at, encoded);
       return this.#refs.adopt(code > 0 ? code : this.#retrySmall(code, encoded));
     }
     const item = objects.writeSmall(encoded, options);
     return this.#refs.adopt(item.token, item.words, SmallItem.refAt);
+  }
+
+  #write(objects: readonly EncodedObject[], name?: string): ObjectRef[] {
+    const { unreachable } = this.#reclaimer.reuse;
+    const sizes = objects.map(unnamedBytes);
+    const events = unreachable.eventsBefore(sizes.reduce((max, bytes) => Math.max(max, bytes)));
+    const items = this.#objects.write(objects, name);
+    return sizes.map((bytes, i) => {
+      const ref = this.#objects.refOf(items, i);
+      unreachable.add(ref, bytes, events);
+      return ref;
+    });
   }
 
   // Reclaims space and returns a token, or throws. Inside `put`, the closure would cost every call an allocation.
@@ -132,11 +144,7 @@ export class Writer {
         throw withPath(error, "$", `$[${i}]`);
       }
     };
-    return this.#memory.use(() => {
-      const objects = Array.from(values, encode);
-      const items = this.#objects.write(objects);
-      return objects.map((_, i) => this.#objects.refOf(items, i));
-    });
+    return this.#memory.use(() => this.#write(Array.from(values, encode)));
   }
 
   /**
@@ -151,7 +159,11 @@ export class Writer {
     // Without Blobs, the encoding is in scratch memory that the next call reuses, so write it before any await.
     const object = encoding instanceof Promise ? await encoding : encoding;
     if (isTransient) object.flags |= ItemFlag.TRANSIENT;
+    const { unreachable } = this.#reclaimer.reuse;
+    const bytes = isTransient ? 0 : unnamedBytes(object);
+    const events = unreachable.eventsBefore(bytes);
     const stored = await this.#objects.writeAsync(object, put);
+    unreachable.add(stored.ref, bytes, events);
     if (!isTransient && stored.bytes >= MIN_AWAITED_BYTES) await this.#reclaimer.reuse.wait(stored.bytes);
     return stored;
   }
@@ -207,6 +219,10 @@ export class Writer {
       within(reading, "reading its Blobs", options, deadline, this.#segment.name);
     return blobs.run(value, encode, { ...this.#codec.cloneOptions, keepsBuffers }, read);
   }
+}
+
+function unnamedBytes(object: EncodedObject): number {
+  return object.name === undefined ? versionBytes(object) || payloadBytes(object) : 0;
 }
 
 function withOptions(encoded: EncodedValue, options: PutOptions | undefined): EncodedObject {

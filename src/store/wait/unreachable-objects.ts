@@ -1,0 +1,96 @@
+import type { Governor } from "../../gc/governor.ts";
+import { GROWTH, MIN_BUDGET } from "../../gc/policy.ts";
+import { Code } from "../../native/code.ts";
+import type { RefId } from "../../native/ref-id.ts";
+import type { Segment } from "../../native/segment.ts";
+import { addUnsharedId, isUnsharedId, shareId } from "../../native/unshared-ids.ts";
+
+/** Smaller objects stay until they are evicted. */
+const MIN_REUSED_BYTES = 1 << 18;
+/** The share of the budget that is written between two scans, which visit every candidate. */
+const SCAN_SHARE = 1 / 8;
+
+interface Candidate extends RefId {
+  readonly bytes: number;
+  /** The store's count of events before the object was created. */
+  readonly events: number;
+}
+
+/** Removes the large objects of this Store that nobody can reach, so that later puts reuse their memory. */
+export class UnreachableObjects {
+  readonly #segment: Segment;
+  readonly #gc: Governor;
+  #candidates: Candidate[] = [];
+  /** The size of the candidates that were added since the last scan, or that it found unreachable or held. */
+  #addedBytes = 0;
+  #unreachableBytes = 0;
+  #heldBytes = 0;
+  /** The size of the candidates that were still held after the last collection. */
+  #keptBytes = 0;
+
+  constructor(segment: Segment, gc: Governor) {
+    this.#segment = segment;
+    this.#gc = gc;
+  }
+
+  /** Read this before creating an object of this size, and pass it to `add`. */
+  eventsBefore(bytes: number): number {
+    return bytes < MIN_REUSED_BYTES ? -1 : this.#segment.core.plasmid_event_count(this.#segment.at);
+  }
+
+  /** Call with a new, unnamed object, before its id can leave its ref. */
+  add({ slot, a, b, c, d }: RefId, bytes: number, events: number): void {
+    if (events < 0 || bytes < MIN_REUSED_BYTES) return;
+    const candidate = { slot, a, b, c, d, bytes, events };
+    addUnsharedId(candidate);
+    this.#candidates.push(candidate);
+    this.#addedBytes += bytes;
+  }
+
+  /** Removes the unreachable objects if they exceed the budget, and a write of `bytes` would take new pages. */
+  removeBefore(bytes: number): void {
+    if (this.#addedBytes === 0) return;
+    const budget = Math.max(MIN_BUDGET, this.#gc.budget);
+    if (this.#addedBytes + this.#unreachableBytes < budget || this.#addedBytes < budget * SCAN_SHARE) return;
+    const { core, at, capacityMiB } = this.#segment;
+    if (core.plasmid_await_resident(at, bytes, 0) !== 0) {
+      // Keep the list short while writes need no new pages.
+      if (this.#addedBytes > capacityMiB * 2 ** 20) this.#scan();
+      return;
+    }
+    const remove = (minBytes: number) => {
+      const unreachable = this.#scan();
+      if (this.#unreachableBytes < minBytes) return false;
+      this.#unreachableBytes = 0;
+      for (const candidate of unreachable) if (this.#call(candidate, true) > 0) shareId(candidate);
+      return true;
+    };
+    if (remove(budget) || this.#heldBytes < Math.max(this.#keptBytes + budget, GROWTH * this.#keptBytes)) return;
+    // Refs that were dropped hold their objects until they are collected. Most of a budget spares a full collection.
+    if (this.#gc.collectRefs(() => remove(budget / GROWTH))) this.#keptBytes = this.#heldBytes;
+  }
+
+  // Forgets the candidates that are gone or shared, and returns those that are unreachable.
+  #scan(): Candidate[] {
+    const unreachable: Candidate[] = [];
+    let isLocked = false;
+    this.#addedBytes = this.#heldBytes = this.#unreachableBytes = 0;
+    this.#candidates = this.#candidates.filter(candidate => {
+      if (!isUnsharedId(candidate)) return false;
+      const code = isLocked ? Code.LOCK_TIMEOUT : this.#call(candidate, false);
+      isLocked = code === Code.LOCK_TIMEOUT;
+      if (code === 0) this.#heldBytes += candidate.bytes;
+      else if (code === 1) {
+        this.#unreachableBytes += candidate.bytes;
+        unreachable.push(candidate);
+      } else if (!isLocked) shareId(candidate);
+      return code >= 0 || isLocked;
+    });
+    this.#keptBytes = Math.min(this.#keptBytes, this.#heldBytes);
+    return unreachable;
+  }
+
+  #call({ slot, a, b, c, d, events }: Candidate, removes: boolean): number {
+    return this.#segment.core.plasmid_unreachable(this.#segment.at, slot, a, b, c, d, events, +removes);
+  }
+}
