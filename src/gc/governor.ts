@@ -75,7 +75,7 @@ export class Governor {
   }
 
   get #capacity(): number {
-    return Math.max(0, this.#segment.capacityMiB) * 2 ** 20;
+    return Math.max(1, this.#segment.capacityMiB) * 2 ** 20;
   }
 
   /** When the last collection for this store ended. */
@@ -112,7 +112,7 @@ export class Governor {
   collectRefs(isEnough: () => boolean): boolean {
     if (this.mode !== "auto") return false;
     // A loop that never yields would otherwise need a full collection for the views that it has read.
-    releaseKeptObjects();
+    if (GUARDS_IO) releaseKeptObjects();
     let hasRun = false;
     for (const generation of GENERATIONS) {
       if (!this.#collectIfDue(generation, "waiter", {})) break;
@@ -141,7 +141,7 @@ export class Governor {
   serveRequest(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) === 1) this.#serve();
-    if (this.#viewedBytes > 0 && this.#viewedBytes - this.#checkedBytes > GROWTH * this.budget) this.#checkViews();
+    if (this.#viewedBytes > 0 && this.#viewedBytes - this.#checkedBytes > GROWTH * this.#checkStep) this.#checkViews();
     this.pollSoon();
     if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
   }
@@ -179,18 +179,22 @@ export class Governor {
     this.#startTimer();
   }
 
+  get #checkStep(): number {
+    return Math.min(this.budget, this.#segment.hidesViews ? this.#capacity * BATCH_SHARE : Infinity);
+  }
+
   #onView(key: number, bytes: number): void {
     if (bytes < MIN_FRAME_BYTES || this.#viewed.has(key)) return;
     const wasDue = this.#isCheckDue;
     this.frames.add(bytes);
     // A single object never uses up the budget, or every get of it would cause a collection.
     if (this.#viewed.add(key).size > 1) this.#viewedBytes += bytes;
-    this.#isCheckDue = this.#viewedBytes - this.#checkedBytes >= this.budget;
+    this.#isCheckDue = this.#viewedBytes - this.#checkedBytes >= this.#checkStep;
     if (this.frames.isFlowing) delayEngine(budgetOf(this.frames.frameBytes, this.#capacity));
     // By the next turn, the application is usually done with this frame, and the next has not arrived.
     if (this.#isCheckDue && !wasDue)
       inNextTurn(() => {
-        if (this.#isCheckDue) this.#checkViews();
+        if (this.#isCheckDue && this.#segment.capacityMiB >= 0) this.#checkViews();
       });
   }
 
