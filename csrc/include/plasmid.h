@@ -862,7 +862,8 @@ PLASMID_API int32_t plasmid_collectable_changes(plasmid_store *store);
  * 0. Brief. */
 PLASMID_API int32_t plasmid_await_resident(plasmid_store *store, uint64_t bytes, uint32_t timeout_ms);
 
-/* Returns a counter of the events that were recorded for subscribers. Lock-free. */
+/* Returns a counter that changes with each event that is recorded, and when the store gets its first subscriber.
+ * Lock-free. */
 PLASMID_API int32_t plasmid_event_count(plasmid_store *store);
 
 /* For an object whose id the caller has told nobody. Returns 0 while it is retained or unsealed. Otherwise returns 1,

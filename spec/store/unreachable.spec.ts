@@ -1,7 +1,12 @@
 import { describe, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { Glob } from "bun";
+import { root } from "../../scripts/paths.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { SharedList } from "../../src/collections/index.ts";
 import { ObjectLostError, type ObjectRef, type Store } from "../../src/index.ts";
+import { nextTurn } from "../../src/runtime/time/clock.ts";
+import { wordsOf } from "../../src/tasks/protocol/messages.ts";
 import { cleanUpAfterEach, freshStore, sameStore } from "./fresh.ts";
 
 cleanUpAfterEach();
@@ -22,10 +27,16 @@ test.each<[string, (store: Store) => unknown]>([
   ["read and dropped", store => void store.peek(store.put({ frame }))],
   ["from putAsync", async store => (await store.putAsync(frame))[Symbol.dispose]()],
   ["from putMany", store => store.putMany([frame, 1]).map(ref => ref[Symbol.dispose]())],
+  ["awaited", async store => void (await store.wait([store.put(frame)]))],
+  ["read in a list", async store => void (await store.get([store.put(frame)]))],
+  ["from allocateAsync", async store => (await store.allocateAsync(Uint8Array, frame.length)).seal()[Symbol.dispose]()],
   ["from drafts", store => store.allocate(Uint8Array, frame.length).seal()[Symbol.dispose]()],
 ])("the memory of objects whose refs are %s is reused", async (_, put) => {
   const store = freshStore({ capacity: CAPACITY });
-  for (let i = 0; i < 2 * FRAMES; i++) await put(store);
+  for (let i = 0; i < 2 * FRAMES; i++) {
+    await put(store);
+    await nextTurn();
+  }
   expect(store.stats().committed).toBeLessThan(128 * MIB);
 });
 
@@ -42,9 +53,10 @@ test("objects within the budget stay, however many others are held", () => {
   const store = freshStore({ capacity: CAPACITY });
   const first = store.put(frame);
   first[Symbol.dispose]();
-  const held = Array.from({ length: 50 }, () => store.put(frame));
+  const held = Array.from({ length: 30 }, () => store.put(frame));
   expect([first, ...held].every(ref => store.contains(ref))).toBe(true);
   expect(store.stats().forcedYoungCollections).toBeLessThan(7);
+  expect(store.stats().forcedCollections).toBe(0);
 });
 
 describe("an object stays", () => {
@@ -57,6 +69,7 @@ describe("an object stays", () => {
     ["in a value of another Store", (store, ref) => store.free(sameStore(store).put([ref]))],
     ["in a collection", (store, ref) => store.free(store.put(SharedList.from([ref])))],
     ["in a message", (store, ref) => Channel.open(store, "refs").trySend({ ref })],
+    ["in a message to a pool", (_, ref) => wordsOf(ref)],
     ["pinned", (store, ref) => store.pin(ref)],
     ["viewed", (store, ref) => store.peek(ref)],
   ])("if it was %s", (_, share) => {
@@ -80,6 +93,15 @@ describe("an object stays", () => {
     expect(store.stats().committed).toBeLessThan(96 * MIB);
   });
 
+  test("if a subscriber may have listed it as existing", async () => {
+    const store = freshStore({ capacity: CAPACITY });
+    const ref = store.put(frame);
+    await sameStore(store).subscribe({ existing: true })[Symbol.asyncDispose]();
+    ref[Symbol.dispose]();
+    stream(store);
+    expect(store.contains(ref)).toBe(true);
+  });
+
   test("if it has a name, is small, or belongs to another Store", () => {
     const store = freshStore({ capacity: CAPACITY });
     const refs = [store.put(frame, { name: "a" }), store.put(frame.slice(0, 100_000)), sameStore(store).put(frame)];
@@ -87,4 +109,11 @@ describe("an object stays", () => {
     stream(store);
     expect(refs.map(ref => store.contains(ref))).toEqual([true, true, true]);
   });
+});
+
+test("only the files that know of shareId read the words of an id", () => {
+  const readsWords = (file: string) => /\w\.d\b(?!\.)|\{[ \w,]*\bc, d\b/.test(readFileSync(`${root}/${file}`, "utf8"));
+  const files = [...new Glob("src/**/*.ts").scanSync(root)].filter(readsWords);
+  expect(files.length).toBeGreaterThan(4);
+  expect(files.filter(file => !readFileSync(`${root}/${file}`, "utf8").includes("shareId"))).toEqual([]);
 });

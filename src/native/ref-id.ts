@@ -23,6 +23,10 @@ export const REF_WORDS = Ref.size / 4;
 /** Packs a ref into `words`, from index `at`. `refAt` reads it back. */
 export function writeRef(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
   shareId(ref);
+  copyWords(words, at, ref);
+}
+
+function copyWords(words: Int32Array | Uint32Array | number[], at: number, ref: RefId): void {
   words[at] = ref.slot;
   words[at + 1] = ref.a;
   words[at + 2] = ref.b;
@@ -32,8 +36,14 @@ export function writeRef(words: Int32Array | Uint32Array | number[], at: number,
 
 /** Packs refs into an array of `plasmid_ref`. */
 export function packRefs(refs: readonly RefId[]): Int32Array {
+  for (let i = 0; i < refs.length; i++) shareId(refs[i]!);
+  return packRefsToRead(refs);
+}
+
+/** Like `packRefs`, for a call that only reads or awaits the objects, and passes their ids to nobody. */
+export function packRefsToRead(refs: readonly RefId[]): Int32Array {
   const words = new Int32Array(refs.length * REF_WORDS);
-  for (let i = 0; i < refs.length; i++) writeRef(words, i * REF_WORDS, refs[i]!);
+  for (let i = 0; i < refs.length; i++) copyWords(words, i * REF_WORDS, refs[i]!);
   return words;
 }
 

@@ -9,6 +9,8 @@ import { addUnsharedId, isUnsharedId, shareId } from "../../native/unshared-ids.
 const MIN_REUSED_BYTES = 1 << 18;
 /** The share of the budget that is written between two scans, which visit every candidate. */
 const SCAN_SHARE = 1 / 8;
+/** Refs that survive a young collection are usually in use, so only this much of them justifies a full one. */
+const FULL_COLLECTION_BYTES = 512 << 20;
 
 interface Candidate extends RefId {
   readonly bytes: number;
@@ -67,7 +69,8 @@ export class UnreachableObjects {
     };
     if (remove(budget) || this.#heldBytes < Math.max(this.#keptBytes + budget, GROWTH * this.#keptBytes)) return;
     // Refs that were dropped hold their objects until they are collected. Most of a budget spares a full collection.
-    if (this.#gc.collectRefs(() => remove(budget / GROWTH))) this.#keptBytes = this.#heldBytes;
+    const allowsFull = this.#heldBytes >= Math.min(FULL_COLLECTION_BYTES, (capacityMiB * 2 ** 20) / 2);
+    if (this.#gc.collectRefs(() => remove(budget / GROWTH), allowsFull)) this.#keptBytes = this.#heldBytes;
   }
 
   // Forgets the candidates that are gone or shared, and returns those that are unreachable.

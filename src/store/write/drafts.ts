@@ -67,16 +67,19 @@ export class Drafts implements DraftHome {
     if (bytes === 0) return this.#allocateEmpty(type, flags, options);
     const item = this.#draftItem;
     item.set(type, bytes, options?.name === undefined ? 0 : this.refs.writeName(options.name), flags);
-    const { unreachable } = this.#reclaimer.reuse;
-    const events = unreachable.eventsBefore(options?.name === undefined ? bytes : 0);
+    const events = this.#eventsBefore(bytes, options);
     const token = this.#begin(this.#core.plasmid_create(this.#at, item.at), item.at, bytes, options);
-    if (events >= 0) unreachable.add(item.ref, bytes, events);
-    return this.#draftOfItem(token, type, bytes);
+    return this.#draftOfItem(token, type, bytes, events);
+  }
+
+  #eventsBefore(bytes: number, options: PutOptions | undefined): number {
+    return this.#reclaimer.reuse.unreachable.eventsBefore(options?.name === undefined ? bytes : 0);
   }
 
   // Wraps the draft that `plasmid_create` just allocated, whose address is in `#draftItem`.
-  #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number): Draft<V> {
+  #draftOfItem<V extends View | Views>(token: number, type: ViewFactory<V>, bytes: number, events: number): Draft<V> {
     const item = this.#draftItem;
+    if (events >= 0) this.#reclaimer.reuse.unreachable.add(item.ref, bytes, events);
     const buffer = this.segment.view(item.address, bytes, item.context);
     return this.#draft(new Draft(this, token, item.ref, type, buffer));
   }
@@ -97,8 +100,9 @@ export class Drafts implements DraftHome {
     // All allocations share `item`, the argument of the native call, so each attempt must fill it in again.
     const attempt = () => {
       item.set(type, bytes, options.name === undefined ? 0 : this.refs.writeName(options.name), flags);
+      const events = this.#eventsBefore(bytes, options);
       const token = this.#core.plasmid_create(this.#at, item.at);
-      if (token >= 0) draft = this.#draftOfItem(token, type, bytes);
+      if (token >= 0) draft = this.#draftOfItem(token, type, bytes, events);
       return token;
     };
     this.#reclaimer.reuse.collect(bytes);

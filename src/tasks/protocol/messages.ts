@@ -4,6 +4,7 @@
  */
 
 import { REF_WORDS, type RefId } from "../../native/ref-id.ts";
+import { shareId } from "../../native/unshared-ids.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import type { Message } from "../../rpc/dispatch.ts";
 import * as is from "../../rpc/schema.ts";
@@ -47,8 +48,9 @@ export function isResubmittable({ idempotent, retries }: JobOptions): boolean {
 /** A ref in a JSON message. `wordsOf` creates it, and `refAt` reads it. */
 export type RefWords = readonly [slot: number, a: number, b: number, c: number, d: number];
 
-export function wordsOf({ slot, a, b, c, d }: RefId): RefWords {
-  return [slot, a, b, c, d];
+export function wordsOf(ref: RefId): RefWords {
+  shareId(ref);
+  return [ref.slot, ref.a, ref.b, ref.c, ref.d];
 }
 
 /** Calls packed into a flat array, because serializing an object per call would take longer than a short task. */
