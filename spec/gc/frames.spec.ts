@@ -64,22 +64,19 @@ test("reading one object again and again is no stream", async () => {
 
 // Canary for `delayEngine`.
 test("a buffer without memory delays the engine's collections", async () => {
-  const collections = async (budget: number) => {
+  const path = (file: string) => JSON.stringify(Bun.resolveSync(`../../src/${file}`, import.meta.dir));
+  const collected = async (budget: number) => {
     const { stdout } = await runText(`
-      import { delayEngine } from ${JSON.stringify(Bun.resolveSync("../../src/gc/thread.ts", import.meta.dir))};
-      import { placeholderBuffer } from ${JSON.stringify(Bun.resolveSync("../../src/runtime/core/ffi.ts", import.meta.dir))};
+      import { releaseWeakRefs } from "bun:jsc";
+      import { delayEngine } from ${path("gc/thread.ts")};
+      import { placeholderBuffer } from ${path("runtime/core/ffi.ts")};
       delayEngine(${budget});
       Bun.gc(true);
-      let count = 0;
-      for (let i = 0, last; i < 40; i++) {
-        if (last !== undefined && last.deref() === undefined) count++;
-        last = new WeakRef({});
-        await Bun.sleep(0);
-        placeholderBuffer(${2 * MIB});
-        await Bun.sleep(1);
-      }
-      console.log(count);`);
-    return Number(stdout);
+      const weak = Array.from({ length: 100 }, () => new WeakRef({}));
+      releaseWeakRefs();
+      for (let i = 0; i < 16; i++) placeholderBuffer(${8 * MIB}) && Bun.sleepSync(1);
+      console.log(weak.some(each => each.deref() === undefined));`);
+    return stdout.includes("true");
   };
-  expect(await collections(96 * MIB)).toBeLessThan(await collections(0));
+  expect([await collected(256 * MIB), await collected(0)]).toEqual([false, true]);
 });

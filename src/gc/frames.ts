@@ -7,7 +7,8 @@ export const MIN_FRAME_BYTES = 1 << 15;
 /** The time constants of the averages. The budget follows a stream quickly, and a slow one still counts as flowing. */
 const RECENT_MS = 100;
 const FLOW_MS = 1000;
-const MIN_FLOW = { frames: 8, bytes: 64 << 20 };
+/** A shorter burst would not pay for the new pages that a larger budget touches. */
+const MIN_FLOW = { frames: 20, bytes: 64 << 20 };
 
 /** Measures the large objects that a Store reads or writes. Its sums decay, so they fall to 0 once a stream ends. */
 export class Frames {
@@ -38,6 +39,7 @@ export class Frames {
 
   /** See `budgetOf`. */
   budget(capacity: number): number {
-    return budgetOf(this.frameBytes, capacity, this.#recentBytes * Math.exp(-Math.abs(now() - this.#at) / RECENT_MS));
+    const recently = this.isFlowing ? this.#recentBytes * Math.exp(-Math.abs(now() - this.#at) / RECENT_MS) : 0;
+    return budgetOf(this.frameBytes, capacity, recently);
   }
 }

@@ -109,7 +109,7 @@ export class Governor {
   }
 
   /** Collects dropped refs until `isEnough`, as a put that waits would. Returns whether any collection ran. */
-  collectRefs(isEnough: () => boolean): boolean {
+  collectRefs(isEnough: () => boolean, allowsFull: boolean): boolean {
     if (this.mode !== "auto") return false;
     // A loop that never yields would otherwise need a full collection for the views that it has read.
     if (GUARDS_IO) releaseKeptObjects();
@@ -118,7 +118,7 @@ export class Governor {
       if (!this.#collectIfDue(generation, "waiter", {})) break;
       hasRun = true;
       this.#segment.core.plasmid_drain(this.#segment.at);
-      if (isEnough()) break;
+      if (isEnough() || !allowsFull) break;
     }
     return hasRun;
   }
