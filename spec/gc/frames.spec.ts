@@ -12,7 +12,7 @@ const MIB = 2 ** 20;
 test.each([
   [1, 1024, Infinity, 32],
   [6, 1024, Infinity, 72],
-  [256, 1024, Infinity, 96],
+  [12, 1024, Infinity, 96],
   [6, 256, Infinity, 32],
   [6, 64, Infinity, 16],
   [1, 8, Infinity, 4],

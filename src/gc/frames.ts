@@ -1,5 +1,5 @@
 import { now } from "../runtime/time/clock.ts";
-import { budgetOf } from "./policy.ts";
+import { budgetOf, MIN_BUDGET } from "./policy.ts";
 
 /** Smaller views are mostly the library's own, which it releases itself. */
 export const MIN_FRAME_BYTES = 1 << 15;
@@ -32,9 +32,9 @@ export class Frames {
     return this.#flowBytes / Math.max(1, this.#flowFrames);
   }
 
-  /** Whether frames were arriving steadily, as of the last one. */
+  /** Whether frames were arriving steadily, as of the last one. A frame that exceeds a budget pays for a collection. */
   get isFlowing(): boolean {
-    return this.#flowFrames >= MIN_FLOW.frames && this.#flowBytes >= MIN_FLOW.bytes;
+    return this.#flowFrames >= MIN_FLOW.frames && this.#flowBytes >= MIN_FLOW.bytes && this.frameBytes < MIN_BUDGET;
   }
 
   /** See `budgetOf`. */
