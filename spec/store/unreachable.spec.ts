@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { Glob } from "bun";
+import { globSync, readFileSync } from "node:fs";
+import { inspect } from "node:util";
 import { root } from "../../scripts/paths.ts";
 import { Channel } from "../../src/channel/index.ts";
 import { SharedList } from "../../src/collections/index.ts";
@@ -62,7 +62,7 @@ test("objects within the budget stay, however many others are held", () => {
 describe("an object stays", () => {
   test.each<[string, (store: Store, ref: ObjectRef) => unknown]>([
     ["as a string", (_, ref) => String(ref)],
-    ["in a log", (_, ref) => Bun.inspect(ref)],
+    ["in a log", (_, ref) => inspect(ref)],
     ["in JSON", (_, ref) => JSON.stringify(ref)],
     ["in an export that has ended", (store, ref) => ref.export() && store.unpin(ref)],
     ["in a value that is gone", (store, ref) => store.free(store.put({ ref }))],
@@ -113,7 +113,7 @@ describe("an object stays", () => {
 
 test("only the files that know of shareId read the words of an id", () => {
   const readsWords = (file: string) => /\w\.d\b(?!\.)|\{[ \w,]*\bc, d\b/.test(readFileSync(`${root}/${file}`, "utf8"));
-  const files = [...new Glob("src/**/*.ts").scanSync(root)].filter(readsWords);
+  const files = globSync("src/**/*.ts", { cwd: root }).filter(readsWords);
   expect(files.length).toBeGreaterThan(4);
   expect(files.filter(file => !readFileSync(`${root}/${file}`, "utf8").includes("shareId"))).toEqual([]);
 });

@@ -141,7 +141,7 @@ export class Governor {
   serveRequest(): void {
     const { core, at } = this.#segment;
     if (core.plasmid_collection_asked(at) === 1) this.#serve();
-    if (this.#viewedBytes > 0 && this.#viewedBytes - this.#checkedBytes > GROWTH * this.#checkStep) this.#checkViews();
+    if (this.#viewedBytes > 0 && this.#hasViewed(GROWTH)) this.#checkViews();
     this.pollSoon();
     if (this.#dueAt !== Infinity && now() >= this.#timerAt + BLOCKED_LOOP_MS) this.poll();
   }
@@ -179,8 +179,10 @@ export class Governor {
     this.#startTimer();
   }
 
-  get #checkStep(): number {
-    return Math.min(this.budget, this.#segment.hidesViews ? this.#capacity * BATCH_SHARE : Infinity);
+  /** Whether the views since the last check amount to this many budgets, or to a batch. */
+  #hasViewed(budgets: number): boolean {
+    const batch = this.#segment.hidesViews ? this.#capacity * BATCH_SHARE : Infinity;
+    return this.#viewedBytes - this.#checkedBytes >= Math.min(budgets * this.budget, batch);
   }
 
   #onView(key: number, bytes: number): void {
@@ -189,7 +191,7 @@ export class Governor {
     this.frames.add(bytes);
     // A single object never uses up the budget, or every get of it would cause a collection.
     if (this.#viewed.add(key).size > 1) this.#viewedBytes += bytes;
-    this.#isCheckDue = this.#viewedBytes - this.#checkedBytes >= this.#checkStep;
+    this.#isCheckDue = this.#hasViewed(1);
     if (this.frames.isFlowing) delayEngine(budgetOf(this.frames.frameBytes, this.#capacity));
     // By the next turn, the application is usually done with this frame, and the next has not arrived.
     if (this.#isCheckDue && !wasDue)
