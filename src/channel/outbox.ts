@@ -6,7 +6,7 @@ import { NO_PIN, packRefs } from "../native/ref-id.ts";
 import type { BareRef } from "../object/bare-ref.ts";
 import { type EncodedValue, payloadBytes } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { Encoded } from "../object/snapshot.ts";
+import { Encoded, Snapshot } from "../object/snapshot.ts";
 import { refsOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
@@ -110,7 +110,7 @@ class SendBatch implements Pending {
       if (typeof encoded !== "number") {
         if (this.#count > 0 || (isEarly && !this.#outbox.hasAmpleSpace(encoded))) return undefined;
         const putting = this.#putObject(encoded);
-        this.#next++;
+        release(this.#values[this.#next++]);
         return putting;
       }
       // No room left in this batch. The value is encoded again for the next one.
@@ -169,6 +169,7 @@ class SendBatch implements Pending {
     if (this.isBusy) this.#spaceWait?.abort();
     if (this.#object !== undefined) this.#outbox.freeObject(this.#object);
     this.#object = undefined;
+    for (const value of this.#values) release(value);
   }
 
   #putObject(encoded: EncodedValue): Promise<void> | undefined {
@@ -208,6 +209,10 @@ class SendBatch implements Pending {
     this.#copy = data.slice(from, to);
     this.#count -= sent;
   }
+}
+
+function release(value: unknown): void {
+  if (value instanceof Snapshot) value[Symbol.dispose]();
 }
 
 /** This thread's sending side of a channel. Sends that find the channel full are queued here in order. */

@@ -90,7 +90,7 @@ export function largeOriginal(store: Store, ref: ObjectRef, value: unknown): Ori
   if (byRef.export(ref, ExportFlag.OWNED, 0) < 0) {
     // No room for a pin, so copy the value. Waiting for room could deadlock: this receiver may be the one to free it.
     const snapshot = codec.snapshot(value);
-    return { decode: () => codec.decodeSnapshot(snapshot) };
+    return { decode: () => codec.decodeSnapshot(snapshot), release: () => snapshot[Symbol.dispose]() };
   }
   const pin = [words[0]!, words[1]!, words[2]!] as const;
   return {

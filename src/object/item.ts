@@ -4,7 +4,7 @@ import { Exchange, Item, Span, setU64, u64 } from "../native/layout.ts";
 import { packRefs, REF_WORDS } from "../native/ref-id.ts";
 import { symbols } from "../native/symbols.ts";
 import { type Pointer, ptr } from "../runtime/core/ffi.ts";
-import type { ObjectRef } from "./ref.ts";
+import type { ObjectRef, RefHome } from "./ref.ts";
 
 /** A value as the core stores it. */
 export interface EncodedValue {
@@ -16,6 +16,16 @@ export interface EncodedValue {
   references: readonly ObjectRef[];
   /** Set if the value has parts: the refs that a put has acquired for them, and releases once the object is stored. */
   parts?: readonly ObjectRef[];
+  /** The store that it was encoded for. A snapshot needs it if the value has refs or parts. */
+  home?: ValueHome | undefined;
+}
+
+/** The functions of a store that its snapshots call. */
+export interface ValueHome extends RefHome {
+  /** See `ObjectWriter.own`. */
+  own(value: EncodedValue): ObjectRef[];
+  /** Returns the value of a part that `own` has replaced with a ref. */
+  readPart(ref: ObjectRef): object;
 }
 
 /** An object to create, from which a `plasmid_item` is built. */

@@ -1,6 +1,7 @@
 // How the refs of an object relate to the values of its parts. `store/read/part-reader.ts` and
 // `store/write/part-writer.ts` read and write the parts.
 
+import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import type { EncodedValue } from "./item.ts";
 import type { ObjectRef } from "./ref.ts";
 
@@ -8,7 +9,7 @@ import type { ObjectRef } from "./ref.ts";
 const MAX_LOCATIONS = 4;
 
 /** The objects in which the value of a part has been seen, latest first. These refs retain nothing. */
-const locations = new WeakMap<object, readonly ObjectRef[]>();
+const locations = new WeakMap<object, ObjectRef[]>();
 const revocable = new WeakSet<object>();
 
 /** A leased object that can't be decoded until its parts have been read. */
@@ -35,7 +36,16 @@ export function lastingLocationOf(value: object): ObjectRef | undefined {
 /** Records that an object has this value. `location` must have no handle. */
 export function addLocation(value: object, location: ObjectRef, isRevocable = false): void {
   if (isRevocable) revocable.add(value);
-  locations.set(value, [location, ...locationsOf(value).slice(0, MAX_LOCATIONS - 1)]);
+  const list = getOrInsertComputed(locations, value, () => []);
+  if (list.unshift(location) > MAX_LOCATIONS) list.pop();
+}
+
+/** Makes a copy of a part's value count as the original, so that a store holds only one of them. */
+export function shareLocations(copy: object, original: object): void {
+  locations.set(
+    copy,
+    getOrInsertComputed(locations, original, () => []),
+  );
 }
 
 /** Call once the object has been stored, or has failed. Otherwise its parts would stay until a garbage collection. */

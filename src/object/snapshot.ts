@@ -1,7 +1,9 @@
 import { isPlainObject } from "../codec/registry/select.ts";
 import { type Weak, weakRef } from "../runtime/collector/collector.ts";
-import type { EncodedValue } from "./item.ts";
-import { isRef, type ObjectRef } from "./ref.ts";
+import type { EncodedValue, ValueHome } from "./item.ts";
+import type { ObjectRef } from "./ref.ts";
+
+const NONE: never[] = [];
 
 /** A value that is encoded already. Every put accepts it in place of the value. */
 export class Encoded implements EncodedValue {
@@ -9,39 +11,47 @@ export class Encoded implements EncodedValue {
   readonly buffers: readonly Uint8Array[];
   readonly references: readonly ObjectRef[];
   readonly parts?: readonly ObjectRef[];
+  readonly home: ValueHome | undefined;
 
-  constructor({ inband, buffers, references, parts }: EncodedValue) {
+  constructor({ inband, buffers, references, parts, home }: EncodedValue) {
     this.inband = inband;
     this.buffers = buffers;
     this.references = references;
     this.parts = parts;
+    this.home = home;
   }
 }
 
 /**
- * An encoded value that shares no memory with the original, so the caller may mutate the original. It copies large
- * buffers, so it is used only when a put is deferred. Parts are immutable, so they are not copied.
+ * An encoded value that owns its bytes, refs and parts, so the caller may mutate the original, dispose of its refs and
+ * end its leases. It copies large buffers, so it is used only when a put is deferred.
  */
-export class Snapshot extends Encoded {
-  constructor({ inband, buffers, references, parts }: EncodedValue) {
-    super({
-      inband: inband.slice(),
-      buffers: buffers.length === 0 ? buffers : buffers.map(privateCopy),
-      references,
-      parts,
-    });
+export class Snapshot extends Encoded implements Disposable {
+  /** Keeps the objects that the value refers to alive. */
+  readonly retained: readonly ObjectRef[];
+
+  constructor({ inband, buffers, references, parts, home }: EncodedValue) {
+    const copies = buffers.length === 0 ? buffers : buffers.map(privateCopy);
+    const value = { inband: inband.slice(), buffers: copies, references, parts, home };
+    const retained = home?.own(value) ?? NONE;
+    super(value);
+    this.retained = retained;
   }
 
-  /** Whether another encoding has the same bytes and refs. */
-  equals({ inband, buffers, references }: EncodedValue): boolean {
-    return (
-      Buffer.compare(inband, this.inband) === 0 &&
-      buffers.length === this.buffers.length &&
-      buffers.every((bytes, i) => Buffer.compare(bytes, this.buffers[i]!) === 0) &&
-      references.length === this.references.length &&
-      references.every((ref, i) => ref === this.references[i])
-    );
+  [Symbol.dispose](): void {
+    for (const ref of this.retained) ref[Symbol.dispose]();
   }
+}
+
+/** Whether two encodings have the same bytes and refs. */
+export function isSameEncoding(a: EncodedValue, b: EncodedValue): boolean {
+  return (
+    Buffer.compare(a.inband, b.inband) === 0 &&
+    a.buffers.length === b.buffers.length &&
+    a.buffers.every((bytes, i) => Buffer.compare(bytes, b.buffers[i]!) === 0) &&
+    a.references.length === b.references.length &&
+    a.references.every((ref, i) => ref === b.references[i])
+  );
 }
 
 /** A value whose state was recorded for a deferred put, in which it is encoded as part of a larger value. */
@@ -51,13 +61,14 @@ export interface Preserved {
   /**
    * Returns the original value if it is unchanged, and otherwise a clone of its earlier state (see `Cloner`). The
    * original is preferred because cloning would duplicate objects that it shares with the rest of the enclosing value.
+   * Encode the result at once: its refs and parts are retained only until the next microtask.
    */
   restore(): unknown;
 }
 
-/** Whether a value cannot change, so that it needs no snapshot. */
+/** Whether a value can neither change nor be released, so that it needs no snapshot. */
 export function isImmutable(value: unknown): boolean {
-  return typeof value === "object" ? value === null || isRef(value) : typeof value !== "function";
+  return typeof value === "object" ? value === null : typeof value !== "function";
 }
 
 /** Copies a plain object whose properties are all primitives, which is several times faster than encoding it. */

@@ -5,9 +5,11 @@ import { Governor } from "../gc/governor.ts";
 import type { GcMode } from "../gc/policy.ts";
 import type { PinName } from "../native/ref-id.ts";
 import type { Segment } from "../native/segment.ts";
+import type { EncodedValue, ValueHome } from "../object/item.ts";
 import { releaseRef } from "../object/lease-rows.ts";
 import { type CodecSettings, ObjectCodec } from "../object/object-codec.ts";
-import { type ExportOptions, isRefText, type ObjectRef, type Origin, type RefHome } from "../object/ref.ts";
+import { addLocation } from "../object/parts.ts";
+import { type ExportOptions, isRefText, type ObjectRef, type Origin, weakCopyOf } from "../object/ref.ts";
 import { forgetStore } from "./admin/dropped-stores.ts";
 import type { Inspector } from "./admin/inspector.ts";
 import type { Maintenance } from "./admin/maintenance.ts";
@@ -43,7 +45,7 @@ export interface StoreSettings extends SpaceSettings {
 }
 
 /** The components of one Store. The layers above use them through `access.ts`. */
-export class StoreInternals implements RefHome {
+export class StoreInternals implements ValueHome {
   readonly name: string;
   closed = false;
   /** The public Store. Refs point to it through this field, so it is not garbage collected while a ref is alive. */
@@ -175,6 +177,16 @@ export class StoreInternals implements RefHome {
 
   retain(target: ObjectRef): void {
     this.refs.tryBind(target);
+  }
+
+  own(value: EncodedValue): ObjectRef[] {
+    return this.objectWriter.own(value);
+  }
+
+  readPart(ref: ObjectRef): object {
+    const value = this.resolver.peek(ref) as object;
+    addLocation(value, weakCopyOf(ref));
+    return value;
   }
 
   release(target: ObjectRef): void {

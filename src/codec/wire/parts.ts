@@ -28,6 +28,16 @@ export abstract class Part {
    * `Substitute` for them. Yields undefined before starting long work, and between the steps of that work.
    */
   abstract store(target: PartTarget): Steps<object>;
+
+  /** Returns what a deferred put stores in its place, because this part may read memory that is released meanwhile. */
+  abstract split(): BuiltPart[];
+}
+
+/** A part whose value is available. */
+export interface BuiltPart extends Part {
+  readonly stored: object;
+  /** Returns an equal part over memory that no lease can release. That may be the same part. */
+  copy(): BuiltPart;
 }
 
 /** A generator that the store runs to completion. It yields undefined, and whatever `PartTarget`'s methods yield. */

@@ -1,13 +1,16 @@
 // Stores the tables of a version as parts. A merge that the store has no room for is postponed, and a base that finds no
 // contiguous range is stored in slices, so that neither fails the put.
 
+import { runSteps } from "../../base/async/steps.ts";
 import { LoneView } from "../../codec/types/views.ts";
-import { Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
+import { type BuiltPart, Part, type PartTarget, type Steps, Substitute, type Wait } from "../../codec/wire/parts.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { type Area, type Layered, type Layout, VERSION } from "../format.ts";
 import type { Entries } from "../read/entries.ts";
 import { Stack } from "../read/stack.ts";
-import type { Table } from "../read/table.ts";
+import { Table } from "../read/table.ts";
+import { retain } from "../refs.ts";
 import { merge, sliceOf } from "./merge.ts";
 import { dueMergeStart, isPostponed, MAX_UNMERGED_TABLES, mergeStart, nextAttemptAt } from "./merge-policy.ts";
 
@@ -18,7 +21,7 @@ const MAX_SLICES = 40;
 const LONG_WORK_BYTES = 1 << 16;
 
 /** One Part per table, because the encoder deduplicates parts by identity. */
-const tableParts = new WeakMap<Table, Part>();
+const tableParts = new WeakMap<Table, TablePart>();
 /** The bases that a put has replaced with a merged one. */
 const replaced = new WeakSet<Table>();
 /** Maps a base that was stored in slices to those slices, so that versions derived from the original reuse them. */
@@ -26,6 +29,7 @@ const slicesOf = new WeakMap<Table, Table[]>();
 
 /** Returns the `Layered` of a collection, with a `Part` for each table. A tail is written in place. */
 export function layeredOf(entries: Entries, store: string): object {
+  entries.stack.checkMemory();
   const slices = slicesOf.get(entries.stack.base);
   if (slices) entries.stack = new Stack([...slices, ...entries.stack.tables.slice(1)], entries.stack.retryAt);
   const { stack } = entries;
@@ -54,14 +58,16 @@ function inPlace(layout: Layout): object {
   return Object.assign({}, layout, lists, shapes && { shapes: area(shapes) });
 }
 
-function partOf(table: Table, store: string): Part {
-  table.addStore(store);
+function partOf(table: Table, store?: string): TablePart {
+  if (store !== undefined) table.addStore(store);
   return getOrInsertComputed(tableParts, table, () => new TablePart(table));
 }
 
 class TablePart extends Part {
   readonly byteLength: number;
   readonly #table: Table;
+  /** Shared by the deferred puts of this table. */
+  #copy: Weak<TablePart> | undefined;
 
   constructor(table: Table) {
     super();
@@ -81,6 +87,28 @@ class TablePart extends Part {
   *store(target: PartTarget): Steps<object> {
     return storedValueOf(yield* storeRequired(target, this.#table));
   }
+
+  split(): BuiltPart[] {
+    return [this];
+  }
+
+  copy(): BuiltPart {
+    const table = this.#table;
+    // Only a decoded table has options. Any other was built in private memory, or is a copy.
+    if (table.options === undefined) return this;
+    const copy = this.#copy?.deref() ?? new TablePart(new Table(copyOf(table.sealedLayout()), undefined));
+    this.#copy = weakRef(copy);
+    return copy;
+  }
+}
+
+function copyOf({ refs, ...layout }: Layout): Layout {
+  const copy = (field: unknown): unknown => {
+    if (Array.isArray(field)) return field.map(copy);
+    return ArrayBuffer.isView(field) ? Uint8Array.prototype.slice.call(field) : field;
+  };
+  const fields = Object.entries(layout).map(([name, field]) => [name, copy(field)]);
+  return { ...Object.fromEntries(fields), ...(refs && { refs: refs.map(retain) }) };
 }
 
 class MergedPart extends Part {
@@ -104,10 +132,8 @@ class MergedPart extends Part {
   }
 
   *store(target: PartTarget): Steps<object> {
-    const { tables, base } = this.#stack;
-    // Without the merge, the base would still have to be copied, or the version would have too many tables.
-    if ((this.#start === 0 && !base.isPart) || tables.length > MAX_UNMERGED_TABLES)
-      return this.#finish(yield* storeRequired(target, yield* this.#merge(this.#start)), false);
+    const { tables } = this.#stack;
+    if (this.#isRequired) return this.#finish(yield* storeRequired(target, yield* this.#merge(this.#start)), false);
     let start = this.#start;
     let merged: Table[] | undefined;
     for (; start < tables.length - 1 && target.allowsOptional(); start = mergeStart(this.#stack, start + 1)) {
@@ -121,6 +147,18 @@ class MergedPart extends Part {
     for (const table of tables.slice(this.#start, merged === undefined ? undefined : start))
       kept.push(...(yield* storeRequired(target, table)));
     return this.#finish([...kept, ...(merged ?? [])], true);
+  }
+
+  // An optional merge is left to a later put, because postponing it for lack of room would need the tables.
+  split(): BuiltPart[] {
+    if (this.#isRequired) return [partOf(runSteps(this.#merge(this.#start)), this.#store)];
+    this.#entries.stack = this.#stack;
+    return this.#stack.tables.slice(this.#start).map(table => partOf(table));
+  }
+
+  // Without the merge, the base would still have to be copied, or the version would have too many tables.
+  get #isRequired(): boolean {
+    return (this.#start === 0 && !this.#stack.base.isPart) || this.#stack.tables.length > MAX_UNMERGED_TABLES;
   }
 
   *#merge(start: number): Generator<void, Table> {

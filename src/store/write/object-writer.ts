@@ -6,7 +6,7 @@ import type { Segment } from "../../native/segment.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
-import type { ObjectRef } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { privateCopy } from "../../object/snapshot.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
@@ -54,6 +54,25 @@ export class ObjectWriter {
   get parts(): PartWriter {
     this.#parts ??= new (require("./part-writer.ts") as typeof import("./part-writer.ts")).PartWriter(this.#deps, this);
     return this.#parts;
+  }
+
+  /**
+   * Gives a value refs and parts of its own, so that a deferred put depends on no ref or lease of the caller. Returns the
+   * refs to release afterwards. An object that is freed from now on doesn't fail the put, as if that were done already.
+   */
+  own(value: EncodedValue): ObjectRef[] {
+    const retained: ObjectRef[] = [];
+    if (value.references.length === 0) return retained;
+    value.references = value.references.map(ref => {
+      const own = isRef(ref) ? this.#deps.refs.tryHold(ref) : undefined;
+      if (own === undefined) return ref;
+      ref.watcher?.onUse();
+      own.mayBeDead = true;
+      retained.push(own);
+      return own;
+    });
+    if (value.parts !== undefined) this.parts.own(value, retained);
+    return retained;
   }
 
   /** Stores the objects after their parts. The caller owns the tokens in the result. `name` is for error messages. */
@@ -166,6 +185,8 @@ export class ObjectWriter {
     if (SpaceReclaimer.isOutOfSpace(code)) {
       // While an update waits, other puts must not take the space of the version that it is based on.
       using _ = lock.patiently(() => holdPrevious(refs, options[CONDITION]?.()));
+      using retained = new DisposableStack();
+      if (!keepsBuffers) for (const ref of this.own(object)) retained.use(ref);
       const timeoutMs = Math.max(0, deadline - now());
       code = await reclaimer.reclaimAsync(attempt, payloadBytes(object), { ...options, timeoutMs });
     }

@@ -8,9 +8,9 @@ import { lacksRoom } from "../../native/failure.ts";
 import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
-import { type EncodedObject, Items } from "../../object/item.ts";
+import { type EncodedObject, type EncodedValue, Items } from "../../object/item.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
-import { addLocation, lastingLocationOf, locationsOf, releaseParts } from "../../object/parts.ts";
+import { addLocation, lastingLocationOf, locationsOf, releaseParts, shareLocations } from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { privateCopy } from "../../object/snapshot.ts";
 import { now } from "../../runtime/time/clock.ts";
@@ -54,7 +54,10 @@ export class PartWriter {
 
   /** Like `write`, but works in time slices and waits on the event loop. */
   async writeAsync(object: EncodedObject, put: AsyncPut): Promise<void> {
-    if (!put.keepsBuffers) object.buffers = object.buffers.map(privateCopy);
+    if (!put.keepsBuffers) {
+      object.buffers = object.buffers.map(privateCopy);
+      object.parts = [...object.parts!, ...this.#objects.own(object)];
+    }
     const partPut: AsyncPut = { options: { signal: put.options.signal }, deadline: put.deadline, keepsBuffers: true };
     const condition = put.options[CONDITION]?.();
     using _ = holdPrevious(this.#deps.refs, condition);
@@ -69,6 +72,22 @@ export class PartWriter {
       if (request === undefined && slice.isOver()) await slice.yield();
       step = steps.next(request === undefined ? onLongWork() : await this.#storeAsync(request, partPut, onLongWork));
     }
+  }
+
+  /** Replaces each part with a ref if the store has it, which is added to `retained`, and otherwise with a copy. */
+  own(value: EncodedValue, retained: ObjectRef[]): void {
+    const table = value.references.map((part: object) => {
+      if (!(part instanceof Part)) return part;
+      const pieces = part.split().map(piece => {
+        const ref = this.#find(piece.stored);
+        if (ref !== undefined) retained.push(ref);
+        const own = ref ?? piece.copy();
+        if (own instanceof Part) shareLocations(own.stored, piece.stored);
+        return own;
+      });
+      return pieces.length === 1 ? pieces[0]! : new Substitute(pieces, {});
+    });
+    setReferences(value, table);
   }
 
   /** Stores the parts, calls `put`, and releases them. Waits only if there is no space for them right now. */
@@ -159,11 +178,9 @@ export class PartWriter {
       if (object.fallback !== null) object.fallback = original;
       return object.fallback !== null;
     });
-    let hasSubstitute = false;
     for (const [i, part] of table.entries()) {
       if (!(part instanceof Part)) continue;
       const value = part.stored && target.hold(part.stored) ? part.stored : yield* part.store(target);
-      hasSubstitute ||= value instanceof Substitute;
       table[i] =
         value instanceof Substitute
           ? new Substitute(
@@ -172,8 +189,7 @@ export class PartWriter {
             )
           : refs.get(value)!;
     }
-    if (hasSubstitute) substitute(object, table);
-    else object.references = table as ObjectRef[];
+    setReferences(object, table);
   }
 
   #targetFor(
@@ -244,13 +260,16 @@ function roomIn(segment: Segment): number {
   return Math.min(capacity - used, quota > 0 ? quota - charged : Infinity) + holderRows(segment)[0]!.draft.bytes;
 }
 
-/** Re-encodes the object with different parts. Works from the message, as the caller's value may have changed. */
-function substitute(object: EncodedObject, table: readonly object[]): void {
+/** With a `Substitute`, re-encodes the object. That works from the message, as the caller's value may have changed. */
+function setReferences(object: EncodedValue, table: readonly object[]): void {
+  object.references = table as ObjectRef[];
+  if (!table.some(ref => ref instanceof Substitute)) return;
   const { SubstitutingDecoder } =
     require("../../collections/versions/flatten.ts") as typeof import("../../collections/versions/flatten.ts");
   const encoder = new Encoder({ bufferThreshold: BUFFER_THRESHOLD, acceptReferences: true });
   const message = encoder.encode(new SubstitutingDecoder().decode(object.inband, object.buffers, table));
-  const parts = new Set<object>(object.parts);
+  const replaced = envelopeOf(object.inband)!.parts.map(i => table[i]!);
+  const parts = new Set(replaced.flatMap(part => (part instanceof Substitute ? part.values : part)));
   object.references = encoder.references as ObjectRef[];
   object.buffers = encoder.buffers;
   object.inband = enclose(

@@ -170,14 +170,26 @@ export class Writer {
 
   /**
    * Like `put`, but returns a promise and waits for space if the store is full. The caller may modify the value as soon
-   * as the call returns. If `admits` refuses the encoded size, returns a snapshot instead of storing the value.
+   * as the call returns. If `admits` refuses the encoded size, returns a snapshot instead of storing the value. Disposes
+   * of a value that is a snapshot.
    */
   putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef>;
   putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut;
   putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut {
     const codec = this.#codec;
     if (codec.busy) return codec.reentrant(() => this.putWhenFits(value, options, admits));
-    const encoded = codec.encodeSmall(value);
+    try {
+      return this.#putWhenFits(codec.encodeSmall(value), options, admits);
+    } finally {
+      if (value instanceof Snapshot) value[Symbol.dispose]();
+    }
+  }
+
+  #putWhenFits(
+    encoded: number | EncodedValue,
+    options: PutWhenFitsOptions,
+    admits?: (bytes: number) => boolean,
+  ): DeferredPut {
     if (admits?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) === false)
       return new Snapshot(objectOf(this.#segment, encoded, 0));
     if (typeof encoded === "number") {

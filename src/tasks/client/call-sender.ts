@@ -70,7 +70,7 @@ interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
   /** The objects that the arguments refer to. The caller may dispose its own refs to them. */
-  retained?: ObjectRef[];
+  retained?: readonly ObjectRef[];
   /** Whether it was sent, or has failed. */
   isDone?: true;
   /** Whether to send the call even if its lane is at its limit. */
@@ -378,10 +378,7 @@ export class CallSender {
   #hold(store: Store, lane: Lane, call: HeldCall): HeldCall {
     for (const { slot } of resultsOf(call)) this.#bySlot.set(slot, { lane, call });
     lane.heldBytes += call.bytes;
-    if (call.args instanceof Snapshot)
-      call.retained = call.args.references
-        .filter(isRef)
-        .flatMap(ref => attempt(() => refsOf(store).tryHold(ref)) ?? []);
+    if (call.args instanceof Snapshot) call.retained = call.args.retained;
     // Release held calls before the pool's own listener runs, because that one forwards them to the actor.
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);

@@ -152,12 +152,11 @@ export abstract class PoolClient implements TaskPool {
     call.stopped?.throwIfAborted();
     if (this.#isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const snapshotted = {
-        ...call,
-        list: isRef(list) ? list : codec.snapshot(list),
-        options: { ...call.options },
-      };
-      return this.shutdown.track(this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted)));
+      const snapshot = isRef(list) ? undefined : codec.snapshot(list);
+      const snapshotted = { ...call, list: snapshot ?? list, options: { ...call.options } };
+      const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
+      submitted.catch(() => snapshot?.[Symbol.dispose]());
+      return this.shutdown.track(submitted);
     }
     this.#checkSpace();
     return this.#send(call);

@@ -221,7 +221,8 @@ function reject(store: Store, result: ObjectRef, failure: Failure): void {
     stored = failure.withoutRefs;
     outcome = attempt(store, result, stored);
   }
-  if (outcome === "full") void retryLater(store, result, stored);
+  // Snapshot the error, because the next task may reuse one of its buffers.
+  if (outcome === "full") void retryLater(store, result, stored, valuesOf(store).codec.snapshot(stored));
 }
 
 function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
@@ -235,9 +236,8 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
   }
 }
 
-async function retryLater(store: Store, result: ObjectRef, failure: Failure): Promise<void> {
-  // Snapshot the error, because the next task may reuse one of its buffers.
-  const snapshot = valuesOf(store).codec.snapshot(failure);
+async function retryLater(store: Store, result: ObjectRef, failure: Failure, snapshot: Snapshot): Promise<void> {
+  using _ = snapshot;
   const retry = (value: Failure | Snapshot) => gateOf(store).retry(store => attempt(store, result, value));
   let outcome = "full";
   for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {

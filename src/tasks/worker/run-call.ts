@@ -250,11 +250,12 @@ async function fulfilAll(
   values: readonly unknown[],
   used: UsedArguments,
 ): Promise<void> {
+  using snapshots = new DisposableStack();
   for (let rest = [...values]; rest.length > 0; ) {
     const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
     if (waiting === undefined) continue;
     try {
-      rest = rest.map(value => valuesOf(store).codec.snapshot(value));
+      rest = rest.map(value => snapshots.use(valuesOf(store).codec.snapshot(value)));
     } finally {
       await waiting;
     }
