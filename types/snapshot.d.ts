@@ -121,8 +121,8 @@ export declare function load<T>(
  * the store meanwhile, and may save to the same file. The file is replaced atomically, and is on the disk when the promise
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
  *
- * A previous file that may have data which the store lacks, such as a backup that was never loaded, is kept under another
- * name, with a warning. So is the last one from before the store lost data.
+ * A previous file with pinned data that this store has not loaded is kept under another name, with a warning, until you
+ * delete it. So is the last one from before the store lost data.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;

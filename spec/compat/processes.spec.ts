@@ -175,6 +175,25 @@ for (const release of LATER_RELEASES) {
       60_000,
     );
 
+    if (release.isAtLeast("0.6")) {
+      slow(test)(
+        "after a reboot, neither version keeps a file that the other has loaded",
+        async () => {
+          using files = temporaryFolder("snapshots");
+          const file = join(files.path, "shop.save");
+          for (let boot = 0; boot < 3; boot++) {
+            const sides = [await openPeer(root, directory, "boots"), await startPeer(sharing.path, "boots")];
+            const [loader, saver] = [sides[boot % 2]!, sides[1 - (boot % 2)]!];
+            expect([await loader.loadOnce(file), await saver.add(1)]).toEqual([boot > 0, boot + 1]);
+            await saver.save(file);
+            for (const side of sides) await side.close();
+          }
+          expect(readdirSync(files.path)).toEqual(["shop.save"]);
+        },
+        60_000,
+      );
+    }
+
     if (release.isAtLeast("0.4")) {
       slow(test)(
         "both versions take turns saving to one file, and the release preserves a dead ref",

@@ -95,7 +95,8 @@ test.each([0, 1, 2])("replace restores a backup from %d boots ago, and duplicate
     expect(state).toEqual(["good", 2n, 1]);
   }
   await save(store, path.file);
-  expect([keptIn(path.folder), [...warned]]).toEqual([[], []]);
+  // Only a store that wrote the backup or started from it has had its messages.
+  expect([keptIn(path.folder), warned.length]).toEqual(boots < 2 ? [[], 0] : [[backup], 1]);
 });
 
 test("without once, a copy of the file that the store started from restores the missing names", async () => {

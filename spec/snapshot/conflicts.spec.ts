@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { copyFileSync, readFileSync } from "node:fs";
 import { SharedMap, SharedSet } from "../../src/collections/index.ts";
 import type { Store } from "../../src/index.ts";
 import { load, type SnapshotProgress, save } from "../../src/snapshot/index.ts";
@@ -18,22 +18,25 @@ const KINDS: Record<string, (store: Store, n: number) => unknown> = {
   "a contained object": (store, n) => store.put([publish(store, n)], { name: "outer" }),
 };
 
-test.each(Object.keys(KINDS))("%s that is republished at each start keeps two files, or none if equal", async kind => {
-  using path = snapshotPath();
-  using warned = warnings();
-  let store = freshStore();
-  const files: Buffer[] = [];
-  // Each map has a random hash seed, so no two are equal.
-  for (const n of [0, 0, 1, 2, 3, 4].slice(kind === "a map with parts" ? 1 : 0)) {
-    store = rebooted(store);
-    KINDS[kind]!(store, n);
-    expect((await load(store, path.file, { once: true })).conflicts).toEqual(n === 0 ? undefined : ["m"]);
-    for (let i = 0; i < 2; i++) await save(store, path.file);
-    files[n] = readFileSync(path.file);
-    expect([keptIn(path.folder).length, warned.length > 0]).toEqual([Math.min(n, 2), n > 0]);
-  }
-  expect([0, 3].map(boot => keptIn(path.folder).some(kept => kept.equals(files[boot]!)))).toEqual([true, true]);
-});
+test.each(Object.keys(KINDS))(
+  "%s that is republished at each start keeps each file, unless it is equal",
+  async kind => {
+    using path = snapshotPath();
+    using warned = warnings();
+    let store = freshStore();
+    const files: Buffer[] = [];
+    // Each map has a random hash seed, so no two are equal.
+    for (const n of [0, 0, 1, 2, 3, 4].slice(kind === "a map with parts" ? 1 : 0)) {
+      store = rebooted(store);
+      KINDS[kind]!(store, n);
+      expect((await load(store, path.file, { once: true })).conflicts).toEqual(n === 0 ? undefined : ["m"]);
+      for (let i = 0; i < 2; i++) await save(store, path.file);
+      files[n] = readFileSync(path.file);
+      expect([keptIn(path.folder).length, warned.length > 0]).toEqual([n, n > 0]);
+    }
+    expect([0, 1, 2, 3].filter(boot => !keptIn(path.folder).some(kept => kept.equals(files[boot]!)))).toEqual([]);
+  },
+);
 
 test("republishing one name does not displace the files that were kept for another", async () => {
   using path = snapshotPath();
@@ -70,7 +73,8 @@ test.each(["no load", "a failed load", "a draft"])("the file survives saves afte
     await save(store, path.file);
   }
   expect(keptIn(path.folder).some(kept => kept.equals(saved))).toBe(true);
-  if (how !== "a failed load") expect(keptIn(path.folder).length).toBeLessThanOrEqual(2);
+  // The later files lack the pinned data, so a save without a load has nothing more to keep.
+  if (how !== "a failed load") expect(keptIn(path.folder).length).toBe(1);
 });
 
 test("changes after a complete load are no conflicts when it is repeated", async () => {
@@ -87,34 +91,21 @@ test("changes after a complete load are no conflicts when it is repeated", async
   expect([keptIn(path.folder).length, warned.length]).toEqual([0, 0]);
 });
 
-test.each([0, 1])("a backup beside the loaded file is kept only if it has more data (%d)", async more => {
+test.each([0, 1])("a backup beside the loaded file is kept if its contents were not loaded (%d)", async more => {
   using path = snapshotPath();
   using _ = warnings();
   let store = fill(freshStore(), 2);
   await save(store, path.file);
-  if (more) publish(store, "later".repeat(10_000));
-  await save(store, `${path.file}.backup`);
+  if (more) publish(store, "later", "n0");
+  if (more) await save(store, `${path.file}.backup`);
+  else copyFileSync(path.file, `${path.file}.backup`);
   store = rebooted(store);
   await load(store, path.file, { once: true });
   await save(store, `${path.file}.backup`);
   expect(keptIn(path.folder).length).toBe(more);
 });
 
-test("a status that is reset before each load does not pile up files", async () => {
-  using path = snapshotPath();
-  using _ = warnings();
-  let store = freshStore();
-  for (let boot = 0; boot < 6; boot++) {
-    store = rebooted(store);
-    publish(store, { state: "starting" });
-    await load(store, path.file, { once: true });
-    publish(store, { state: "ready", since: new Date(), pid: boot });
-    await save(store, path.file);
-  }
-  expect(keptIn(path.folder).length).toBe(2);
-});
-
-const rows = (length: number, value = "row"): [string, string][] => Array.from({ length }, (_, i) => [`${i}`, value]);
+const rows = (length: number): [string, string][] => Array.from({ length }, (_, i) => [`${i}`, "row"]);
 
 const KEYED: Record<string, (entries: [string, string][]) => unknown> = {
   "a SharedMap": entries => SharedMap.from(entries),
@@ -125,48 +116,18 @@ const KEYED: Record<string, (entries: [string, string][]) => unknown> = {
   "a nested map": entries => ({ shop: { users: new Map(entries) } }),
 };
 
-/** Returns the kept files after six boots that each publish `early` before the load, and `late` after it. */
-async function keptAfterBoots(early: (boot: number) => unknown, late?: (boot: number) => unknown): Promise<Buffer[]> {
+test.each(Object.keys(KEYED))("%s that gets another record before each load loses none", async kind => {
   using path = snapshotPath();
   using _ = warnings();
   let store = freshStore();
   for (let boot = 0; boot < 6; boot++) {
     store = rebooted(store);
-    publish(store, early(boot));
+    publish(store, KEYED[kind]!([...rows(50), [`record ${boot}`, ""]]));
     await load(store, path.file, { once: true });
-    if (late !== undefined) publish(store, late(boot));
     await save(store, path.file);
   }
-  return keptIn(path.folder);
-}
-
-test.each(Object.keys(KEYED))("%s that gets another record before each load loses none", async kind => {
-  const kept = await keptAfterBoots(boot => KEYED[kind]!([...rows(50), [`record ${boot}`, ""]]));
+  const kept = keptIn(path.folder);
   expect([0, 1, 2, 3, 4].filter(boot => !kept.some(file => file.includes(`record ${boot}`)))).toEqual([]);
-});
-
-test.each(Object.keys(KEYED))("%s that is republished with new values and more keys keeps two files", async kind => {
-  expect((await keptAfterBoots(boot => KEYED[kind]!(rows(50 + 20 * boot, `v${boot}`)))).length).toBe(2);
-});
-
-test.each(Object.keys(KEYED))("%s that grows in each life keeps a file per boot only for new records", async kind => {
-  const create = KEYED[kind]!;
-  const empty = () => create([]);
-  expect((await keptAfterBoots(empty, () => create(rows(6000)))).length).toBe(2);
-  expect((await keptAfterBoots(empty, boot => create([...rows(500), [`record ${boot}`, ""]]))).length).toBe(5);
-});
-
-test("a republished map whose values contain refs is still compared by its keys", async () => {
-  using path = snapshotPath();
-  using _ = warnings();
-  let store = freshStore();
-  for (const key of "aaaabcd") {
-    store = rebooted(store);
-    publish(store, SharedMap.from([[key, store.put(Math.random())]]));
-    await load(store, path.file, { once: true });
-    await save(store, path.file);
-  }
-  expect(keptIn(path.folder).length).toBe(2 + 3);
 });
 
 test.each([100, 1500])("a resumed load names the earlier of %d conflicts", async count => {

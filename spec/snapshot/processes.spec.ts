@@ -119,7 +119,8 @@ test("an explicit capacity is kept, but the object limit comes from the file", a
   await save(fill(freshStore({ capacity: "2MiB", maxObjects: 10_000 }), 5000), path.file);
   const to = freshStore({ capacity: "1MiB" });
   await load(to, path.file);
-  expect(to.stats()).toMatchObject({ capacity: 1 << 20, maxObjects: 10_000, objects: 5000 });
+  expect(to.stats()).toMatchObject({ capacity: 1 << 20, maxObjects: 10_000 });
+  expect(namesIn(to)).toHaveLength(5000);
 });
 
 test("a loader without options spills as the saved store did, and the writer can still pass its options", async () => {

@@ -2,7 +2,7 @@ import { spyOn } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { SharedMap } from "../../src/collections/index.ts";
-import { type ObjectRef, Store } from "../../src/index.ts";
+import { type ObjectRef, type OpenOptions, Store } from "../../src/index.ts";
 import { inspectorOf } from "../../src/store/access.ts";
 import { directory, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -14,10 +14,10 @@ export function snapshotPath(): { file: string; folder: string } & Disposable {
 }
 
 /** Destroys a store as a reboot would, and returns its next life. */
-export function rebooted(store: Store): Store {
+export function rebooted(store: Store, options: OpenOptions = {}): Store {
   store.close();
   Store.destroy(store.name, { directory });
-  return freshStore({}, store.name);
+  return freshStore(options, store.name);
 }
 
 /** Puts enough objects for a save or load to take several slices. */

@@ -60,9 +60,20 @@ export class SnapshotFile implements Disposable {
     return header !== undefined && "store" in header ? header : undefined;
   }
 
-  /** Distinguishes this file from others, without reading all of it. */
+  /** A hash of the size and both ends, which copies share. Files that differ only in between have the same one. */
   fingerprint(): bigint {
     return xxHash64(this.#endAt(0), xxHash64(this.#endAt(Math.max(0, this.bytes - END_BYTES)), BigInt(this.bytes)));
+  }
+
+  /** Identifies this very file and its contents. A copy has another version, and so has the file after a write. */
+  version(): bigint {
+    const { ino, mtimeNs } = fstatSync(this.#fd, { bigint: true });
+    return xxHash64(`${ino} ${mtimeNs}`, this.fingerprint());
+  }
+
+  /** Whether `EndHeader.losses` is `hash`. It is the last value of the last record, before the checksum. */
+  hasLosses(hash: string): boolean {
+    return Buffer.from(this.#endAt(Math.max(0, this.bytes - 4 - hash.length))).indexOf(hash) === 0;
   }
 
   /** The start of the save that wrote the file, in Unix milliseconds, or 0 for a copy with new timestamps. */

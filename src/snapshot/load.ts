@@ -10,7 +10,7 @@ import { SavedEntries } from "./caches/saved-entries.ts";
 import { headerAt, SnapshotFile, withFile } from "./file.ts";
 import { canonicalPath } from "./format/replace-file.ts";
 import { SaveFileError, type StructureCounts } from "./format/save-format.ts";
-import { LoadState, Mark, outcomeOf, SharedRefs, stateOf, takeTurn } from "./marks.ts";
+import { type FileId, hasLoaded, LoadState, Mark, SharedRefs, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
 import { Conflicts } from "./objects/conflicts.ts";
 import type { ObjectSettings } from "./objects/load-objects.ts";
@@ -113,7 +113,7 @@ export async function loadFile(store: Store, name: string, settings: LoadSetting
 function ignore(store: Store, path: string): LoadResult {
   using mark = Mark.ofPath(store, path);
   // The store does not need the file, so it need not be readable.
-  if (mark.fingerprint !== 0n && attempt(() => mark.mismatchAt(path)) !== undefined)
+  if (mark.fingerprint !== 0n && attempt(() => mark.isMismatchAt(path)))
     warnOnce(
       `${path} was not loaded: it has been replaced, but the store "${store.name}" still exists. To restore a backup, ` +
         "destroy the store first, or load the file with the option replace. The next save keeps it under another name.",
@@ -165,14 +165,21 @@ async function loadVerified(
   digest?: string,
 ): Promise<LoadResult> {
   const { once = false, replace = false, isVerbatim } = settings;
-  const { cacheState, pinned } = await file.verify(() => checkRunning(owner, settings));
+  const version = file.version();
+  const { cacheState, pinned, digest: contents } = await file.verify(() => checkRunning(owner, settings));
   const saved = await file.read();
   const isCache = cacheNameOf(owner.name) !== undefined;
   if (!isVerbatim && isCache !== (cacheNameOf(saved.header.store) !== undefined))
     throw new SaveFileError(`the file holds "${saved.header.store}", which is ${isCache ? "not " : ""}a cache`);
   new Room(owner, saved.header, file.bytes).prepare(pinned.total);
   using entries = isCache && !isVerbatim ? new SavedEntries(owner, cacheState, { once, replace }) : undefined;
-  return await loadRecords(owner, saved, file.bytes, { ...settings, converter: entries, pinned }, digest);
+  return await loadRecords(
+    owner,
+    saved,
+    file.bytes,
+    { ...settings, converter: entries, pinned, id: { digest: contents, version } },
+    digest,
+  );
 }
 
 /** Loads a file, or a pipe that can't be verified first. `digest` makes it resumable, and requires `takeTurn`. */
@@ -180,10 +187,10 @@ export async function loadRecords(
   owner: Store,
   saved: SavedStore,
   totalBytes: number,
-  settings: LoadSettings & Pick<RecordSettings, "converter" | "pinned">,
+  settings: LoadSettings & Pick<RecordSettings, "converter" | "pinned"> & { id?: FileId },
   digest?: string,
 ): Promise<LoadResult> {
-  const { once, replace = false, isVerbatim, signal, onProgress, onObject, converter, pinned } = settings;
+  const { once, replace = false, isVerbatim, signal, onProgress, onObject, converter, pinned, id } = settings;
   checkRunning(owner, settings);
   using store = messagesOf(owner);
   const { header } = saved;
@@ -196,16 +203,20 @@ export async function loadRecords(
   using restorer = new StructureLoader(store, saved.header, signal, replace);
   const conflicts = resumes ? new Conflicts(store, mark.conflicts, mark.log) : new Conflicts(store);
   using _ = { [Symbol.dispose]: () => warnOfConflicts(conflicts) };
-  const outcome = outcomeOf(store, header);
   // The store's values then derive from those in the file.
-  const hadAll = header.origin === inspectorOf(store).id || (outcome?.isSameFile && !outcome.loss);
+  const hadAll = header.origin === inspectorOf(store).id || hasLoaded(store, header, { digest: id?.digest });
   const report = (objects: number) => onProgress?.({ objects, bytes: saved.progress, totalBytes });
   const objects = await saved.load(store, replace, {
     keepsExisting: !replace && !isVerbatim,
     signal,
     onObject,
     converter,
-    restore: (record, number) => room.retry(() => restorer.restore(record, number)),
+    async restore(record, number) {
+      const isRestored = await room.retry(() => restorer.restore(record, number));
+      // Of a first file, only the records that are in the store already are skipped.
+      if (!isRestored && !restorer.isFirstFile) conflicts.noteLeftOut();
+      return isRestored;
+    },
     conflicts: hadAll ? undefined : conflicts,
     growFor: error => room.growFor(error),
     pinned,
@@ -222,17 +233,19 @@ export async function loadRecords(
     },
   });
   journal?.free();
-  const mayBeKept = header.store === store.name ? cacheNameOf(store.name) === undefined : conflicts.totals[0] !== 0;
+  // A pipe from another store is a copy, which leaves no file to replace.
+  const mayBeReplaced = id !== undefined || header.store === store.name;
   // If there is no room for this mark, a save merely keeps the file.
-  if (!hadAll && mayBeKept) attempt(() => Mark.noteOutcome(store, header, conflicts.totals));
+  if (!hadAll && mayBeReplaced)
+    attempt(() => Mark.noteOutcome(store, header, id ?? { digest: saved.digest }, conflicts.flags[0]!));
   if (mark !== undefined) mark.state = LoadState.DONE;
   report(objects);
   const result = { loaded: true, objects, skipped: saved.skipped, ...restorer.counts };
   return conflicts.names.size > 0 ? { ...result, conflicts: [...conflicts.names] } : result;
 }
 
-function warnOfConflicts({ store, names, totals }: Conflicts): void {
-  if (totals[0] === 0) return;
+function warnOfConflicts({ store, names, hasTakenNames }: Conflicts): void {
+  if (!hasTakenNames) return;
   const what = names.size > 0 ? listed([...names]) : "names that an interrupted load had reached";
   const text =
     `The store "${store.name}" already had other values for ${what}, so the saved ones were not loaded. ` +

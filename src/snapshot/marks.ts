@@ -5,6 +5,7 @@ import { REF_WORDS, writeRef } from "../native/ref-id.ts";
 import { arrayOver, type LiveBytes } from "../native/views.ts";
 import { type ObjectRef, refAt } from "../object/ref.ts";
 import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
+import { randomUuid } from "../runtime/values/random.ts";
 import { inspectorOf, refsOf, structuresOf } from "../store/access.ts";
 import { type SharedStructure, StructureKind } from "../store/shared/structures.ts";
 import type { Store } from "../store/store.ts";
@@ -34,12 +35,18 @@ const GENERATION = 2;
 const FINGERPRINT = 2;
 const SAVED_AT = 6;
 const PARTIAL_FINGERPRINT = 4;
-/** The index of the 32-bit words with `Conflicts.totals`, in the marks of contents and of outcomes. */
+/** The mark of an outcome identifies the last file that was loaded completely. */
+const DIGEST = 2;
+const VERSION = 4;
+/** Indexes of 32-bit words in the marks of contents and of outcomes: `Conflicts.flags`, and a hash for release 0.6. */
 const CONFLICTS = 6;
+const SERIES = 7;
 const BYTES = 40;
 const LOG_BYTES = 4096;
 
 const LOCK_NAME = "plasmid load";
+/** The complete loads from stores with other names share one mark, because there may be any number of them. */
+const OTHER_STORES = "loaded other";
 const SHOWN_CHARACTERS = 64;
 
 /** The state of a load, in shared memory. */
@@ -70,15 +77,21 @@ export class Mark implements Disposable {
     return new Mark(store, `origin ${xxHash64(origin).toString(16)}`);
   }
 
-  /** Records that a load of a file is complete, apart from the conflicts in `totals`. @throws StoreFullError */
-  static noteOutcome(store: Store, header: StoreHeader, totals: Uint32Array): void {
-    using mark = new Mark(store, outcomeName(header));
-    mark.conflicts.set([mark.conflicts[0]! | totals[0]!, totals[1]! || mark.conflicts[1]!]);
-    mark.completed = idOf(header);
+  /** Records that a load of a file has finished, with these `Conflicts.flags`. @throws StoreFullError */
+  static noteOutcome(store: Store, header: StoreHeader, { digest, version = 0n }: FileId, flags: number): void {
+    using mark = new Mark(store, flags === 0 && header.store !== store.name ? OTHER_STORES : outcomeName(header));
+    Atomics.or(mark.#words, CONFLICTS, flags);
+    // Release 0.6 replaces a kept file if this hash repeats at the next start.
+    Atomics.store(mark.#words, SERIES, xxHash32(randomUuid()));
+    mark.completed = xxHash32(`${header.generation} ${header.place}`) || 1;
+    if (flags !== 0) return;
+    const words = arrayOver(BigUint64Array, mark.#structure.buffer);
+    Atomics.store(words, DIGEST, xxHash64(digest!));
+    Atomics.store(words, VERSION, version);
   }
 
   get conflicts(): Uint32Array {
-    return this.#words.subarray(CONFLICTS);
+    return this.#words.subarray(CONFLICTS, CONFLICTS + 1);
   }
 
   get log(): Uint8Array {
@@ -109,7 +122,7 @@ export class Mark implements Disposable {
 
   /** Call it once the store's own file is at the path. `startMs` is the Unix time at which its save began. */
   noteSaved(generation: number, startMs: number): void {
-    // A race can only leave a lower generation, which makes `mismatchAt` less strict until the next save.
+    // A race can only leave a lower generation, which makes `isMismatchAt` less strict until the next save.
     if (generation > this.generation) Atomics.store(this.#words, GENERATION, generation);
     Atomics.store(this.#words, SAVED_AT, startMs / 1000);
     this.noteLoaded();
@@ -119,7 +132,7 @@ export class Mark implements Disposable {
   noteLoaded(file?: SnapshotFile): void {
     const words = arrayOver(BigUint64Array, this.#structure.buffer);
     // Release 0.5 knows no conflicts, but keeps a file whose fingerprint it does not find.
-    const isPartial = file !== undefined && Boolean(outcomeOf(this.#store, file.header()!)?.loss);
+    const isPartial = file !== undefined && Boolean(wordsOf(this.#store, outcomeName(file.header()!))?.[CONFLICTS]);
     Atomics.store(words, PARTIAL_FINGERPRINT, file?.fingerprint() ?? 1n);
     Atomics.store(words, FINGERPRINT, isPartial ? 0n : words[PARTIAL_FINGERPRINT]!);
   }
@@ -130,19 +143,17 @@ export class Mark implements Disposable {
     return Atomics.load(words, FINGERPRINT) || Atomics.load(words, PARTIAL_FINGERPRINT);
   }
 
-  /** Returns the fingerprint of the file at `path`, or undefined if the store loaded it or it is its latest save. */
-  mismatchAt(path: string): bigint | undefined {
+  /** Whether there is a file at `path` that is neither the one that the store loaded nor its latest save. */
+  isMismatchAt(path: string): boolean {
     // Read the mark first, because a save changes it after the file.
     const [loaded, latest, latestAt] = [this.fingerprint, this.generation, 1000 * Atomics.load(this.#words, SAVED_AT)];
     using file = SnapshotFile.open(path);
-    if (file === undefined) return undefined;
+    if (file === undefined) return false;
     const { origin, generation, place } = file.header() ?? {};
     // Release 0.4 may share the store, and writes no generation.
     const isLatest =
       generation === undefined ? file.savedAt() > latestAt : generation >= latest && place === placeOf(path);
-    if (origin === inspectorOf(this.#store).id && isLatest) return undefined;
-    const fingerprint = file.fingerprint();
-    return fingerprint === loaded ? undefined : fingerprint;
+    return !(origin === inspectorOf(this.#store).id && isLatest) && file.fingerprint() !== loaded;
   }
 
   /** Records the id of the first save that is loaded. Returns whether that is `save`. */
@@ -163,25 +174,31 @@ export class Mark implements Disposable {
 
 /** Like `Mark.ofPath(…).state`, but creates nothing, so it works in a full store. */
 export function stateOf(store: Store, path: string): LoadState {
-  const read = (buffer: LiveBytes) => Atomics.load(arrayOver(Uint32Array, buffer), STATE) as LoadState;
-  return structuresOf(store).peek(StructureKind.snapshot, nameOf(path), read) ?? LoadState.NONE;
+  return (wordsOf(store, nameOf(path))?.[STATE] as LoadState | undefined) ?? LoadState.NONE;
 }
 
-/** The `Conflicts.totals` of the complete loads from one saved store, and whether the last was of this very file. */
-type Outcome = { loss: number; hash: number; isSameFile: boolean };
+/** The digest of a file's contents, and its `SnapshotFile.version`. Either identifies it. */
+export type FileId = { digest?: string | undefined; version?: bigint | undefined };
 
-export function outcomeOf(store: Store, header: StoreHeader): Outcome | undefined {
-  return structuresOf(store).peek(StructureKind.snapshot, outcomeName(header), buffer => {
-    const words = arrayOver(Uint32Array, buffer);
-    const id = Atomics.load(words, COMPLETED);
-    return id === 0
-      ? undefined
-      : { loss: words[CONFLICTS]!, hash: words[CONFLICTS + 1]!, isSameFile: id === idOf(header) };
-  });
+/** Whether the marks prove that the store has loaded all pinned data of this very file. */
+export function hasLoaded(store: Store, header: StoreHeader, { digest, version }: FileId): boolean {
+  const outcome = wordsOf(store, outcomeName(header));
+  for (const words of [outcome, wordsOf(store, OTHER_STORES)]) {
+    const ids = words && new BigUint64Array(words.buffer);
+    if (ids && (ids[VERSION] === version || (digest !== undefined && ids[DIGEST] === xxHash64(digest)))) return true;
+  }
+  // Release 0.6 records the digest only in the mark of the contents. That also outlasts the load of another file.
+  const contents = digest === undefined ? undefined : wordsOf(store, digest);
+  return contents?.[STATE] === LoadState.DONE && contents[CONFLICTS] === 0 && outcome?.[CONFLICTS] === 0;
+}
+
+/** Returns a copy of a mark's words, if it exists. */
+function wordsOf(store: Store, name: string): Uint32Array | undefined {
+  const read = (buffer: LiveBytes) => arrayOver(Uint32Array, buffer, 0, BYTES / 4).slice();
+  return structuresOf(store).peek(StructureKind.snapshot, name, read);
 }
 
 const outcomeName = ({ origin, store }: StoreHeader): string => `loaded ${xxHash64(origin ?? store).toString(16)}`;
-const idOf = ({ generation, place }: StoreHeader): number => xxHash32(`${generation} ${place}`) || 1;
 
 function nameOf(path: string): string {
   return `${basename(path).slice(0, SHOWN_CHARACTERS).toWellFormed()} ${xxHash64(path).toString(16)}`;

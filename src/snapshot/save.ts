@@ -1,37 +1,31 @@
-import { copyFileSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { mkdirSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { warnOnce } from "../base/arguments.ts";
-import { attempt } from "../base/attempt.ts";
 import type { Cache } from "../cache/cache.ts";
-import { cacheNameOf } from "../cache/entries.ts";
 import { unixMs } from "../runtime/process/process.ts";
-import { xxHash64 } from "../runtime/values/hash.ts";
 import { inspectorOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { saveCacheState } from "./caches/saved-state.ts";
 import { headerAt, placeOf, SnapshotFile, withFile } from "./file.ts";
 import type { ByteWriter } from "./format/bytes.ts";
 import { canonicalPath, replaceFile } from "./format/replace-file.ts";
-import { SaveFileError, type StoreHeader } from "./format/save-format.ts";
-import { LoadState, Mark, outcomeOf, stateOf, takeTurn } from "./marks.ts";
+import { hashOfLosses, SaveFileError, type StoreHeader } from "./format/save-format.ts";
+import { beginKeeping, finishKeeping, hasUnloaded, inspectPrevious, notLoaded, type Previous } from "./keep.ts";
+import { LoadState, Mark, stateOf, takeTurn } from "./marks.ts";
 import { messagesOf } from "./messages.ts";
-import { isLarger } from "./objects/conflicts.ts";
 import { type SaveResult, saveStore } from "./objects/save-store.ts";
 import { checkArguments, checkRunning, SAVE_OPTION_NAMES, type SnapshotOptions } from "./options.ts";
 import { structureRecords } from "./structures.ts";
 
 const LISTED_NAMES = 10;
 
-/** The value of `StoreHeader.unloaded` if no load of the file has finished. */
-const EVERYTHING = 1;
-
 /**
  * Writes a store's named and pinned objects, counters and channels to a file, or a cache's entries. All processes may use
  * the store meanwhile, and may save to the same file. The file is replaced atomically, and is on the disk when the promise
  * resolves. Its directory is created if necessary. If the file is being loaded, the save waits for that.
  *
- * A previous file that may have data which the store lacks, such as a backup that was never loaded, is kept under another
- * name, with a warning. So is the last one from before the store lost data.
+ * A previous file with pinned data that this store has not loaded is kept under another name, with a warning, until you
+ * delete it. So is the last one from before the store lost data.
  *
  * @param source A namespace stands for its whole cache.
  * @throws (rejects) SaveFileError if the file cannot be written, or holds data that this store has yet to load;
@@ -74,35 +68,35 @@ export async function saveFile(owner: Store, file: string, settings: SaveSetting
     let state: LoadState;
     let mark: Mark | undefined;
     let generation = 0;
-    let unloaded: number | undefined;
+    let inspected: Previous | undefined;
+    let reason: string | undefined;
     const write = async (writer: ByteWriter) => {
       state = await awaitLoad(owner, path, signal);
       if (state !== LoadState.NONE) mark ??= marks.use(Mark.ofPath(owner, path));
+      inspected = await inspectPrevious(owner, path, () => checkRunning(owner, settings));
       // Other processes may know the file by another path, which has its own mark.
       const previous = headerAt(path);
       generation = 1 + Math.max(mark?.generation ?? 0, previous?.origin === id ? (previous.generation ?? 0) : 0);
-      unloaded = unloadedOf(owner, previous);
       return await writeSnapshot(owner, writer, settings, {
         generation,
         place: placeOf(path),
-        ...(unloaded && { unloaded }),
         ...(mark && { once: true }),
       });
     };
     const beforeRename = (result: SaveResult, spare: string) => {
       using previous = SnapshotFile.open(path);
       // A load that begins during the save adds objects that the save has missed.
-      if (stateOf(owner, path) !== state || unloadedOf(owner, previous?.header()) !== unloaded) return false;
+      if (stateOf(owner, path) !== state || inspected?.isLoadedNow?.()) return false;
       if (previous === undefined) return true;
-      const other = mark?.mismatchAt(path);
-      const reason: Reason | undefined =
-        other === undefined
-          ? (hasUnloaded(owner, previous, result.bytes) ?? isBetter(owner, previous, result.missing))
-          : { id: other, text: `the store "${owner.name}" has not loaded it` };
-      return reason === undefined || keep(path, previous, spare, reason);
+      reason =
+        hasUnloaded(owner, previous, inspected) ??
+        (mark?.isMismatchAt(path) ? notLoaded(owner) : isBetter(owner, previous, result.missing));
+      return reason === undefined || beginKeeping(path, previous, spare);
     };
+    const isOwnFile = () => headerAt(path)?.origin === id;
     const mode = isPrivate ? 0o600 : undefined;
-    const saved = await replaceFile(path, write, { signal, beforeRename, isSynced: true, mode });
+    const saved = await replaceFile(path, write, { signal, beforeRename, isOwnFile, isSynced: true, mode });
+    finishKeeping(path, reason);
     if (!owner.closed) mark?.noteSaved(generation, startMs);
     return saved;
   } catch (error) {
@@ -145,69 +139,15 @@ export function listed(names: readonly string[]): string {
   return shown.join(", ") + (names.length > shown.length ? " and more" : "");
 }
 
-/** Why a file is kept. There is one kept file for each `id`: the first, or with `replaces` the latest. */
-type Reason = { id: bigint; text: string; replaces?: boolean };
-
-/** Returns `StoreHeader.unloaded` for the file that replaces the one with this header. */
-function unloadedOf(store: Store, header: StoreHeader | undefined): number | undefined {
-  if (header === undefined || cacheNameOf(header.store) !== undefined) return undefined;
-  if (header.origin === inspectorOf(store).id) return header.unloaded;
-  const outcome = outcomeOf(store, header);
-  if (outcome === undefined) return header.store === store.name ? EVERYTHING : undefined;
-  return outcome.loss ? outcome.hash || EVERYTHING : undefined;
-}
-
-/** A file from an earlier life is kept unless a mark proves that it was loaded, however a load may have ended. */
-function hasUnloaded(store: Store, file: SnapshotFile, newBytes: number): Reason | undefined {
-  const header = file.header();
-  const unloaded = unloadedOf(store, header);
-  if (header === undefined || header.origin === inspectorOf(store).id) return undefined;
-  const outcome = outcomeOf(store, header);
-  const hasMore = !outcome?.loss && isLarger(file.bytes, newBytes);
-  // The store loaded another file of that life. This one is a backup of the same data, unless it has much more.
-  if (unloaded === undefined && (outcome?.isSameFile !== false || !hasMore)) return undefined;
-  // The previous start left out the same names and records, and kept the file before this one for good.
-  const isRepublished = !hasMore && header.unloaded === unloaded;
-  const id = isRepublished ? BigInt(unloaded!) : xxHash64(header.origin ?? `${file.fingerprint()}`);
-  const repeat = isRepublished ? ", nor at the one before. If that happens again, the copy is replaced" : "";
-  return { id, text: `the store "${store.name}" did not load all of it at its start${repeat}`, replaces: true };
-}
-
 /** The previous file is better if the store has lost data, whether this save or an earlier read detected the loss. */
-function isBetter(store: Store, file: SnapshotFile, missing: readonly string[] | undefined): Reason | undefined {
-  const { id } = inspectorOf(store);
+function isBetter(store: Store, file: SnapshotFile, missing: readonly string[] | undefined): string | undefined {
   const { quarantinedTotal } = store.stats();
   const previous = file.header();
-  const known = previous?.origin === id ? (previous.lost ?? 0) : 0;
-  const text = missing ? `the new one lacks ${listed(missing)}` : "damaged objects have been lost since";
-  if (previous?.store === store.name && quarantinedTotal > known)
-    return { id: xxHash64(`${id} ${quarantinedTotal}`), text };
-  return missing && { id: xxHash64(`${id} ${missing.toSorted()}`), text };
-}
-
-/** Preserves `file` as a hard link or copy, atomically. Returns false if another save has interfered. */
-function keep(path: string, file: SnapshotFile, spare: string, { id, text, replaces }: Reason): boolean {
-  const kept = `${path}.${id.toString(16)}.kept`;
-  if (!replaces && existsSync(kept)) return true;
-  try {
-    // Not all file systems have links, and Linux refuses one to another user's file.
-    attempt(() => linkSync(path, spare));
-    if (!existsSync(spare)) copyFileSync(path, spare);
-    using copy = SnapshotFile.open(spare);
-    if (copy?.fingerprint() !== file.fingerprint()) return false;
-    renameSync(spare, kept);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
-    throw error;
-  } finally {
-    rmSync(spare, { force: true });
-  }
-  process.emitWarning(
-    `The previous ${path} was kept as ${kept}, because ${text}.`,
-    "PlasmidWarning",
-    "PLASMID_SNAPSHOT_KEPT",
-  );
-  return true;
+  const isOwn = previous?.origin === inspectorOf(store).id;
+  if (isOwn && file.hasLosses(hashOfLosses(quarantinedTotal, missing ?? []))) return undefined;
+  if (missing !== undefined) return `the new one lacks ${listed(missing)}`;
+  const hasLostMore = previous?.store === store.name && quarantinedTotal > (isOwn ? (previous.lost ?? 0) : 0);
+  return hasLostMore ? "damaged objects have been lost since" : undefined;
 }
 
 /** Waits for a running load of the file. @throws SaveFileError if the store lacks what the file holds */

@@ -50,6 +50,11 @@ export class StructureLoader implements Disposable {
     this.#signal = signal;
   }
 
+  /** Whether all of the file's messages and counter values are added. Known after the first `restore`. */
+  get isFirstFile(): boolean {
+    return this.#isFirstFile;
+  }
+
   /**
    * Call it in the order of the file. `number` counts all of its records, from 1. Returns false if the record was
    * skipped. If a loader dies during a record, the next loader repeats the call.

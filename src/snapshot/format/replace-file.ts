@@ -3,6 +3,8 @@
  *
  * Writers need no lock, so a paused one delays nobody. Before its rename, a writer removes the partial files that
  * existed when it began. Their renames then fail, so a slow writer never replaces the file of one that began later.
+ * Each writer creates its own partial file before it lists the others, so of any two, at least one sees the other. It
+ * removes them before `beforeRename`, so no other writer replaces the file between that call and the rename.
  */
 
 import {
@@ -40,6 +42,8 @@ export interface ReplaceSettings<T> {
   isSynced?: boolean;
   /** Called right before the rename. If it returns false, the file is written again. `spare` is a temporary path. */
   beforeRename?: (result: T, spare: string) => boolean;
+  /** Whether the file of a writer that began later makes this write unnecessary. Default: it does. */
+  isOwnFile?: () => boolean;
 }
 
 /** Resolves symbolic links, also in a path that does not exist yet. */
@@ -73,13 +77,12 @@ export async function replaceFile<T>(
 async function tryReplace<T>(
   target: string,
   write: (writer: ByteWriter) => Promise<T>,
-  { signal, mode, isSynced, beforeRename }: ReplaceSettings<T>,
+  { signal, mode, isSynced, beforeRename, isOwnFile }: ReplaceSettings<T>,
 ): Promise<{ result: T } | undefined> {
   const startMs = unixMs();
   const before = statSync(target, { throwIfNoEntry: false });
   const prefix = `.${xxHash64(basename(target)).toString(16)}-`;
-  const earlier = partialFiles(dirname(target), prefix);
-  for (const path of earlier) if (isAbandoned(path)) remove(path);
+  for (const path of partialFiles(dirname(target), prefix)) if (isAbandoned(path)) remove(path);
   const partial = join(dirname(target), `${prefix}${ownPidNamespace()}-${process.pid}-${randomUuid()}.partial`);
   // The permission model of Node.js has no fsync, so there each write waits for the disk.
   const syncsWrites = isSynced && process.permission !== undefined;
@@ -88,6 +91,7 @@ async function tryReplace<T>(
   const removeOwn = () => remove(partial);
   signal?.addEventListener("abort", removeOwn);
   try {
+    const earlier = partialFiles(dirname(target), prefix).filter(path => path !== partial);
     const writer = new ByteWriter(fd);
     const result = await write(writer);
     await writer.flush();
@@ -97,8 +101,8 @@ async function tryReplace<T>(
     attempt(() => utimesSync(partial, startMs / 1000, startMs / 1000));
     if (isSynced && !syncsWrites) await promisify(fsync)(fd);
     signal?.throwIfAborted();
-    if (beforeRename?.(result, `${partial}.partial`) === false) return undefined;
     for (const path of earlier) remove(path);
+    if (beforeRename?.(result, `${partial}.partial`) === false) return undefined;
     try {
       renameSync(partial, target);
     } catch (error) {
@@ -106,6 +110,7 @@ async function tryReplace<T>(
       // If a writer that began later has replaced the file, its contents are newer, so this write is not needed.
       const after = statSync(target, { throwIfNoEntry: false });
       if (after === undefined || after.mtimeMs <= startMs || after.mtimeMs === before?.mtimeMs) return undefined;
+      if (isOwnFile?.() === false) return undefined;
     }
     return { result };
   } finally {
@@ -135,15 +140,20 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Makes a rename durable. Some systems cannot open or sync a directory. */
+/** Makes a rename durable. */
 async function syncDirectory(path: string): Promise<void> {
   try {
     // Not a FileHandle, because the one that Yarn's Plug'n'Play substitutes can neither sync nor be disposed of.
     const fd = openSync(path, "r");
     await promisify(fsync)(fd).finally(() => closeSync(fd));
   } catch (error) {
-    if (!["EACCES", "EINVAL", "EISDIR", "ENOTSUP", "EPERM", "ERR_ACCESS_DENIED"].includes(codeOf(error)!)) throw error;
+    if (!isSyncRefused(error)) throw error;
   }
+}
+
+/** Some systems cannot open or sync a directory, or a file that is only open for reading. */
+export function isSyncRefused(error: unknown): boolean {
+  return ["EACCES", "EINVAL", "EISDIR", "ENOTSUP", "EPERM", "ERR_ACCESS_DENIED"].includes(codeOf(error)!);
 }
 
 function remove(path: string): void {

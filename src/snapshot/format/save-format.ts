@@ -10,6 +10,7 @@ import { PlasmidError } from "../../base/errors.ts";
 import { decode } from "../../codec/index.ts";
 import type { StandardWriter } from "../../codec/standard.ts";
 import { deadCopyOf, type ObjectRef } from "../../object/ref.ts";
+import { xxHash64 } from "../../runtime/values/hash.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 
@@ -20,8 +21,6 @@ export interface StoreHeader {
   maxObjects: number;
   /** The capacity that the store was opened with, if it has grown since. */
   resizedFrom?: number;
-  /** Identifies what the store did not load of the other store's file that it replaced. */
-  unloaded?: number;
   /** The random id of the saved store, which changes whenever the store is created again. */
   origin?: string;
   /** Set if the saved store loaded this path with `once`. A recreated store must also load it before saving to it. */
@@ -82,6 +81,13 @@ export interface EndHeader {
   objects: number;
   /** The tables and clock of a cache, which the code for objects passes on unchanged. */
   cache?: unknown;
+  /** `hashOfLosses`, if the store has lost data. It must be the last key. */
+  losses?: string;
+}
+
+/** Identifies the store's `quarantinedTotal` at the end of a save, and the names that the save has left out. */
+export function hashOfLosses(lost: number, missing: Iterable<string>): string {
+  return xxHash64(`${lost} ${[...missing].sort()}`).toString(16);
 }
 
 export type Header = StoreHeader | ObjectHeader | StructureHeader | EndHeader;

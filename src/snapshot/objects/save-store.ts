@@ -17,6 +17,7 @@ import {
   deadMessageOf,
   encodeHeader,
   type Header,
+  hashOfLosses,
   type ObjectHeader,
   START,
   type StoreHeader,
@@ -83,9 +84,14 @@ export async function saveStore(store: Store, to: ByteWriter, settings: SaveSett
   if (hasUnnamedRoots) await saver.saveUnnamed();
   await saver.saveStructures(after);
   const cache = settings.cacheState?.();
-  await saver.record({ objects: saver.count, ...(cache !== undefined && { cache }) });
-  await to.flush();
   const { missing, incomplete } = saver;
+  const lost = store.stats().quarantinedTotal;
+  await saver.record({
+    objects: saver.count,
+    ...(cache !== undefined && { cache }),
+    ...(lost + missing.size > 0 && { losses: hashOfLosses(lost, missing) }),
+  });
+  await to.flush();
   return {
     objects: saver.count - saver.deadRefs,
     bytes: to.position,

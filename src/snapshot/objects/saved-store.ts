@@ -100,9 +100,11 @@ export class SavedStore {
     let loaded = 0;
     const pace = new Pace(() => onPause?.(loaded));
     using objects = new ObjectLoader(store, this.#records, pace, replace, settings);
-    const count = (isLoaded: boolean | undefined) => {
+    const count = (header: ObjectHeader, isLoaded: boolean | undefined) => {
       if (isLoaded) loaded++;
       else if (isLoaded === false) this.skipped++;
+      // In a cache, even a pinned object is optional.
+      if (isLoaded === false && settings.converter !== undefined && isPinned(header)) settings.conflicts?.noteLeftOut();
     };
     const finish = (header: ObjectHeader | StructureHeader, step: number) => {
       objects.endContainer(header);
@@ -122,17 +124,19 @@ export class SavedStore {
       const visit: Visit = (header, number) => {
         if (!isDue(header) || (first + number <= completed && !("isContained" in header)))
           return finish(header, first + number);
-        const isLoaded = header instanceof SmallRecord ? objects.loadSmall(header) : undefined;
-        count(isLoaded);
+        if (!(header instanceof SmallRecord)) return false;
+        const isLoaded = objects.loadSmall(header);
+        count(header, isLoaded);
         return isLoaded !== undefined && finish(header, first + number);
       };
       await this.#each(pace, visit, gateOf(store), async (header, number) => {
         objects.isOptional = !isKept(header) || settings.converter !== undefined;
         if ("structure" in header) {
           const refs = objects.referencesOf(header);
+          if (refs === undefined) settings.conflicts?.noteLeftOut();
           if (!(refs && (await restore?.({ fields: header.structure, objects: refs }, number)))) this.skipped++;
         } else if (first + number <= completed) await objects.recall(header, this.#objects);
-        else count(await objects.load(header, this.#objects));
+        else count(header, await objects.load(header, this.#objects));
         finish(header, first + number);
       });
     }
