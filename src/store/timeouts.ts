@@ -36,7 +36,7 @@ export const PART_FETCH_TIMEOUT_MS = 60_000;
 /** Timeout for restoring a spilled shared structure. */
 export const STRUCTURE_RESTORE_TIMEOUT_MS = 10_000;
 
-/** Default time that a synchronous put blocks for space: normally, and while other processes collect old versions. */
+/** Default time that a synchronous put blocks for space: normally, and while other processes collect garbage. */
 export const FULL_TIMEOUT_MS = { usual: 100, collecting: 3000 } as const;
 
 /** Maximum time for which a put waits for other processes to release old versions, while they make no progress. */

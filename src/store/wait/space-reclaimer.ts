@@ -8,6 +8,7 @@ import { coalesced, now } from "../../runtime/time/clock.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
+import { RefHolders } from "./ref-holders.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
 import { RENEWS, type WaitOptions } from "./wait-options.ts";
@@ -54,6 +55,7 @@ export class SpaceReclaimer {
   // For error messages: the limit that stopped views from being moved to private memory, or "" if none did.
   #privateLimit = "";
   readonly #queue: SpaceQueue;
+  readonly #refHolders: RefHolders;
   /** How many asynchronous waiters got their space at the head of the queue. */
   #servedCount = 0;
   // Result of the last spill pass, and its error if it failed.
@@ -69,6 +71,7 @@ export class SpaceReclaimer {
     this.#fullTimeoutMs = fullTimeoutMs;
     this.#privateViews = privateViews;
     this.#queue = new SpaceQueue(segment);
+    this.#refHolders = new RefHolders(segment);
     this.reuse = new SpaceReuse(segment, gc, fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
   }
 
@@ -101,29 +104,33 @@ export class SpaceReclaimer {
     if (isAlone && !this.#isUnannounced(code)) throw this.#full(code, bytes);
     const ticket = this.#queue.join(bytes);
     try {
-      return this.#awaitOthers(() => this.#queue.attempt(ticket, attempt), needed, bytes);
+      return this.#awaitOthers(() => this.#queue.attempt(ticket, attempt), code, needed, bytes);
     } finally {
       if (this.#queue.leave(ticket)) this.#pollSoon();
     }
   }
 
   // Blocks until other processes have released enough space or the timeout expires. Returns the last attempt's code.
-  #awaitOthers(attempt: () => number, needed: number, bytes: number): number {
+  #awaitOthers(attempt: () => number, shortage: number, needed: number, bytes: number): number {
     const { core, at } = this.#segment;
     const begin = now();
     let deadline = begin + (this.#fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
+    const counts = shortage === Code.TABLE_FULL ? this.#refHolders.counts() : undefined;
     for (let extensions = 0; ; ) {
       this.#gc.requestFromOthers();
       // Call the wait even if no time is left, because on timeout it releases the objects of dead processes.
       const left = Math.max(0, Math.ceil(deadline - now()));
       let timedOut = core.plasmid_wait_space(at, Math.min(left, SPACE_POLL_MS)) < 0 && now() >= deadline;
-      // A reader with a large heap needs longer than the default to collect old versions. Check before the attempt,
-      // because it may release them in between.
+      // A process that is busy or has a large heap needs longer than the default to collect old versions or dropped refs.
+      // Check before the attempt, because it may release them in between.
       const isLast = now() - begin >= FULL_TIMEOUT_MS.collecting;
-      if (timedOut && this.#fullTimeoutMs === undefined && this.reuse.expectsRelease(isLast)) {
+      const isExpected = () =>
+        counts ? this.#refHolders.expectsRelease(counts, isLast) : this.reuse.expectsRelease(isLast);
+      if (timedOut && this.#fullTimeoutMs === undefined && isExpected()) {
         timedOut = false;
         deadline = now() + SPACE_POLL_MS;
-        this.#gc.requestFromOthers(extensions++ === 0);
+        // A holder that has collected recently ignores a request, so repeat it.
+        this.#gc.requestFromOthers(extensions++ === 0 || counts !== undefined);
       }
       const endsWeakPins = timedOut || now() - begin >= SPACE_POLL_MS;
       const code = this.#steps(attempt, attempt(), needed, { endsWeakPins });
