@@ -325,6 +325,14 @@ export const killsHost = task(
   { idempotent: true, retries: 1 },
 );
 export const say = task(import.meta, "say", (text: string) => console.log(text));
+/** With "result", the warning comes from encoding the result. */
+export const warn = task(import.meta, "warn", (from: "function" | "failure" | "result") => {
+  const emit = () => process.emitWarning(`from its ${from}`, { code: "CAREFUL", detail: "in detail" });
+  if (from === "result") return Object.defineProperty({}, "value", { enumerable: true, get: emit });
+  emit();
+  if (from === "failure") throw new Error("failed");
+  return undefined;
+});
 /** Reads the values of another task. */
 export const totalOf = task(import.meta, "totalOf", async (numbers: RefStream<number>) => {
   let total = 0;

@@ -194,6 +194,16 @@ test("a result outlives its killed program while another one has a ref", async (
   expect((await pool.get(result)).at(-1)).toBe(7);
 }, 60_000);
 
+test.each(["function", "failure", "result"] as const)("a client receives a warning from a task's %s", async from => {
+  using error = spyOn(console, "error").mockImplementation(() => undefined);
+  await using own = await Pool.connect("main", { directory: folder.path });
+  await own.run(tasks.warn, from).catch(() => undefined);
+  const printed = () => error.mock.calls.map(([, text]) => text).join("\n");
+  await until(() => printed().includes("in detail"));
+  expect(printed()).toMatch(new RegExp(`^\\(warn, pid \\d+\\) .*CAREFUL.* from its ${from}`));
+  expect(printed().split("from its")).toHaveLength(2);
+});
+
 test("a client receives the output of its own tasks, up to a limit", async () => {
   await using _other = await Pool.connect("main", { directory: folder.path });
   using log = spyOn(console, "log").mockImplementation(() => undefined);

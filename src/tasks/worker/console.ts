@@ -2,7 +2,6 @@ import { fstatSync } from "node:fs";
 import type { Writable, WritableOptions } from "node:stream";
 import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { isNative } from "../../runtime/values/is-native.ts";
 import { currentJob, taskContext } from "../client/context.ts";
 import { thisNode } from "../protocol/failure.ts";
 import type { FromWorker } from "../protocol/messages.ts";
@@ -85,10 +84,20 @@ export function prefixConsole(onLines: LineListener): void {
     // Under `node --frozen-intrinsics` this has no effect, and lines are printed without a prefix.
     Reflect.set(console, name, method);
   }
-  // Bun's listener bypasses the console. It is wrapped instead of replaced, because it knows the flags for warnings.
-  const printWarning = process.listeners("warning").find(each => each.name === "onWarning" && isNative(each));
+  printWarningsAtOnce(onLines);
+}
+
+/**
+ * The runtime prints a warning in the next tick, when its task may have ended and its client gone. This calls the runtime's
+ * listener at once. That listener is wrapped instead of replaced, because it knows the flags for warnings.
+ */
+function printWarningsAtOnce(onLines: LineListener): void {
+  const printWarning = process.listeners("warning").find(each => each.name === "onWarning");
   if (printWarning === undefined) return;
-  process.off("warning", printWarning).on("warning", warning => {
+  const printed = new WeakSet<Error>();
+  const listener = (warning: Error) => printed.has(warning) || printNow(warning);
+  const printNow = (warning: Error) => {
+    // Bun's listener bypasses the console.
     const { write } = process.stderr;
     process.stderr.write = text => prefixingStream(STDERR, onLines).write(text);
     try {
@@ -96,7 +105,27 @@ export function prefixConsole(onLines: LineListener): void {
     } finally {
       process.stderr.write = write;
     }
-  });
+  };
+  process.off("warning", printWarning).on("warning", listener);
+  const emitLater = process.emitWarning.bind(process) as (...args: unknown[]) => void;
+  process.emitWarning = function emitWarning(given: string | Error, ...rest: unknown[]): void {
+    const warning = typeof given === "string" ? warningOf(given, rest, emitWarning) : given;
+    emitLater(warning, ...rest);
+    if (!process.listeners("warning").includes(listener)) return;
+    printNow(warning);
+    printed.add(warning);
+  };
+}
+
+/** Creates the error that `process.emitWarning` would, from an options object or `type`, `code` and `ctor`. */
+function warningOf(message: string, [first, second, third]: unknown[], caller: CallableFunction): Error {
+  const options = typeof first === "object" && first !== null ? first : { type: first, code: second };
+  const { type, code, detail, ctor } = options as NodeJS.EmitWarningOptions;
+  const warning = Object.assign(new Error(message), { name: (typeof type === "string" && type) || "Warning" });
+  if (typeof code === "string") Object.assign(warning, { code });
+  if (typeof detail === "string") Object.assign(warning, { detail });
+  Error.captureStackTrace(warning, [ctor, first, second, third].find(each => typeof each === "function") ?? caller);
+  return warning;
 }
 
 function processName(): string {
