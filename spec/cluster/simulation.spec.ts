@@ -909,6 +909,16 @@ describe("an actor", () => {
       expect(runs[0]!.at).toBeLessThan(500);
     });
 
+    test.each([0, 1])("the retry of a task that is `near` node %d, whose resource it has taken meanwhile", near => {
+      const nodes = [0, 1, 2].map(index => node(index === near || index === 2 ? GPU : {}));
+      const sketch = { near, options: { ...GPU, ...IDEMPOTENT }, throws: 1, ms: 400 };
+      const actor = { ...LONG, owner: near, at: 200, place: { ...GPU, near } };
+      const change = { ...scenarioFrom(nodes, [sketch]), actors: [actor].map(actorFrom) };
+      const { runs } = simulate(1, { change }).topLevel[0]!;
+      expect(runs.map(({ node }) => node.id)).toEqual(["AB"[near]!, "C"]);
+      expect(runs[1]!.at).toBeLessThan(LONG.until);
+    });
+
     test.each([
       [0, GPU],
       [1, GPU],

@@ -12,13 +12,11 @@ export class Failures {
   #since = 0;
   /** When the job stops avoiding nodes. Needed because the preferred nodes may stay busy, or wait for this job. */
   until = 0;
-  /** The node on which the last attempt failed, until `count` records it. Undefined for this node. */
+  /** The node on which the last attempt failed, until the retry is due. Undefined for this node. */
   reportedBy: string | undefined;
 
   /** Records the failure of the last attempt. Called when the retry is due. */
-  count(ownNode: string, now: number): void {
-    const node = this.reportedBy ?? ownNode;
-    this.reportedBy = undefined;
+  count(node: string, now: number): void {
     this.#counts.set(node, this.#countOf(node) + 1);
     this.#since = now;
   }

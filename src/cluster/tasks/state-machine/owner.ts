@@ -31,11 +31,16 @@ export function submit(state: State, job: Job, node: string | undefined): void {
   if (node !== undefined) locate(state, job, node);
 }
 
-/** Places a job whose retry is due. */
+/** Places a job whose retry is due. With `near`, it prefers the node where it has failed, and otherwise avoids it. */
 export function retry(state: State, job: Job): void {
   if (job.state !== "away" || state.tasks.has(job)) return;
-  if (isUnpinned(state, job)) failuresOf(state, job).count(state.config.node, state.now);
-  route(state, { ...newTask(state, job, state.config.node), wasReady: true }, true);
+  const { node } = state.config;
+  const failures = failuresOf(state, job);
+  const failedOn = failures.reportedBy ?? node;
+  failures.reportedBy = undefined;
+  const isPinned = !isUnpinned(state, job);
+  if (!isPinned) failures.count(failedOn, state.now);
+  route(state, { ...newTask(state, job, isPinned ? failedOn : node), wasReady: true }, true);
 }
 
 function failuresOf({ failures }: State, job: Job): Failures {
@@ -119,7 +124,7 @@ function grant(state: State, dialog: Dialog, job: Job): Grant {
   const granted = { number, client, priority, call, holdMs: holdMsOf(state, task) };
   if (call.options.retries === 0) return granted;
   const usedRetries = call.options.retries - retriesLeft;
-  return { ...granted, usedRetries, returnsOnFailure: isUnpinned(state, job) };
+  return { ...granted, usedRetries, returnsOnFailure: true };
 }
 
 function holdMsOf(state: State, { job, holdMs }: Task): number | undefined {
