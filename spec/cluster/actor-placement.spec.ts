@@ -328,20 +328,21 @@ test.skipIf(withoutDirectory)(
   120_000,
 );
 
-test.skipIf(withoutDirectory)(
-  "a drain lists an actor that has stopped because its owner was paused",
-  async () => {
+test.skipIf(withoutDirectory).each(["before", "during"])(
+  "a drain lists an actor that has stopped because its owner was paused %s it",
+  async when => {
     await using cluster = await startCluster([1], { timeouts: FAST_DEATH });
     const [home, host] = cluster.nodes as [TestNode, TestNode];
     await using _pool = await connect(home);
     await using model = await Model.create({ args: [newFile()], ...GPU, restarts: 3, name: "big" });
     const drain = () => drainRequest(host, "POST").then(() => drainResult(host));
-    expect((await drain()).actors).toMatchObject([{ name: "big" }]);
+    if (when === "during") expect((await drain()).actors).toMatchObject([{ name: "big" }]);
 
     home.server.child.kill("SIGSTOP");
     try {
       await host.server.logged("node died");
-      await until(async () => (await drain()).actors[0]?.state === "unconfirmed");
+      await until(async () => (await reportOf(host)).actors.length === 0);
+      expect((await drain()).actors).toMatchObject([{ name: "big", state: "unconfirmed" }]);
     } finally {
       home.server.child.kill("SIGCONT");
     }

@@ -10,7 +10,6 @@ import { resumeStream } from "../../tasks/client/stream.ts";
 import { relativeHashOf } from "../../tasks/code/version.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
 import type { Placement } from "../../tasks/host/task-host.ts";
-import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import type { ActorAddress } from "../../tasks/protocol/messages.ts";
 import type { ActorCommand, TaskCall } from "../../tasks/protocol/task-call.ts";
 import type { Job } from "../../tasks/state-machine/job.ts";
@@ -19,6 +18,7 @@ import {
   END_ACTOR_TIMEOUT_MS,
   LAST_REPORTS_TIMEOUT_MS,
   NODE_POLL_MS,
+  PARKED_TASK_TIMEOUT_MS,
   PEER_RETRY_MS,
 } from "../timeouts.ts";
 import { ActorCalls } from "./actor-calls.ts";
@@ -28,10 +28,8 @@ import { GuestCode } from "./guest-code.ts";
 import { bestNodeFor } from "./locality.ts";
 import { ModuleBundles } from "./module-bundles.ts";
 import { HeldResults } from "./results.ts";
-import type { Guest } from "./state-machine/events.ts";
 import { isQuiet } from "./state-machine/machine.ts";
 import { awaitedBy, remoteBlockersOf } from "./state-machine/routing.ts";
-import { isHosting } from "./state-machine/runner.ts";
 import {
   ASK_DETAILS,
   type BundleReply,
@@ -51,8 +49,6 @@ export class ClusterTasks implements Placement {
   readonly #bundles = new ModuleBundles();
   readonly #actorService: ActorService;
   readonly #timer: Timeout;
-  /** The actors that were here when the drain began. One that cannot move still stops if its owner is cut off. */
-  #drainedActors: Guest[] = [];
   #isClosed = false;
 
   constructor(given: Omit<TaskDeps, "peers" | "held">, taskNode: TaskNode) {
@@ -68,12 +64,18 @@ export class ClusterTasks implements Placement {
       this.#queue.update();
       this.#actorService.update();
       void this.actorCalls.update();
+      if (!this.#queue.state.isDraining) this.#forgetStoppedActors();
     }, NODE_POLL_MS);
+  }
+
+  // An owner that has died for good must not keep every later drain from being safe.
+  #forgetStoppedActors(): void {
+    const { stoppedActors } = this.#queue.guests;
+    for (const stopped of stoppedActors) if (now() - stopped.at > PARKED_TASK_TIMEOUT_MS) stoppedActors.delete(stopped);
   }
 
   /** While it drains, a node takes no tasks from other nodes, and returns those that have not started. */
   setDraining(isDraining: boolean): void {
-    this.#drainedActors = isDraining ? [...this.#queue.state.guests].filter(isHosting) : [];
     this.#queue.emit({ type: "drain", isDraining });
     this.#queue.update();
   }
@@ -118,16 +120,11 @@ export class ClusterTasks implements Placement {
   /** See `DrainedTasks`. */
   async displaced(): Promise<EndingActor[]> {
     const ask = async (node: string) => checkDisplaced(await this.#deps.peers.send(node, TaskPath.DISPLACED, null));
-    const unconfirmed = ({ job }: Guest): EndingActor => {
-      const { id = "unknown", name, detached: isDetached } = job!.call.actor!.plan;
-      return { id, type: withoutFingerprints(job!.call.task), name, isDetached, state: "unconfirmed" };
-    };
-    const { members, moves } = this.#queue.state;
-    const stopped = new Set([...moves.keys(), ...this.#drainedActors.filter(guest => !isHosting(guest))]);
-    const byOwner = Map.groupBy(stopped, ({ client }) => client.owner);
-    // Any node may own an actor that stopped here before the drain.
+    const { members } = this.#queue.state;
+    const byOwner = Map.groupBy(this.#queue.guests.stoppedActors, ({ owner }) => owner);
+    // Any node may own an actor that stopped here earlier.
     const nodes = [...new Set([...byOwner.keys(), ...members.keys()])].filter(node => node !== this.node);
-    const answers = nodes.map(node => ask(node).catch(() => byOwner.get(node)?.map(unconfirmed) ?? []));
+    const answers = nodes.map(node => ask(node).catch(() => byOwner.get(node)?.map(({ actor }) => actor) ?? []));
     return (await Promise.all(answers)).flat();
   }
 

@@ -2,10 +2,13 @@ import { NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { now } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
+import type { EndingActor } from "../../tasks/host/actors.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
+import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
 import { receivedOptions } from "../../tasks/protocol/messages.ts";
 import type { TaskCall } from "../../tasks/protocol/task-call.ts";
 import { isFinal, type Job } from "../../tasks/state-machine/job.ts";
@@ -41,6 +44,8 @@ export class Guests {
   readonly #clients = new Map<GuestClient, number>();
   /** The results behind each report that is not acknowledged yet. */
   readonly #reported = new WeakMap<SentResults, readonly ObjectRef[]>();
+  /** The actors that have stopped here although their owners still want them. Only those know where they are now. */
+  readonly stoppedActors = new Set<{ readonly owner: string; readonly actor: EndingActor; readonly at: number }>();
 
   constructor(deps: TaskDeps, code: GuestCode, emit: (event: Event) => void) {
     this.#deps = deps;
@@ -56,6 +61,7 @@ export class Guests {
     const { guest } = effect;
     const gate = gateOf(this.#deps.store);
     const reject = (error: unknown) => this.#reject(guest, error);
+    if (effect.type === "discard" && effect.hasStarted) this.#noteStop(guest);
     if (effect.type === "prepare") gate.run(store => this.#prepare(store, guest), reject);
     else if (effect.type === "discard") gate.run(store => this.#discard(store, guest, effect.hasStarted));
     const holdings = this.#holdings.get(guest);
@@ -64,6 +70,13 @@ export class Guests {
     else if (effect.type === "command") this.#command(holdings, effect.body as SentCommand);
     else if (effect.type === "leave") void holdings.actor?.leave();
     else if (effect.type === "announced") this.#deps.held.hold(holdings.results.splice(1), guest.client.owner);
+  }
+
+  #noteStop({ client: { owner }, job }: Guest): void {
+    if (job?.call.actor === undefined) return;
+    const { id = "unknown", name, detached: isDetached } = job.call.actor.plan;
+    const actor = { id, type: withoutFingerprints(job.call.task), name, isDetached, state: "unconfirmed" } as const;
+    this.stoppedActors.add({ owner, actor, at: now() });
   }
 
   disconnect(client: GuestClient): void {
@@ -165,6 +178,9 @@ export class Guests {
 
   #start(holdings: Holdings): void {
     const { guest, call } = holdings;
+    for (const stopped of call.actor ? this.stoppedActors : [])
+      if (stopped.owner === guest.client.owner && stopped.actor.id === call.actor!.plan.id)
+        this.stoppedActors.delete(stopped);
     this.#byCall.set(call, holdings);
     const job = this.#deps.host.scheduler.submit(call, this.#ownerFor(guest.client));
     this.#emit({ type: "scheduled", guest, job });
@@ -213,6 +229,7 @@ export class Guests {
 
   #finish(holdings: Holdings, hasFailed: boolean): void {
     const { guest, call, results } = holdings;
+    if (holdings.actor?.isLeaving) this.#noteStop(guest);
     this.#forget(holdings);
     let usedBytes = 0;
     const sent = call.results.map(result => {
