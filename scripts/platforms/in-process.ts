@@ -11,9 +11,10 @@ import { runSpecs, specsBelow } from "../test/specs.ts";
 const OTHERS = "it needs other processes or Workers with the same store";
 const DISK = "in-process stores cannot spill to disk";
 const FILE = "an in-process store has no file that a test could read, damage or move";
-const FAULTS = "without page faults, a write through a view changes the store";
+const FAULTS = "a write to a copy causes no page fault";
 const MOVES = "views cannot move to private memory";
 const COPIES = "it compares the addresses of two reads, which are copies";
+const DRAFT_COPY = "the view is a copy, so an aborted draft's space is free at once";
 const ONLY_FULL = "without the addon, only full collections release refs and views";
 
 /** Spec files that do not apply to in-process stores, with the reason. */
@@ -129,7 +130,19 @@ const TESTS: ExceptedTests = {
     [OTHERS, "of another process arrive in order", "while two processes put", "the number of subscribers"],
     [OTHERS, "a killed writer", "does not keep a process alive"],
   ],
-  "spec/store/views.spec.ts": [[OTHERS, "a Worker's own views"]],
+  "spec/store/drafts.spec.ts": [[DRAFT_COPY, "at the end of its `using` block is aborted"]],
+  "spec/store/put-get.spec.ts": [
+    [COPIES, "shares only the bytes of large arrays", "a frozen ref reads a large object"],
+  ],
+  "spec/store/views.spec.ts": [
+    [OTHERS, "a Worker's own views"],
+    [
+      "a copy that was transferred needs no object",
+      "a transferred buffer keeps",
+      "a buffer that was transferred to a Worker",
+    ],
+  ],
+  "spec/tensor/tensor.spec.ts": [[COPIES, "is read in place from shared memory"]],
   "spec/store/wait.spec.ts": [
     [OTHERS, "from another process", "until another process", "a Worker blocks", "the creator of an awaited draft"],
     [OTHERS, "the death of a producer", "a pending get keeps a process alive"],
@@ -185,37 +198,20 @@ const TESTS: ExceptedTests = {
   ],
 };
 
-/** More tests that do not apply on Node.js, where views are copies. */
+/** More tests that do not apply on Node.js. */
 const TESTS_ON_NODE: ExceptedTests = {
-  "spec/store/drafts.spec.ts": [
-    [
-      "the view is a copy, so an aborted draft's space is free at once",
-      "at the end of its `using` block is aborted",
-      "while zlib reads it",
-    ],
-  ],
+  "spec/store/drafts.spec.ts": [[DRAFT_COPY, "while zlib reads it"]],
   "spec/store/full.spec.ts": [[ONLY_FULL, "needs a full collection only occasionally"]],
-  "spec/store/put-get.spec.ts": [
-    [COPIES, "shares only the bytes of large arrays", "a frozen ref reads a large object"],
-  ],
   "spec/store/released-views.spec.ts": [
     [ONLY_FULL, "need no full collection", "garbage views of many objects are collected"],
     [OTHERS, "another process gets the memory"],
   ],
-  "spec/store/views.spec.ts": [
-    [
-      "a copy that was transferred needs no object",
-      "a transferred buffer keeps",
-      "a buffer that was transferred to a Worker",
-    ],
-  ],
   "spec/store/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],
-  "spec/tensor/tensor.spec.ts": [[COPIES, "is read in place from shared memory"]],
 };
 
 /** The specs that every run tests on Node.js: those of copies, their release, and each user of structures. */
 const MAIN_ON_NODE = [
-  "spec/store/{closed-structures,drafts,io-in-flight,leases,put-get,released-views,update,views}.spec.ts",
+  "spec/store/{closed-structures,copies,drafts,io-in-flight,leases,put-get,released-views,update,views}.spec.ts",
   "spec/{cache/{cache,compute},channel/channel,collections/store,sync/{counter,rate-limiter},tasks/pool}.spec.ts",
   "spec/snapshot/{cache,snapshot,space}.spec.ts",
 ].map(pattern => new Bun.Glob(pattern));

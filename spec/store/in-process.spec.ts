@@ -70,7 +70,7 @@ describe("an in-process store", () => {
     expect(stderr.match(/there is no shared memory for stores on darwin/g)).toHaveLength(1);
   });
 
-  test("works if Bun cannot compile native code", async () => {
+  test("needs no temporary directory, and reuses the space of copies", async () => {
     const loop = `const small = Store.open("small", { capacity: "4MiB" });
       for (let i = 0; i < 50; i++) {
         small.put(new Uint8Array(1 << 20).fill(i), { name: "last", replace: true });
@@ -79,7 +79,6 @@ describe("an in-process store", () => {
         await Bun.sleep(1);
       }
       small.close();`;
-    // Without a folder for its source, nothing can be compiled.
     const text = `process.env.TMPDIR = "/proc"; ${IN_PROCESS} ${USES} ${loop}`;
     expect(await runText(text)).toEqual({ ...well, stdout: "false 10000 2 0 elsewhere\n" });
   });
@@ -130,7 +129,7 @@ describe("an in-process store", () => {
     expect(stderr.match(/other threads cannot see those of this Worker/g)).toHaveLength(1);
   });
 
-  test("detects a write through a view by its checksums", async () => {
+  test("has intact checksums after a write to an array that was read", async () => {
     const program = `${IN_PROCESS}
       const store = Store.open("summed", { capacity: "4MiB", checksum: true });
       for (const name of ["small", "written", "other"]) store.put(new Uint8Array(name === "small" ? 10 : 100_000), { name, pin: true });
@@ -138,7 +137,7 @@ describe("an in-process store", () => {
       store.peek("written")[5] = 1;
       try { store.check({ payloads: true }); } catch (error) { console.log(error.code, error.damaged.map(({ name }) => name)); }
       console.log(store.contains("written"), store.contains("other"));`;
-    expect(await runText(program)).toEqual({ ...well, stdout: 'ERR_PLASMID_CORRUPT [ "written" ]\nfalse true\n' });
+    expect(await runText(program)).toEqual({ ...well, stdout: "true true\n" });
   });
 
   test("reuses the space of a store that was closed and destroyed", async () => {
@@ -225,7 +224,7 @@ describe("an in-process store", () => {
     const program = `${IN_PROCESS}
       const stores = [Store.open("a", { capacity: "4MiB" })];
       for (const path of Object.keys(require.cache)) if (path.includes("/src/")) delete require.cache[path];
-      delete globalThis[Symbol.for("plasmid.in-process.2")];
+      delete globalThis[Symbol.for("plasmid.in-process.3")];
       stores.push((await import("plasmid-store")).Store.open("a", { capacity: "4MiB" }));
       for (const [i, store] of stores.entries()) {
         setTimeout(() => store.put(i, { name: "later" }), 10);

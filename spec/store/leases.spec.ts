@@ -59,7 +59,7 @@ test("releasing a lease does not affect other views of the object", () => {
   two.release();
   expect(got[99_999]).toBe(8);
   expect(store.stats().leases).toBe(1);
-  expect(store.peek(ref)!.buffer === got.buffer).toBe(ON_BUN);
+  expect(store.peek(ref)!.buffer === got.buffer).toBe(ON_BUN && store.shared);
 });
 
 test("a view that zlib reads stays valid and leased after its block has ended", async () => {

@@ -9,6 +9,12 @@ export const sum = task(import.meta, "sum", (rows: Float64Array) => rows.reduce(
 export const fill = task(import.meta, "fill", (length: number, value: number) => new Float64Array(length).fill(value));
 export const zeros = task(import.meta, "zeros", (length: number) => new Uint8Array(length));
 export const lengthOf = task(import.meta, "lengthOf", (bytes: Uint8Array) => bytes.length);
+/** Returns the first byte, and overwrites it. */
+export const scribble = task(import.meta, "scribble", (bytes: Uint8Array) => {
+  const first = bytes[0]!;
+  bytes[0] = first + 1;
+  return first;
+});
 export const fail = task(import.meta, "fail", (what: string): number => {
   throw new RangeError(what);
 });

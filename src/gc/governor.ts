@@ -252,8 +252,12 @@ export class Governor {
     // This also serves a pending request. Clear it first, so that one that arrives during the collection is not lost.
     if (generation === "full") this.#segment.core.plasmid_collection_asked(this.#segment.at);
     // Mode "never" still allows a young GC for revoked views. For an in-process store, only a full GC releases them.
-    const needsFull = this.mode === "never" && this.#segment.core.host !== undefined;
+    const { host } = this.#segment.core;
+    const needsFull = this.mode === "never" && host !== undefined;
+    // An in-process store tracks its buffers with WeakRefs.
+    if (host !== undefined) releaseKeptObjects();
     this.#last[generation] = collect(needsFull ? "full" : generation, cause);
+    host?.releaseCollected();
     this.#resetViews();
     return true;
   }

@@ -225,8 +225,8 @@ export type Symbols = ReturnType<typeof open>;
 
 let loaded: Symbols | undefined;
 
-/** Global key of the in-process core, so that its stores survive `bun --hot`. Release 0.4 uses a different key. */
-const IN_PROCESS = Symbol.for("plasmid.in-process.2");
+/** Global key of the in-process core, so that its stores survive `bun --hot`. Earlier releases use other keys. */
+const IN_PROCESS = Symbol.for("plasmid.in-process.3");
 const shared = globalThis as { [IN_PROCESS]?: Symbols };
 
 function openInProcess(): Symbols {

@@ -1,7 +1,7 @@
 // Manages the lifetime of buffers over leased memory. On Node.js, I/O may keep using a buffer's address even after a
 // transfer, so a buffer that was exposed to the application is released only when it is garbage collected.
 
-import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../runtime/core/ffi.ts";
+import { GUARDS_IO, type Pointer, subBuffer, toArrayBuffer } from "../runtime/core/ffi.ts";
 import type { Symbols } from "./symbols.ts";
 
 interface Links {
@@ -71,9 +71,9 @@ export function createView(core: Symbols, at: number, bytes: number, context: nu
   return adopt(wrap(core, at, bytes, context, isCounted), core, at, context);
 }
 
-/** If a leased buffer is a copy, returns the original bytes. Only in-process stores on Node.js create such copies. */
+/** If a leased buffer is a copy, returns the original bytes. Only in-process stores create such copies. */
 export function originOf(buffer: ArrayBuffer): Uint8Array | undefined {
-  const links = WRAPS_WASM_MEMORY ? undefined : Linked.of(buffer);
+  const links = Linked.of(buffer);
   return links?.core?.host?.bytesAt(links.at, buffer.byteLength);
 }
 
@@ -186,17 +186,16 @@ export function withAliases(buffers: readonly ArrayBuffer[]): ArrayBuffer[] {
  */
 export function revoke(buffer: ArrayBuffer): boolean {
   const links = Linked.of(buffer);
-  if (links?.core === undefined) {
-    if (!GUARDS_IO) return true;
-    const memory = buffer.transfer();
-    if (buffer.detached) (links ?? Linked.add(buffer)).owner = memory;
-    return buffer.detached;
-  }
-  if (GUARDS_IO) {
+  if (GUARDS_IO && links?.core !== undefined && links.core.host === undefined) {
     retainBytes(buffer);
     if (!detach(links.core, buffer)) return false;
+  } else if (GUARDS_IO) {
+    // The buffer owns its memory, so detaching it must not free that.
+    const memory = buffer.transfer();
+    if (!buffer.detached) return false;
+    (links ?? Linked.add(buffer)).owner = memory;
   }
-  links.core.plasmid_end_use(links.context);
+  links?.core?.plasmid_end_use(links.context);
   return true;
 }
 

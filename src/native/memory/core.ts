@@ -1,10 +1,10 @@
-import { type Pointer, ptr, type ToArrayBuffer, toArrayBuffer, WRAPS_WASM_MEMORY } from "../../runtime/core/ffi.ts";
+import { type Pointer, type ToArrayBuffer, wasmBytes } from "../../runtime/core/ffi.ts";
 import { MAX_TIMER_MS, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { Item } from "../layout.ts";
 import { Arguments } from "./arguments.ts";
 import { Instance } from "./instance.ts";
-import { type OwnedBuffers, ownedBuffers } from "./released.ts";
+import { OwnedBuffers } from "./released.ts";
 
 type Signatures = Record<string, { readonly args: readonly string[]; readonly returns: string }>;
 type Argument = number | bigint | ArrayBufferView | null;
@@ -16,7 +16,7 @@ export interface MemoryHost {
   connect(fd: number, woken: () => void): { ref(): void; unref(): void; terminate(): void };
   /** Returns the paths of all stores in the WebAssembly core's emulated file system. */
   paths(): string[];
-  /** Requires a deallocator. On Node.js, the result is a copy. */
+  /** Requires a deallocator. The result is a copy. */
   readonly toArrayBuffer: ToArrayBuffer;
   bytesAt(at: number, count: number): Uint8Array;
   u32(at: Pointer, offset: number): number;
@@ -24,6 +24,8 @@ export interface MemoryHost {
   setPointer(words: Uint32Array, field: number, array: ArrayBufferView): void;
   /** Call after detaching a buffer whose bytes are no longer in use. */
   detached(buffer: ArrayBuffer): void;
+  /** Call after a forced garbage collection, to release the leases and handles of the buffers that it has freed. */
+  releaseCollected(): void;
   /** Call after a garbage collection, to free the closed stores that only garbage referred to. */
   freeCollected(): void;
 }
@@ -32,8 +34,7 @@ export interface MemoryHost {
 export function openMemoryCore(signatures: Signatures, file: string): Record<string, unknown> & { host: MemoryHost } {
   const instance = new Instance(file);
   const args = new Arguments(instance);
-  const base = WRAPS_WASM_MEMORY ? ptr(instance.bytes) : undefined;
-  const released = ownedBuffers(instance, base);
+  const released = new OwnedBuffers(instance);
   const calls = new Calls(instance, released, args);
   const core: Record<string, unknown> = {};
   for (const [name, { args, returns }] of Object.entries(signatures)) core[name] = calls.of(name, args, returns);
@@ -45,17 +46,13 @@ export function openMemoryCore(signatures: Signatures, file: string): Record<str
       paths: () => instance.paths(),
       toArrayBuffer: (at: Pointer, offset: number, bytes: number, context?: Pointer, deallocator?: Pointer) =>
         released.create(at + offset, bytes, context!, deallocator!),
-      // Create a separate buffer. A view on the WebAssembly memory would retain its buffer after the memory grows, and
-      // Bun counts the full size of each such buffer.
-      bytesAt: (at: number, count: number) =>
-        base === undefined
-          ? instance.bytesAt(at, count)
-          : new Uint8Array(toArrayBuffer((base + at) as Pointer, 0, count)),
+      bytesAt: (at: number, count: number) => wasmBytes(instance.bytesAt(at, count)),
       u32: (at: Pointer, offset: number) => new Uint32Array(instance.upTo(at + offset + 4).buffer, at + offset, 1)[0]!,
       setPointer(words: Uint32Array, field: number, array: ArrayBufferView) {
         getOrInsertComputed(args.pointers, words, () => new Map()).set(field, array);
       },
-      detached: (buffer: ArrayBuffer) => released.detached?.(buffer),
+      detached: (buffer: ArrayBuffer) => released.detached(buffer),
+      releaseCollected: () => released.scan(),
       freeCollected() {
         released.drain();
         instance.runThreadsNow();

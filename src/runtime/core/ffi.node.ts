@@ -8,10 +8,6 @@ export const ptr = (view: ArrayBufferView | ArrayBufferLike): Pointer => addon.a
 
 export const read = { u32: (at: Pointer, offset: number): number => addon.readU32(at, offset) };
 
-export function cc(): never {
-  throw new Error("Node.js has no C compiler");
-}
-
 export const toArrayBuffer: ToArrayBuffer = (at, offset, bytes, context, deallocator, isCounted) =>
   (addon.promptBuffer ?? addon.deferredBuffer)(at + offset, bytes, context ?? 0, deallocator ?? 0, isCounted ? 1 : 0);
 
@@ -53,7 +49,7 @@ export function mapFile(descriptor: number): ArrayBuffer {
   return toArrayBuffer(at, 0, size, size as Pointer, addon.unmap, true);
 }
 
-export const WRAPS_WASM_MEMORY: boolean = false;
+export const wasmBytes = (view: Uint8Array): Uint8Array => view;
 
 /** Node.js keeps only an address and the buffer object while its I/O needs the bytes. */
 export const GUARDS_IO: boolean = false;

@@ -1,7 +1,7 @@
 /** Calls into the core, and buffers over its memory. */
 import { dlopen, type FFIFunction, type Pointer, ptr, toArrayBuffer as toArrayBufferOf } from "bun:ffi";
 
-export { cc, type Pointer, ptr, read } from "bun:ffi";
+export { type Pointer, ptr, read } from "bun:ffi";
 
 /** Wraps `bytes` bytes at an address. `deallocator` is called with `context` once nothing uses them, on any thread. */
 export type ToArrayBuffer = (
@@ -60,8 +60,11 @@ export function mapFile(descriptor: number): ArrayBuffer {
   return Bun.mmap(`/proc/self/fd/${descriptor}`, { shared: true }).buffer as ArrayBuffer;
 }
 
-/** Whether `toArrayBuffer` works without the native core. If not, the views of in-process stores are copies. */
-export const WRAPS_WASM_MEMORY: boolean = true;
+/**
+ * Returns an array to keep over these bytes of a WebAssembly memory. A view on the memory itself would retain its
+ * buffer after the memory grows, and Bun counts the full size of each such buffer.
+ */
+export const wasmBytes = (view: Uint8Array): Uint8Array => new Uint8Array(toArrayBuffer(ptr(view), 0, view.length));
 
 /** Whether the runtime refuses to detach a buffer that its I/O uses. If not, only a collection proves it unused. */
 export const GUARDS_IO: boolean = true;
