@@ -142,7 +142,8 @@ enum plasmid_open_flag {
 	PLASMID_OPEN_DEFAULT_CAPACITY = 512,
 	PLASMID_OPEN_DEFAULT_OBJECTS = 1024,
 	PLASMID_OPEN_DEFAULT_CLIENTS = 2048,
-	PLASMID_OPEN_CONFIRM_VIEWS = 4096 /* the caller calls plasmid_confirm_view for each view of this store */
+	PLASMID_OPEN_CONFIRM_VIEWS = 4096, /* the caller calls plasmid_confirm_view for each view of this store */
+	PLASMID_OPEN_NO_OVERFLOW = 8192    /* turns plasmid_overflow off for all processes, for as long as the store exists */
 };
 
 /* A warning that plasmid_open returns instead of 0: the store's file is a copy that was taken while the store was in
@@ -277,7 +278,7 @@ enum plasmid_item_flag {
 	PLASMID_ITEM_RAW = 32,       /* plasmid_create only: the caller writes the payload itself */
 	PLASMID_ITEM_TRANSIENT = 64, /* remove the unnamed object once nothing retains it, instead of making it evictable */
 	PLASMID_ITEM_ON_DISK =
-			128 /* with PLASMID_ITEM_REMOTE, if the store spills: use a dedicated file, whatever the size */
+			128 /* use a dedicated file, whatever the size, if the store spills or plasmid_overflow has prepared it */
 };
 
 /* Set in the slot of one of an item's references: if that object has been freed, or lost in this store, the new object
@@ -636,6 +637,20 @@ PLASMID_API int32_t plasmid_compact(plasmid_store *store);
 /* Returns 1 if the store spills, which it may start to do while it is open, or else 0. Lock-free. */
 PLASMID_API int32_t plasmid_spills(plasmid_store *store);
 
+enum plasmid_overflow_state {
+	PLASMID_OVERFLOW_OFF = 0,
+	PLASMID_OVERFLOW_UNPREPARED = 1,
+	PLASMID_OVERFLOW_FIRST = 2, /* this call has prepared the store */
+	PLASMID_OVERFLOW_READY = 3  /* it was prepared before, or spills */
+};
+
+/* Prepares a store that does not spill for items with PLASMID_ITEM_ON_DISK. Their files go to a private subdirectory of
+ * `directory`, and may take `limit_mib` in total. Nothing else goes to disk, and the store can still adopt spilling. With a
+ * limit of 0, only checks. Sets *promised to the number of promised objects, which may need space too. Returns an enum
+ * plasmid_overflow_state. Errors: SPILL, INVALID, NO_SPACE, LOCK_TIMEOUT. */
+PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
+                                     uint32_t *promised);
+
 /* Writes the spill directories to exchange.data, each with its NUL, and returns their total length. Sets sizes[0] to the
  * limit, and sizes[1] to the size of a file. */
 PLASMID_API int32_t plasmid_spill_options(plasmid_store *store, uint64_t *sizes);
@@ -887,6 +902,10 @@ PLASMID_API int32_t plasmid_queue_try(plasmid_store *store, uint32_t ticket);
 
 /* Returns 1 if any process waits in the queue, else 0. It takes no lock, so the answer is only a hint. */
 PLASMID_API int32_t plasmid_queue_busy(plasmid_store *store);
+
+/* Returns a counter of the waiters that got their space at the head of the queue. With `is_served`, first counts this
+ * thread's waiter, if it is the head. Only then does it need the lock. */
+PLASMID_API int32_t plasmid_queue_served(plasmid_store *store, uint32_t is_served);
 
 /* Removes all waiters of this thread from the queue. A release. */
 PLASMID_API int32_t plasmid_queue_leave(plasmid_store *store);

@@ -86,6 +86,7 @@
 	ROW(plasmid_checksum, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1), ARGUMENT(ptr, 2))) \
 	ROW(plasmid_compact, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_spill_options, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
+	ROW(plasmid_overflow, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(u32, 2), ARGUMENT(ptr, 3))) \
 	ROW(plasmid_spills, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_drain, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_finish_releases, 1, i32, (ARGUMENT(ptr, 0))) \
@@ -107,6 +108,7 @@
 	ROW(plasmid_group_of, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_request_collection, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue, 1, i32, (ARGUMENT(ptr, 0))) \
+	ROW(plasmid_queue_served, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u32, 1))) \
 	ROW(plasmid_queue_busy, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_queue_try, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(i32, 1))) \
 	ROW(plasmid_queue_leave, 1, i32, (ARGUMENT(ptr, 0))) \

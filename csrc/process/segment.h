@@ -23,6 +23,12 @@ int32_t pm_segment_refresh_settings(pm_client *client);
  * whose lock is held. Afterwards, call pm_segment_leave_spill. Errors: INVALID, NO_SPACE, SPILL, LOCK_TIMEOUT, SYSTEM. */
 int32_t pm_segment_prepare_spill(pm_client *draft, const plasmid_options *options);
 
+/* Writes the prepared spill settings to the segment, and adds them to `next`, which the caller must publish. */
+void pm_segment_write_spill(pm_client *draft, pm_settings *next);
+
+/* Does the work of both for the overflow directory. */
+int32_t pm_segment_prepare_overflow(pm_client *draft, const char *directory, uint64_t limit, pm_settings *next);
+
 /* Closes the client's spill directories. */
 void pm_segment_leave_spill(pm_client *client);
 

@@ -12,6 +12,7 @@
 #include "platform/files/directory.h"
 #include "platform/files/file.h"
 #include "process/segment.h"
+#include "spill/directories/directories.h"
 #include "spill/directories/orphan_directories.h"
 #include "segment/settings/settings.h"
 
@@ -40,7 +41,7 @@ static enum condition check_store(int dir_fd, const char *file) {
 	const pm_plan *plan = &super.plan;
 	bool ours = pm_file_stat(fd, &info) == 0 && info.type == PM_TYPE_FILE && info.user == pm_user_id() &&
 	            pm_file_read(fd, &super, offsetof(pm_superblock, tombstones), 0) == 0 && plan->magic == PM_MAGIC;
-	bool current = ours && (plan->version == PM_LAYOUT_VERSION || plan->version == PM_VERSION_LATE_SPILL);
+	bool current = ours && (plan->version == PM_LAYOUT_VERSION || pm_version_has_late_spill(plan->version));
 	bool older = ours && pm_migrate_supports(plan);
 	bool unused = (current ? pm_is_last_close(plan, &super) : older && (plan->flags & PLASMID_OPEN_LAST_CLOSE) != 0) &&
 	              pm_bytelock_held(fd, PM_LOCK_BYTES_AT, PM_MAX_CLIENTS) == 0;
@@ -62,8 +63,8 @@ static bool remove_old_layout(pm_client *client) {
 
 static uint32_t remove_orphans(const pm_client *client, uint32_t max_entries) {
 	uint32_t removed = 0;
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++)
-		removed += pm_orphan_directories_remove(client->spill_settings.directories[i], max_entries);
+	PM_FOR_EACH_DIRECTORY (client, i)
+		removed += pm_orphan_directories_remove(pm_directories_root(client, i), max_entries);
 	return removed;
 }
 
@@ -162,7 +163,7 @@ static bool is_due(const char *directory) {
 void pm_sweep_if_due(const char *directory, const pm_client *client) {
 	if (is_due(directory))
 		sweep_directory(directory);
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++)
-		if (is_due(client->spill_settings.directories[i]))
-			pm_orphan_directories_remove(client->spill_settings.directories[i], MAX_ENTRIES);
+	PM_FOR_EACH_DIRECTORY (client, i)
+		if (is_due(pm_directories_root(client, i)))
+			pm_orphan_directories_remove(pm_directories_root(client, i), MAX_ENTRIES);
 }

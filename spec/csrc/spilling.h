@@ -80,6 +80,9 @@ static inline void spilling_end(spilling *s) {
 		CHECK(rmdir(s->folders[i]) == 0);
 }
 
+/* Further flags for the items of try_number. */
+static uint32_t number_flags;
+
 /* Puts a pinned object, with a name if `named`. Spills others if there is no space. Returns 0 or the error. */
 static inline int32_t try_number(plasmid_store *store, uint32_t number, uint32_t words, int named,
                                  const plasmid_ref *refs, uint32_t count, plasmid_ref *ref) {
@@ -95,7 +98,7 @@ static inline int32_t try_number(plasmid_store *store, uint32_t number, uint32_t
 	                     .name = (uint64_t)(uintptr_t)label,
 	                     .references = (uint64_t)(uintptr_t)refs,
 	                     .reference_count = count,
-	                     .flags = PLASMID_ITEM_PIN};
+	                     .flags = PLASMID_ITEM_PIN | number_flags};
 	if (named)
 		item.name_bytes = (uint32_t)snprintf(label, sizeof label, "s/%u", number);
 	int32_t r = plasmid_put_many(store, &item, 1);

@@ -80,7 +80,11 @@ export const OpenFlag = {
   DEFAULT_OBJECTS: 1024,
   DEFAULT_CLIENTS: 2048,
   CONFIRM_VIEWS: 4096,
+  NO_OVERFLOW: 8192,
 } as const;
+
+/** The values of the C enum `plasmid_overflow_state` in plasmid.h. */
+export const OverflowState = { OFF: 0, UNPREPARED: 1, FIRST: 2, READY: 3 } as const;
 
 /** The values of the C enum `plasmid_server_change` in plasmid.h. */
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;

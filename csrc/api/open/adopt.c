@@ -33,7 +33,7 @@ static bool capacity_yields(const pm_client *client, uint64_t capacity) {
 }
 
 static bool spill_yields(const pm_client *client, const plasmid_options *options) {
-	return options->spill_count != 0 && client->settings.flags != 0 && client->spill == NULL;
+	return options->spill_count != 0 && client->settings.flags != 0 && !pm_spills(client);
 }
 
 static uint64_t first_capacity(const pm_client *client) {
@@ -59,6 +59,7 @@ static pm_settings merged(const pm_settings *own, const pm_settings *stated) {
 		next.flags |= stated->flags & PM_LIFETIME_FLAGS;
 	if ((own->flags & PM_EVICTION_FLAGS) == 0)
 		next.flags |= stated->flags & PM_EVICTION_FLAGS;
+	next.flags |= stated->flags & PLASMID_OPEN_NO_OVERFLOW;
 	if (own->objects == 0 && stated->objects >= PM_MIN_OBJECTS)
 		next.objects = stated->objects;
 	if (own->clients == 0 && stated->clients <= PM_MAX_CLIENTS)
@@ -77,22 +78,30 @@ static bool has_work(const pm_client *client, const plasmid_options *options, co
 /* The spill tables overlay the end of the heap's node table, so those rows must be unused. No client of 0.3 may be
  * attached, because it would not find the tables. */
 static bool can_spill(const pm_client *client) {
+	if (client->spill != NULL)
+		return true;
 	const uint32_t slots = pm_plan_slots_with_spill(&client->plan);
 	return client->super->entries_reserved <= slots && client->super->nodes_reserved <= pm_max_nodes(slots) &&
 	       client->settings.objects <= slots && !pm_has_live_old_clients(client);
 }
 
-/* Creates the spill tables and directories. That may fail, so it uses `draft`, a private copy of the client. */
-static int32_t prepare_spill(pm_client *client, const plasmid_options *options, pm_client *draft, pm_settings *next) {
+/* Creating the spill tables and directories may fail, so it uses `draft`, a private copy of the client. */
+static void begin_draft(pm_client *client, pm_client *draft) {
 	draft->base = client->base;
 	draft->super = client->super;
 	draft->plan = client->plan;
 	draft->file = client->file;
 	draft->lock_timeout_ns = client->lock_timeout_ns;
 	pm_trims_count(client); /* a process that is reserving more rows knows nothing of the new table */
-	int32_t r = pm_segment_prepare_spill(draft, options);
-	next->spill_directories = options->spill_count;
-	next->spill_sum = pm_directories_checksum(&draft->spill_settings);
+}
+
+static int32_t publish(pm_client *client, const pm_settings *next) {
+	PM_FAILPOINT("adopt:prepared");
+	pm_settings_write(client->super, next);
+	PM_FAILPOINT("adopt:published");
+	const int32_t r = pm_segment_refresh_settings(client);
+	if (r == 0)
+		pm_table_pages_limit(client, pm_max_objects(client));
 	return r;
 }
 
@@ -113,23 +122,64 @@ static int32_t adopt_capacity(pm_client *client, uint64_t capacity, pm_settings 
 /* Requires the lock. */
 static int32_t adopt(pm_client *client, const plasmid_options *options, const pm_settings *stated, pm_client *draft) {
 	pm_settings next = merged(&client->settings, stated);
-	int32_t r = spill_yields(client, options) && can_spill(client) ? prepare_spill(client, options, draft, &next) : 0;
+	const bool spills = spill_yields(client, options) && can_spill(client);
+	if (spills)
+		begin_draft(client, draft);
+	int32_t r = spills ? pm_segment_prepare_spill(draft, options) : 0;
 	if (r == 0 && capacity_yields(client, stated->capacity))
 		r = adopt_capacity(client, stated->capacity, &next);
-	if (r != 0) {
+	if (r != 0 && !pm_overflows(client)) /* one of them may be the overflow directory */
 		pm_directories_remove(draft);
-		return r;
-	}
-	PM_FAILPOINT("adopt:prepared");
-	pm_settings_write(client->super, &next);
-	PM_FAILPOINT("adopt:published");
-	r = pm_segment_refresh_settings(client);
+	if (r == 0 && spills)
+		pm_segment_write_spill(draft, &next);
+	if (r == 0)
+		r = publish(client, &next);
 	if (r != 0)
 		return r;
-	pm_table_pages_limit(client, pm_max_objects(client));
 	if ((stated->flags & next.flags & PLASMID_OPEN_LAST_CLOSE) != 0)
 		pm_directories_attach(client, true); /* so that a sweep removes them if the store's file is lost */
 	return 0;
+}
+
+/* Requires the lock. */
+static int32_t adopt_overflow(pm_client *client, const char *directory, uint64_t limit) {
+	if (client->settings.flags == 0 || !can_spill(client))
+		return pm_fail(PLASMID_E_SPILL, "an earlier release has created or is using the store, or it has too many objects");
+	pm_client *draft = calloc(1, sizeof *draft);
+	if (draft == NULL)
+		return pm_fail(PLASMID_E_NO_MEMORY, "no memory for a client");
+	pm_settings next = client->settings;
+	begin_draft(client, draft);
+	int32_t r = pm_segment_prepare_overflow(draft, directory, limit, &next);
+	if (r == 0)
+		r = publish(client, &next);
+	else
+		pm_directories_remove(draft);
+	pm_segment_leave_spill(draft);
+	free(draft);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
+                                     uint32_t *promised) {
+	int32_t r = pm_enter_call(store);
+	if (r != 0)
+		return r;
+	pm_client *client = store->client;
+	*promised = client->super->promised;
+	const bool is_off = !pm_spills(client) && (client->settings.flags & PLASMID_OPEN_NO_OVERFLOW) != 0;
+	const bool is_first = !is_off && client->spill == NULL && limit_mib != 0;
+	if (is_first)
+		r = adopt_overflow(client, directory, (uint64_t)limit_mib << 20);
+	if (r == 0)
+		r = is_off                  ? PLASMID_OVERFLOW_OFF
+		    : is_first              ? PLASMID_OVERFLOW_FIRST
+		    : client->spill == NULL ? PLASMID_OVERFLOW_UNPREPARED
+		                            : PLASMID_OVERFLOW_READY;
+	pm_exit_call(store);
+	if (r == PLASMID_OVERFLOW_FIRST)
+		pm_orphan_directories_remove(directory, UINT32_MAX);
+	return r;
 }
 
 PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity) {

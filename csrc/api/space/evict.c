@@ -20,7 +20,7 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	if (r != 0)
 		return r;
 	r = pm_locate_sealed(client, slot, id, &found);
-	if (r == 0 && client->spill == NULL)
+	if (r == 0 && !pm_spills(client))
 		pm_weak_pins_end_of(client, found);
 	/* A transient object ends with its last weak pin. */
 	bool is_gone = r == 0 && !pm_state_sealed(pm_state_of(pm_entry_at(client, found)));
@@ -34,7 +34,7 @@ PLASMID_API int32_t plasmid_evict(plasmid_store *store, uint32_t slot, uint32_t 
 	pm_exit_call(store);
 	if (r != 0 || is_gone || is_evictable || is_copy)
 		return r;
-	if (client->spill == NULL)
+	if (!pm_spills(client))
 		return pm_fail(PLASMID_E_INVALID, "the object is still referenced, and the store has no spill directory");
 	return pm_spill_object(client, slot, id);
 }
@@ -74,7 +74,7 @@ PLASMID_API int32_t plasmid_unreachable(plasmid_store *store, uint32_t slot, uin
 
 PLASMID_API int32_t plasmid_end_weak_pins(plasmid_store *store, uint32_t shortage) {
 	/* Freeing disk space cannot help a process that does not find the spill directory. */
-	if (shortage == PLASMID_SHORT_OF_DISK && pm_usable(store) == 0 && store->client->spill != NULL &&
+	if (shortage == PLASMID_SHORT_OF_DISK && pm_usable(store) == 0 && pm_spills(store->client) &&
 	    pm_identity_check_any(store->client) != 0)
 		return 0;
 	int32_t r = pm_enter_call(store);

@@ -80,8 +80,8 @@ PLASMID_API int32_t plasmid_spills(plasmid_store *store) {
 	pm_settings settings;
 	if (pm_usable(store) != 0)
 		return 0;
-	if (pm_load_relaxed(&store->client->spill) != NULL)
+	if (pm_spills(store->client))
 		return 1;
 	return pm_settings_are_stale(store->client) && pm_settings_read(store->client->super, &settings) &&
-	       settings.spill_directories != 0;
+	       pm_settings_spill(&settings);
 }

@@ -507,6 +507,17 @@ PLASMID_API int32_t plasmid_queue_busy(plasmid_store *store) {
 	return r != 0 ? r : pm_load(&store->client->super->queued) != 0;
 }
 
+PLASMID_API int32_t plasmid_queue_served(plasmid_store *store, uint32_t is_served) {
+	int32_t r = is_served ? pm_enter_briefly(store) : pm_usable(store);
+	if (r != 0)
+		return r;
+	if (is_served) {
+		pm_queue_count_served(store->client);
+		pm_exit_call(store);
+	}
+	return (int32_t)(pm_load_relaxed(&store->client->super->queue_served) & INT32_MAX);
+}
+
 static int32_t end_attempt(pm_client *client, const void *thread) {
 	pm_queue_end_attempt(client, *(const pm_thread *)thread);
 	return 0;

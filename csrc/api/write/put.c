@@ -167,7 +167,7 @@ static int32_t demand_of(pm_client *client, const plasmid_item *items, uint32_t 
 			r = pm_object_layout_of(client, &items[i], &layout);
 		if (r != 0)
 			return r;
-		const bool is_on_disk = client->spill != NULL && layout.granules > pm_heap_granules(client);
+		const bool is_on_disk = pm_oversize_applies(client, &items[i], &layout);
 		pm_demand_add(demand, is_on_disk ? 1 : layout.granules, is_on_disk ? 1 : layout.align);
 	}
 	return 0;

@@ -66,7 +66,7 @@ static __attribute__((noinline)) uint32_t means_of_retained(pm_client *client, u
 	if ((allowed & PM_BY_DROPPING_COPY) != 0 && pm_word_state(word) == PLASMID_SEALED &&
 	    pm_promise_is_copy(client, slot) && !pm_leased(client, slot))
 		return PM_BY_DROPPING_COPY;
-	if ((allowed & PM_BY_SPILLING) != 0 && client->spill != NULL && pm_can_spill(client, slot) &&
+	if ((allowed & PM_BY_SPILLING) != 0 && pm_spills(client) && pm_can_spill(client, slot) &&
 	    !pm_name_awaited(client, slot))
 		return PM_BY_SPILLING; /* before containers, because it is certain to work */
 	if ((allowed & PM_BY_CONTAINERS) != 0 && is_sealed && entry->contained != 0 && !pm_entry_pinned(entry) &&

@@ -108,6 +108,12 @@ static pm_waiter *first_of(const pm_client *client) {
 	return first;
 }
 
+void pm_queue_count_served(pm_client *client) {
+	const pm_waiter *first = first_of(client);
+	if (first != NULL && is_mine(client, first))
+		pm_add(&client->super->queue_served, 1);
+}
+
 /* Returns the first waiter, which this allocation must leave room for. Returns NULL if there is no waiter, or if this
  * allocation is the first waiter's own retry. */
 static const pm_waiter *first_before(const pm_client *client) {

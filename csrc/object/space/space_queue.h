@@ -26,6 +26,9 @@ void pm_queue_attempt(pm_client *client, uint32_t ticket);
 /* Makes a thread's allocations ordinary ones again. */
 void pm_queue_end_attempt(pm_client *client, pm_thread thread);
 
+/* Records that this thread's waiter has got its space, if it is the head. */
+void pm_queue_count_served(pm_client *client);
+
 /* Removes a thread of this process from the queue of threads waiting for space. */
 void pm_queue_leave(pm_client *client, pm_thread thread);
 

@@ -84,7 +84,7 @@ bool pm_overflow_has_room(const pm_client *client, uint32_t overflow, uint64_t b
 	const bool has_quota = client->quota != 0 && client->quota < heap->maximum;
 	if (own + needed > pm_to_bytes(client, has_quota ? client->quota : heap->maximum))
 		return false;
-	return client->spill != NULL || free >= needed || free + pm_to_bytes(client, evictable_granules(client)) >= needed;
+	return pm_spills(client) || free >= needed || free + pm_to_bytes(client, evictable_granules(client)) >= needed;
 }
 
 /* A shard has the name of its structure with a unique suffix, so that listings attribute it to the limiter and tools do

@@ -293,7 +293,7 @@ static __attribute__((noinline)) int32_t make_room(call *it, bool *locked) {
 		return 1;
 	if (!*locked || r == PLASMID_E_FREED || r == PLASMID_E_LOST)
 		return r;
-	if (may_allocate && r == PLASMID_E_STORE_FULL && it->client->spill != NULL && !it->request->is_final) {
+	if (may_allocate && r == PLASMID_E_STORE_FULL && pm_spills(it->client) && !it->request->is_final) {
 		it->limited->bytes = (uint32_t)(sizeof(pm_limit_shard) + size * sizeof(pm_limit_cell));
 		return r;
 	}

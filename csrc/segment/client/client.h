@@ -288,17 +288,18 @@ typedef struct pm_client {
 	pm_event *events;
 	pm_promise *promises; /* this and promise_heads are valid only if superblock.promises is set */
 	uint32_t *promise_heads;
-	uint64_t *sums;          /* valid only if superblock.sums is set */
-	pm_spill *spill;         /* NULL if the store does not spill, as are `locations` and `spill_files` */
-	pm_spill spill_settings; /* directories and limits copied at open; the other fields are unused */
+	uint64_t *sums;                /* valid only if superblock.sums is set */
+	pm_spill *spill;               /* NULL until the store spills or overflows, as are `locations` and `spill_files` */
+	pm_spill spill_settings;       /* directories and limits copied at open; the other fields are unused */
+	pm_overflow_settings overflow; /* a copy; zeros until the store overflows */
 	pm_disk_location *locations;
 	pm_spill_file *spill_files;
 
 	pm_client_shortage shortage;
 	/* marks each spill directory as in use; see spill/directories/orphan_directories.h */
-	void *spill_attached[PM_SPILL_DIRECTORIES];
+	void *spill_attached[PM_SPILL_DIRECTORIES + 1];
 	/* the open spill directories; see spill/directories/directory_identity.h */
-	uint64_t spill_held[PM_SPILL_DIRECTORIES];
+	uint64_t spill_held[PM_SPILL_DIRECTORIES + 1];
 	pm_client_file file;
 
 	/* this process's identity and state as a client */
@@ -528,6 +529,10 @@ static inline uint32_t pm_heap_granules(const pm_client *client) {
 }
 static inline uint32_t pm_max_objects(const pm_client *client) {
 	return pm_load_relaxed(&client->size.max_objects);
+}
+/* Returns true if the store moves objects to disk to make room. A store that only overflows does not. */
+static inline bool pm_spills(const pm_client *client) {
+	return pm_load(&client->plan.spill_directories) != 0;
 }
 /* Returns true if the object was created larger than the whole heap, or with PLASMID_ITEM_ON_DISK. Its payload is then
  * always in a dedicated file; see spill/write/oversize.h. */

@@ -54,6 +54,9 @@
 /* Replaces plan.version once the store has adopted spilling, to keep out 0.3, which would not find the tables for it.
  * The seal is not updated. */
 #define PM_VERSION_LATE_SPILL (PM_LAYOUT_VERSION | 0x100u)
+/* Replaces it once a store that has overflowed adopts spilling, to keep out 0.6, which would look for the overflow files
+ * in the spill directories. */
+#define PM_VERSION_SPILL_AFTER_OVERFLOW (PM_LAYOUT_VERSION | 0x200u)
 /* Increment this when a field changes meaning but keeps its offset, because the layout fingerprint cannot detect
  * that. */
 #define PM_LAYOUT_MEANING 1u
@@ -78,8 +81,9 @@
 #define PM_NO_OLDEST UINT32_MAX  /* value of pm_client_record.oldest if the client has no evictable objects */
 #define PM_DESTROYED 0x64616564u /* marks a destroyed store; no single flipped bit produces this value */
 #define PM_SPILL_DIRECTORIES 8u
-#define PM_SPILL_PATH 256u   /* bytes of a directory's path, including the terminator */
-#define PM_SPILL_FILES 4096u /* maximum number of spill files at a time */
+#define PM_OVERFLOW_DIRECTORY PM_SPILL_DIRECTORIES /* its index among the spill directories */
+#define PM_SPILL_PATH 256u                         /* bytes of a directory's path, including the terminator */
+#define PM_SPILL_FILES 4096u                       /* maximum number of spill files at a time */
 /* file offset of the bytes that clients lock to show they are alive; the same in every layout */
 #define PM_LOCK_BYTES_AT (1ull << 40)
 /* the hash buckets, plus one row for event subscribers and one for the server */
@@ -396,6 +400,17 @@ typedef struct pm_spill {
 	uint32_t path_hash; /* hash of the path at which the store was created; immutable */
 } pm_spill;
 
+/* Where the arguments and results of calls go if the store does not spill; see spill/directories/directories.h. */
+typedef struct pm_overflow_settings {
+	char directory[PM_SPILL_PATH]; /* immutable, like the next two */
+	uint64_t limit;                /* maximum total size of the files, in bytes */
+	uint32_t check;
+	uint32_t unused;
+	uint64_t last_file, last_file_check; /* once the store spills, files with a higher number are spill files */
+} pm_overflow_settings;
+
+#define PM_OVERFLOW_SETTINGS_AT 2304u /* offset in the page of pm_spill */
+
 /* ---- the plan: fixed when the store is created ----------------------------------------------------
  * `seal` is the checksum of all preceding fields. Each client works from its own copy, so later corruption in the
  * file has no effect. */
@@ -526,7 +541,8 @@ typedef struct pm_superblock {
 	uint32_t name_buckets;
 	/* The highest version and number of the slots whose rows were returned; see object/space/table_pages.h. */
 	uint32_t returned_version, returned_slot;
-	uint32_t has_events; /* hint: the ring of events is allocated */
+	uint32_t has_events;   /* hint: the ring of events is allocated */
+	uint32_t queue_served; /* hint: counts the waiters that got their space at the head of the queue */
 
 	/* The following fields change under the lock, and a rebuild recomputes them. They are ordered so that a put into a
 	 * full store writes only the first cache line. */
@@ -680,6 +696,10 @@ static inline uint32_t pm_packed_extent_start(uint64_t span) {
 }
 static inline uint32_t pm_packed_extent_granules(uint64_t span) {
 	return (uint32_t)(span >> 32);
+}
+
+static inline bool pm_version_has_late_spill(uint32_t version) {
+	return version == PM_VERSION_LATE_SPILL || version == PM_VERSION_SPILL_AFTER_OVERFLOW;
 }
 
 /* Returns true if an object in this state is readable, from memory or disk. */

@@ -16,7 +16,7 @@
 
 pm_settings pm_settings_stated(const plasmid_options *options) {
 	const uint32_t flags = options->flags;
-	return (pm_settings){.flags = flags & (PM_LIFETIME_FLAGS | PM_EVICTION_FLAGS),
+	return (pm_settings){.flags = flags & (PM_LIFETIME_FLAGS | PM_EVICTION_FLAGS | PLASMID_OPEN_NO_OVERFLOW),
 	                     .capacity =
 	                         (flags & PLASMID_OPEN_DEFAULT_CAPACITY) != 0 ? 0 : pm_align(options->capacity, PM_PAGE),
 	                     .objects = (flags & PLASMID_OPEN_DEFAULT_OBJECTS) != 0 ? 0 : options->max_objects,
@@ -39,8 +39,7 @@ static uint64_t word_of(const pm_settings *settings) {
 	return hash << 32 | low;
 }
 
-bool pm_settings_read(const pm_superblock *super, pm_settings *settings) {
-	const uint64_t word = pm_load(&super->settings);
+static bool read_record(const pm_superblock *super, uint64_t word, pm_settings *settings) {
 	const uint32_t low = (uint32_t)word, directories = low >> SPILL_SHIFT & 15;
 	*settings = (pm_settings){
 			.flags = low & FLAGS_MASK,
@@ -50,7 +49,7 @@ bool pm_settings_read(const pm_superblock *super, pm_settings *settings) {
 			.objects = (low & HAS_OBJECTS) != 0 ? pm_load_relaxed(&super->chosen_objects) : 0,
 			.clients = low >> CLIENTS_SHIFT,
 			.spill_directories = directories,
-			.spill_sum = directories != 0 ? pm_load_relaxed(&super->chosen_spill_sum) : 0};
+			.spill_sum = directories != 0 ? pm_load(&super->chosen_spill_sum) : 0};
 	const bool is_valid = word == word_of(settings) && settings->first_capacity != 0 &&
 	                      directories <= PM_SPILL_DIRECTORIES &&
 	                      (settings->capacity != 0 || (low & PM_SETTINGS_RESIZED) == 0);
@@ -59,12 +58,22 @@ bool pm_settings_read(const pm_superblock *super, pm_settings *settings) {
 	return is_valid;
 }
 
+bool pm_settings_read(const pm_superblock *super, pm_settings *settings) {
+	for (;;) {
+		const uint64_t word = pm_load(&super->settings);
+		const bool is_valid = read_record(super, word, settings);
+		if (is_valid || word == pm_load(&super->settings))
+			return is_valid;
+	}
+}
+
 void pm_settings_write(pm_superblock *super, const pm_settings *settings) {
 	pm_store_relaxed(&super->first_pages, (uint32_t)(settings->first_capacity / PM_PAGE));
 	pm_store_relaxed(&super->first_objects, settings->first_objects);
 	pm_store_relaxed(&super->chosen_pages, (uint32_t)(settings->capacity / PM_PAGE));
 	pm_store_relaxed(&super->chosen_objects, settings->objects);
-	pm_store_relaxed(&super->chosen_spill_sum, settings->spill_sum);
+	if (settings->spill_directories != 0) /* the current word may still announce another one */
+		pm_store(&super->chosen_spill_sum, settings->spill_sum);
 	pm_store(&super->settings, settings->flags != 0 ? word_of(settings) : 0);
 }
 

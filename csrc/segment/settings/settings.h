@@ -11,10 +11,14 @@
 
 #include "segment/client/client.h"
 
-/* Bits of pm_settings.flags. PLASMID_OPEN_LAST_CLOSE, _EXPLICIT, _LRU and _SIEVE are those of the chosen options. */
+/* Bits of pm_settings.flags. PLASMID_OPEN_LAST_CLOSE, _EXPLICIT, _LRU, _SIEVE and _NO_OVERFLOW are those of the chosen
+ * options. */
 #define PM_SETTINGS_RECORDED 1u
-#define PM_SETTINGS_RESIZED 4u  /* the store was given the chosen capacity after its creation */
-#define PM_SETTINGS_GROWN 4096u /* the current capacity is from plasmid_grow_default, so it is still a default */
+#define PM_SETTINGS_RESIZED 4u     /* the store was given the chosen capacity after its creation */
+#define PM_SETTINGS_GROWN 4096u    /* the current capacity is from plasmid_grow_default, so it is still a default */
+#define PM_SETTINGS_OVERFLOW 1024u /* the store has an overflow directory */
+/* It does not spill. Its spill settings only make 0.6 find the overflow files, and have a limit that allows no others. */
+#define PM_SETTINGS_OVERFLOW_ONLY 2048u
 #define PM_LIFETIME_FLAGS ((uint32_t)PLASMID_OPEN_LAST_CLOSE | PLASMID_OPEN_EXPLICIT)
 #define PM_EVICTION_FLAGS ((uint32_t)PLASMID_OPEN_LRU | PLASMID_OPEN_SIEVE)
 
@@ -26,6 +30,11 @@ bool pm_settings_read(const pm_superblock *super, pm_settings *settings);
 
 /* Publishes the record. Requires the lock. */
 void pm_settings_write(pm_superblock *super, const pm_settings *settings);
+
+/* Returns whether the store has adopted spilling. */
+static inline bool pm_settings_spill(const pm_settings *settings) {
+	return settings->spill_directories != 0 && (settings->flags & PM_SETTINGS_OVERFLOW_ONLY) == 0;
+}
 
 static inline bool pm_settings_are_stale(const pm_client *client) {
 	return pm_load_relaxed(&client->super->settings) != pm_load(&client->settings_word);

@@ -53,6 +53,13 @@ static uint64_t fold_text(uint64_t hash, const char *text) {
 	return fold(hash, 256);
 }
 
+uint32_t pm_directories_overflow_checksum(const pm_overflow_settings *overflow) {
+	if (memchr(overflow->directory, 0, PM_SPILL_PATH) == NULL)
+		return 0;
+	const uint64_t hash = fold_text(fold(7, overflow->limit), overflow->directory);
+	return (uint32_t)(hash ^ hash >> 32) | 1;
+}
+
 uint32_t pm_directories_checksum(const pm_spill *spill) {
 	uint64_t hash = fold(fold(3, spill->limit), spill->file_bytes);
 	for (uint32_t i = 0; i < PM_SPILL_DIRECTORIES; i++) {
@@ -94,7 +101,7 @@ int32_t pm_directories_match(const pm_client *client, const plasmid_options *opt
 	int32_t r = pm_directories_parse(options, &requested);
 	if (r != 0)
 		return r;
-	if (client->spill == NULL)
+	if (!pm_spills(client))
 		return pm_fail(PLASMID_E_SPILL_OPTIONS, "the store was created without spill directories");
 	const pm_spill *own = &client->spill_settings;
 	uint32_t count = options->spill_count;
@@ -117,13 +124,15 @@ static void prefix_of(const pm_client *client, char to[PREFIX_BYTES]) {
 }
 
 uint32_t pm_directories_index(const pm_client *client, uint64_t number) {
-	return (uint32_t)(number % client->plan.spill_directories);
+	const uint32_t count = pm_load(&client->plan.spill_directories);
+	const bool is_overflow = count == 0 || (pm_overflows(client) && number <= client->overflow.last_file);
+	return is_overflow ? PM_OVERFLOW_DIRECTORY : (uint32_t)(number % count);
 }
 
 void pm_directories_store_path(const pm_client *client, uint32_t index, char path[PM_SPILL_PATH_MAX]) {
 	char prefix[PREFIX_BYTES];
 	prefix_of(client, prefix);
-	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%s%016llx", (int)PM_SPILL_PATH - 1, client->spill_settings.directories[index],
+	snprintf(path, PM_SPILL_PATH_MAX, "%.*s/%s%016llx", (int)PM_SPILL_PATH - 1, pm_directories_root(client, index),
 	         prefix, (unsigned long long)client->plan.generation);
 }
 
@@ -144,10 +153,10 @@ int32_t pm_directories_failed(const pm_client *client, uint64_t number, const ch
 }
 
 /* Finds this store's subdirectory (NAME.HASH-GENERATION) by its generation, and returns the HASH part, or 0. */
-static uint32_t hash_on_disk(const pm_client *client) {
+static uint32_t hash_on_disk(const pm_client *client, uint32_t index) {
 	char end[32];
 	uint32_t hash = 0;
-	pm_directory *listing = pm_directory_open(client->spill_settings.directories[0], true);
+	pm_directory *listing = pm_directory_open(pm_directories_root(client, index), true);
 	snprintf(end, sizeof end, "-%016llx", (unsigned long long)client->plan.generation);
 	for (const char *name; listing != NULL && (name = pm_directory_next(listing)) != NULL;) {
 		size_t length = strlen(name);
@@ -161,10 +170,11 @@ static uint32_t hash_on_disk(const pm_client *client) {
 
 void pm_directories_repair_hash(pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
-	pm_directories_store_path(client, 0, path);
+	const uint32_t index = pm_spills(client) ? 0 : PM_OVERFLOW_DIRECTORY;
+	pm_directories_store_path(client, index, path);
 	if (pm_file_exists(path))
 		return;
-	client->spill_settings.path_hash = hash_on_disk(client);
+	client->spill_settings.path_hash = hash_on_disk(client, index);
 	if (client->spill_settings.path_hash != 0)
 		client->spill->path_hash = client->spill_settings.path_hash;
 }
@@ -189,13 +199,13 @@ static void remove_stale(const pm_client *client, uint32_t index) {
 	prefix_of(client, prefix);
 	size_t length = strlen(prefix);
 	pm_directories_store_path(client, index, mine);
-	pm_directory *listing = pm_directory_open(client->spill_settings.directories[index], true);
+	pm_directory *listing = pm_directory_open(pm_directories_root(client, index), true);
 	if (listing == NULL)
 		return;
 	for (const char *name; (name = pm_directory_next(listing)) != NULL;) {
 		if (strncmp(name, prefix, length) != 0 || strlen(name) != length + 16)
 			continue;
-		snprintf(path, sizeof path, "%s/%s", client->spill_settings.directories[index], name);
+		snprintf(path, sizeof path, "%s/%s", pm_directories_root(client, index), name);
 		/* Skip a subdirectory that is in use: it may belong to a store with the same path in another container. */
 		if (strcmp(path, mine) != 0 && !pm_directory_in_use(path))
 			pm_directories_remove_at(path);
@@ -204,16 +214,17 @@ static void remove_stale(const pm_client *client, uint32_t index) {
 }
 
 void pm_directories_remove_stale(const pm_client *client) {
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++)
+	PM_FOR_EACH_DIRECTORY (client, i)
 		remove_stale(client, i);
 }
 
 int32_t pm_directories_create(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
 	uint64_t hash = fold_text(4, client->file.path);
-	client->spill->path_hash = (uint32_t)(hash ^ hash >> 32);
-	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
-		const char *directory = client->spill_settings.directories[i];
+	if (client->spill->path_hash == 0) /* otherwise it is part of the overflow directory's name already */
+		client->spill->path_hash = (uint32_t)(hash ^ hash >> 32);
+	PM_FOR_EACH_DIRECTORY (client, i) {
+		const char *directory = pm_directories_root(client, i);
 		if (pm_file_make_directory(directory) != 0)
 			return pm_fail(PLASMID_E_SPILL, "cannot create the directory %s: %s", directory, strerror(errno));
 		remove_stale(client, i);
@@ -232,7 +243,7 @@ int pm_directories_recreate(const pm_client *client, uint32_t index) {
 	pm_directories_store_path(client, index, path);
 	errno = ENOENT;
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED ||
-	    pm_file_make_directory(client->spill_settings.directories[index]) != 0)
+	    pm_file_make_directory(pm_directories_root(client, index)) != 0)
 		return -1;
 	int fd = pm_file_directory(path, true);
 	if (fd < 0)
@@ -251,7 +262,7 @@ int pm_directories_create_file(const char *path) {
 
 void pm_directories_remove(const pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++) {
+	PM_FOR_EACH_DIRECTORY (client, i) {
 		pm_directories_store_path(client, i, path);
 		pm_directories_remove_at(path);
 	}

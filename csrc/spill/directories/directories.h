@@ -6,13 +6,38 @@
  *
  *   NUMBER.spill    a complete file
  *   NUMBER.making   a file that is being written
- *   .store          tracks which processes use the subdirectory; see spill/directories/directory_owners.h */
+ *   .store          tracks which processes use the subdirectory; see spill/directories/directory_owners.h
+ *
+ * A store that does not spill gets an overflow directory when the first call needs it (plasmid_overflow). That has the
+ * index PM_OVERFLOW_DIRECTORY, and holds only oversize objects. If the store adopts spilling later, the files stay where
+ * they are, and their numbers tell them from spill files. */
 #ifndef PM_SPILL_DIRECTORIES_H
 #define PM_SPILL_DIRECTORIES_H
 
 #include "segment/client/client.h"
 
 #define PM_SPILL_PATH_MAX (PM_SPILL_PATH + 320u) /* buffer size for a spill file's path */
+
+static inline bool pm_overflows(const pm_client *client) {
+	return pm_load(&client->overflow.check) != 0;
+}
+
+static inline bool pm_directories_has(const pm_client *client, uint32_t index) {
+	return pm_load(&client->spill) != NULL &&
+	       (index == PM_OVERFLOW_DIRECTORY ? pm_overflows(client) : index < pm_load(&client->plan.spill_directories));
+}
+
+/* Visits the indexes of the spill directories and of the overflow directory. */
+#define PM_FOR_EACH_DIRECTORY(client, i)                \
+	for (uint32_t i = 0; i <= PM_OVERFLOW_DIRECTORY; i++) \
+		if (pm_directories_has(client, i))
+
+/* Returns the configured directory, which contains the store's subdirectory. */
+static inline const char *pm_directories_root(const pm_client *client, uint32_t index) {
+	return index == PM_OVERFLOW_DIRECTORY ? client->overflow.directory : client->spill_settings.directories[index];
+}
+
+uint32_t pm_directories_overflow_checksum(const pm_overflow_settings *overflow);
 
 /* Reads the spill settings from the options; they are all zero if spilling is off. Errors: INVALID. */
 int32_t pm_directories_parse(const plasmid_options *options, pm_spill *spill);

@@ -24,7 +24,9 @@ typedef struct identity {
 /* Files with a lower number may be in an earlier directory that still exists. */
 #define FIRST_FILE(word) ((word) >> 32)
 
-_Static_assert(sizeof(pm_spill) == 2128 && 2128 + PM_SPILL_DIRECTORIES * sizeof(identity) <= PM_PAGE, "identities");
+_Static_assert(sizeof(pm_spill) == 2128 &&
+                   2128 + (PM_OVERFLOW_DIRECTORY + 1) * sizeof(identity) <= PM_OVERFLOW_SETTINGS_AT,
+               "identities");
 
 enum purpose {
 	READ,   /* creates nothing */
@@ -47,8 +49,8 @@ static uint32_t hash_of(pm_file_id id) {
 static uint32_t place_of(const pm_client *client, uint32_t index, uint32_t level) {
 	char path[PM_SPILL_PATH + 2];
 	pm_file_info info;
-	size_t length = strnlen(client->spill_settings.directories[index], PM_SPILL_PATH - 1);
-	memcpy(path, client->spill_settings.directories[index], length);
+	size_t length = strnlen(pm_directories_root(client, index), PM_SPILL_PATH - 1);
+	memcpy(path, pm_directories_root(client, index), length);
 	while (level != 0 && length > 0 && path[length - 1] == '/')
 		length--;
 	while (level != 0 && length > 0 && path[length - 1] != '/')
@@ -111,15 +113,16 @@ static bool poll_held(const pm_client *client, uint32_t index) {
 }
 
 void pm_identity_close(pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.spill_directories && pm_load(&client->refused) == 0; i++)
-		poll_held(client, i);
-	for (uint32_t i = 0; i < PM_SPILL_DIRECTORIES; i++)
+	PM_FOR_EACH_DIRECTORY (client, i)
+		if (pm_load(&client->refused) == 0)
+			poll_held(client, i);
+	for (uint32_t i = 0; i <= PM_OVERFLOW_DIRECTORY; i++)
 		hold(client, i, 0);
 }
 
 void pm_identity_record(pm_client *client) {
 	char path[PM_SPILL_PATH_MAX];
-	for (uint32_t i = 0; i < client->plan.spill_directories; i++) {
+	PM_FOR_EACH_DIRECTORY (client, i) {
 		pm_directories_store_path(client, i, path);
 		uint64_t held = open_directory(path);
 		record_place(client, i);
@@ -226,7 +229,7 @@ static int find(pm_client *client, uint32_t index, enum purpose purpose) {
 }
 
 void pm_identity_open(pm_client *client, bool recreate) {
-	for (uint32_t i = 0; i < client->plan.spill_directories; i++)
+	PM_FOR_EACH_DIRECTORY (client, i)
 		find(client, i, recreate ? REOPEN : READ);
 }
 

@@ -20,7 +20,7 @@ void pm_directories_attach(pm_client *client, bool is_writer) {
 	char path[PM_SPILL_PATH_MAX], text[PATH_MAX];
 	bool last_close = pm_is_last_close(&client->plan, client->super);
 	snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->file.path);
-	for (uint32_t i = 0; client->spill != NULL && i < client->plan.spill_directories; i++) {
+	PM_FOR_EACH_DIRECTORY (client, i) {
 		pm_directories_store_path(client, i, path);
 		void *former = client->spill_attached[i];
 		if (former != NULL && !is_writer)
@@ -31,7 +31,7 @@ void pm_directories_attach(pm_client *client, bool is_writer) {
 }
 
 void pm_directories_detach(pm_client *client) {
-	for (uint32_t i = 0; i < PM_SPILL_DIRECTORIES; i++) {
+	for (uint32_t i = 0; i <= PM_OVERFLOW_DIRECTORY; i++) {
 		pm_directory_detach(client->spill_attached[i]);
 		client->spill_attached[i] = NULL;
 	}

@@ -136,7 +136,8 @@ static int32_t list_live(pm_client *client, const batch *group, relocation *move
 		for (uint32_t steps = 0; slot <= used && steps < SCAN_BATCH && count < group->live; slot++, steps++) {
 			const pm_disk_location *location = &client->locations[slot];
 			const pm_entry *entry = pm_entry_at(client, slot);
-			if (location->file_offset == 0 ||
+			/* An oversize object may be mapped from its file, however small that is. */
+			if (location->file_offset == 0 || pm_oversize(client, entry) ||
 			    !is_marked(group, (uint32_t)(pm_file_of(client, location->file_offset) - client->spill_files)))
 				continue;
 			if (pm_state_of(entry) != PLASMID_SPILLED) {

@@ -27,7 +27,8 @@ static bool is_dead(const pm_client *client, const pm_spill_file *file) {
 }
 
 bool pm_file_table_is_mapped(const pm_client *client, const pm_spill_file *file) {
-	return file->bytes > pm_smallest_capacity(client);
+	return file->bytes > pm_smallest_capacity(client) ||
+	       pm_directories_index(client, file->number) == PM_OVERFLOW_DIRECTORY;
 }
 
 static bool is_reusable(const pm_client *client, const pm_spill_file *file) {
@@ -68,7 +69,7 @@ static uint64_t bytes_of_others(const pm_client *client, uint32_t index) {
 }
 
 static uint64_t usable_limit(const pm_client *client, bool compacting) {
-	uint64_t limit = client->spill_settings.limit;
+	uint64_t limit = pm_spills(client) ? client->spill_settings.limit : client->overflow.limit;
 	return limit == 0 ? UINT64_MAX : limit - (compacting ? 0 : reserved_bytes(client));
 }
 
@@ -77,9 +78,8 @@ bool pm_file_table_may_begin(const pm_client *client, uint64_t bytes) {
 	return index != 0 && bytes_of_others(client, index) + bytes <= usable_limit(client, false);
 }
 
-/* Returns an unused file number. Scans all rows rather than trusting the counter, because a duplicate would overwrite
- * another file. */
-static uint64_t next_number(const pm_client *client) {
+/* Scans all rows rather than trusting the counter, because a duplicate would overwrite another file. */
+uint64_t pm_file_table_next_number(const pm_client *client) {
 	uint64_t last = client->spill->numbers;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++)
 		last = client->spill_files[i].number > last ? client->spill_files[i].number : last;
@@ -94,6 +94,9 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	uint64_t others = bytes_of_others(client, index), max_bytes = usable_limit(client, compacting);
 	if (!compacting)
 		pm_store_relaxed(&client->shortage.file_bytes, bytes);
+	if (others + bytes > max_bytes && !pm_spills(client))
+		return pm_fail(PLASMID_E_SPILL_LIMIT, "the overflow files would exceed their limit of %llu MiB",
+		               (unsigned long long)(max_bytes >> 20));
 	if (others + bytes > max_bytes)
 		return pm_fail(PLASMID_E_SPILL_LIMIT,
 		               "%llu more bytes would exceed the limit on disk use (spill.limit): %llu bytes, %llu of them "
@@ -103,7 +106,7 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	if (index == 0)
 		return 0;
 	if (file->state == PM_FILE_FREE)
-		pm_store_relaxed(&file->number, next_number(client));
+		pm_store_relaxed(&file->number, pm_file_table_next_number(client));
 	file->bytes = bytes;
 	file->check = pm_file_check(file);
 	file->owner = client->lock_word;
@@ -188,7 +191,7 @@ static int32_t sweep_batch(pm_client *client, uint32_t *from, uint32_t hidden) {
 int32_t pm_file_table_remove_dead(pm_client *client) {
 	int32_t sum = 0;
 	uint32_t hidden = 0;
-	for (uint32_t i = 0; i < client->plan.spill_directories; i++)
+	PM_FOR_EACH_DIRECTORY (client, i)
 		hidden |= (uint32_t)pm_identity_is_hidden(client, i) << i;
 	for (uint32_t from = 1; from < PM_SPILL_FILES;) {
 		int32_t r = sweep_batch(client, &from, hidden);

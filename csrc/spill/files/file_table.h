@@ -64,4 +64,7 @@ int32_t pm_file_table_damaged(pm_client *client, uint64_t file_offset, const cha
 /* Returns the error for a file that could not be opened or read. errno has the cause, or is 0 if the file is too short. */
 int32_t pm_file_table_failed(pm_client *client, uint64_t file_offset, const char *path);
 
+/* Returns a file number above all that have been used. Requires the lock. */
+uint64_t pm_file_table_next_number(const pm_client *client);
+
 #endif

@@ -87,7 +87,9 @@ int32_t pm_spill_remove_orphan_files(pm_client *client) {
 	uint64_t *numbers = malloc(PM_SPILL_FILES * sizeof *numbers);
 	if (removed >= 0 && (files == NULL || numbers == NULL))
 		removed = pm_fail(PLASMID_E_NO_MEMORY, "out of memory while listing spill files");
-	for (uint32_t i = 0; i < client->plan.spill_directories && removed >= 0; i++) {
+	PM_FOR_EACH_DIRECTORY (client, i) {
+		if (removed < 0)
+			break;
 		r = clean_directory(client, i, files, numbers);
 		removed = r < 0 ? r : removed + r;
 	}

@@ -384,7 +384,7 @@ static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) 
 }
 
 int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
-	if (client->spill == NULL)
+	if (!pm_spills(client))
 		return 0;
 	int32_t r = begin_pass(client);
 	if (r != 0)

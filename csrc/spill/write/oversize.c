@@ -48,7 +48,7 @@ static int32_t create_in_file(pm_client *client, begin_function *begin, const pl
 int32_t pm_create_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout, uint32_t *slot,
                        bool *locked) {
 	*locked = true;
-	if (client->spill == NULL || layout->granules <= pm_heap_granules(client))
+	if (!pm_oversize_applies(client, item, layout))
 		return pm_create_begin(client, item, layout, 0, slot, locked);
 	return create_in_file(client, pm_create_begin, item, layout, slot, locked);
 }
@@ -56,8 +56,7 @@ int32_t pm_create_item(pm_client *client, const plasmid_item *item, const pm_obj
 int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                                 uint32_t *slot, bool *locked) {
 	*locked = true;
-	bool in_heap = layout->granules <= pm_heap_granules(client) && (item->flags & PLASMID_ITEM_ON_DISK) == 0;
-	if (client->spill == NULL || in_heap)
+	if (!pm_oversize_applies(client, item, layout))
 		return pm_create_promised(client, item, layout, 0, slot, locked);
 	return create_in_file(client, pm_create_promised, item, layout, slot, locked);
 }

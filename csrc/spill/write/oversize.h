@@ -1,4 +1,5 @@
-/* oversize.h - objects larger than the whole heap. Each is written directly to its own file and mapped from there.
+/* oversize.h - objects that are larger than the whole heap, or have PLASMID_ITEM_ON_DISK. Each is written directly to its
+ * own file and mapped from there.
  *
  *   begin    locked     allocates a file row, a slot, and an extent for the references and name; publishes CREATED
  *                       with the disk location
@@ -17,13 +18,18 @@
 #include "segment/client/client.h"
 #include "segment/layout/object_layout.h"
 
-/* Like pm_create_begin, but if the store spills, an object larger than the heap gets its own file. Can also fail with
- * SPILL_LIMIT. Requires the lock. */
+/* Returns whether the item gets its own file. Requires the lock. */
+static inline bool pm_oversize_applies(const pm_client *client, const plasmid_item *item,
+                                       const pm_object_layout *layout) {
+	return client->spill != NULL && ((item->flags & PLASMID_ITEM_ON_DISK) != 0 ||
+	                                 (pm_spills(client) && layout->granules > pm_heap_granules(client)));
+}
+
+/* Like pm_create_begin, but the object may get its own file. Can also fail with SPILL_LIMIT. Requires the lock. */
 int32_t pm_create_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout, uint32_t *slot,
                        bool *locked);
 
-/* Like pm_create_promised, but if the store spills, an object gets its own file if it is larger than the heap or has
- * PLASMID_ITEM_ON_DISK. */
+/* The same for pm_create_promised. */
 int32_t pm_create_promised_item(pm_client *client, const plasmid_item *item, const pm_object_layout *layout,
                                 uint32_t *slot, bool *locked);
 
