@@ -810,6 +810,11 @@ export interface OpenOptions {
    */
   spill?: string | readonly string[] | SpillOptions;
   /**
+   * Whether the arguments and results of tasks and actor calls overflow to temporary files if a store without `spill`
+   * stays full. `false` applies to all processes, for as long as the store exists. Default: true.
+   */
+  overflow?: boolean;
+  /**
    * Allows functions and classes to be stored as source code. Reads evaluate that code, so any process that can write
    * to the store can run arbitrary code in this one. Set per process. Default: false.
    */

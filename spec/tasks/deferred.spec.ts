@@ -166,8 +166,7 @@ describe.each(Object.keys(VALUES))("%s that waits for space", name => {
     });
   });
 
-  // A result without parts does not retain its refs yet.
-  (name.endsWith("ref") ? test.skip : test)("in a result", async () => {
+  test("in a result", async () => {
     const store = freshStore({ fullTimeout: 0 });
     const result = pendingOf(store).promise() as ObjectRef<Parcel>;
     await check(store, VALUES[name]!, async parcel => {

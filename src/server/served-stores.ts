@@ -23,8 +23,8 @@ export class ServedStores {
   readonly #directory: string | undefined;
 
   /** Opens the stores, creating any that are missing. @throws OccupiedError if one already has a server */
-  constructor({ stores, capacity, directory, spill, checksum, workers }: ServeSettings, log: Log) {
-    const wanted = { capacity, directory, spill, checksum, ...(workers > 0 && POOL_DEFAULTS) };
+  constructor({ stores, capacity, directory, spill, checksum, overflow, workers }: ServeSettings, log: Log) {
+    const wanted = { capacity, directory, spill, checksum, overflow, ...(workers > 0 && POOL_DEFAULTS) };
     this.#directory = directory;
     try {
       for (const name of new Set(stores)) {
@@ -133,19 +133,19 @@ function logStuckLocks(store: Store, log: Log): void {
   });
 }
 
-type OpenOptions = Pick<ServeSettings, "capacity" | "directory" | "spill" | "checksum"> & CreationDefaults;
+type OpenOptions = Pick<ServeSettings, "capacity" | "directory" | "spill" | "checksum" | "overflow"> & CreationDefaults;
 
 function openServed(
   name: string,
-  { spill, directory, checksum, ...options }: OpenOptions,
+  { spill, directory, checksum, overflow, ...options }: OpenOptions,
 ): { store: Store; isCreated: boolean } {
   let store: Store;
   let isCreated = false;
   try {
-    store = Store.open(name, { directory, checksum, mustExist: true });
+    store = Store.open(name, { directory, checksum, overflow, mustExist: true });
   } catch (error) {
     if (!(error instanceof StoreNotFoundError)) throw error;
-    store = Store.open(name, { directory, checksum, ...options, ...(spill.length > 0 && { spill }) });
+    store = Store.open(name, { directory, checksum, overflow, ...options, ...(spill.length > 0 && { spill }) });
     isCreated = true;
   }
   const server = maintenanceOf(store).becomeServer();

@@ -19,6 +19,7 @@ import type { SharedStructures } from "./shared/structures.ts";
 import type { Store } from "./store.ts";
 import type { Updater } from "./update/updater.ts";
 import type { LockGate } from "./wait/lock-gate.ts";
+import type { SpaceReclaimer } from "./wait/space-reclaimer.ts";
 import type { WaitQueue } from "./wait/wait-queue.ts";
 import type { CachedObjects } from "./write/cached-objects.ts";
 import type { Drafts } from "./write/drafts.ts";
@@ -110,6 +111,7 @@ export interface Attachment {
   readonly gc: Pick<Governor, "mode" | "onRequest" | "collectAll">;
   readonly waits: Pick<WaitQueue, "poll" | "pollingOption" | "usesPoller">;
   readonly pendingReads: Pick<PendingReads, "beforeBlocking">;
+  readonly reclaimer: Pick<SpaceReclaimer, "progress">;
   readonly spilled: Pick<SpilledObjects, "copyWhenFull" | "readsFromDisk">;
   clusterNames: ClusterNames | undefined;
   staysOpen: boolean;

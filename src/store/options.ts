@@ -113,6 +113,11 @@ export interface OpenOptions {
    */
   spill?: string | readonly string[] | SpillOptions;
   /**
+   * Whether the arguments and results of tasks and actor calls overflow to temporary files if a store without `spill`
+   * stays full. `false` applies to all processes, for as long as the store exists. Default: true.
+   */
+  overflow?: boolean;
+  /**
    * Allows functions and classes to be stored as source code. Reads evaluate that code, so any process that can write
    * to the store can run arbitrary code in this one. Set per process. Default: false.
    */
@@ -185,6 +190,7 @@ export const STORE_OPTION_NAMES = new OptionNames<OpenOptions>("Store.open", {
   polling: 1,
   quota: 1,
   spill: 1,
+  overflow: 1,
   code: 1,
   resolve: 1,
   imports: 1,
@@ -259,6 +265,7 @@ export function openSettings(options: OpenOptions & CreationDefaults): OpenSetti
       (options.maxClients === undefined ? OpenFlag.DEFAULT_CLIENTS : 0) |
       (readonly === "trap" ? OpenFlag.TRAP : 0) |
       (options.checksum === true ? OpenFlag.CHECKSUM : 0) |
+      (options.overflow === false ? OpenFlag.NO_OVERFLOW : 0) |
       (options.convert === false ? OpenFlag.AS_IS : 0),
   };
 }

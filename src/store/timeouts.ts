@@ -71,8 +71,8 @@ export const NAME_WAIT_ROUND_MS = 60_000;
 /** Delay before the lookup of a followed cluster-wide name is retried. */
 export const NAME_RETRY_BACKOFF_MS = { initial: 50, max: 1000 };
 
-/** How long a task's result or a fetched object waits for memory before it is written straight to a spill directory. */
-export const OVERFLOW_DELAY_MS = 200;
+/** How long a call's arguments or result wait for space before they get a file: without progress, or if the store spills. */
+export const OVERFLOW_DELAY_MS = { stalled: 1000, spilling: 200 };
 
 /** How often `LockGate` retries a lock that a stopped process holds. */
 export const STUCK_LOCK_POLL_MS = 20;

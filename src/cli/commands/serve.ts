@@ -22,6 +22,7 @@ for (const setting of settings) {
   const flags = setting.kind === "flag" ? `--${setting.name}` : `--${setting.name} <${setting.value}>`;
   if (setting.kind === "list") serve.option(flags, aboutOf(setting), collect);
   else serve.option(flags, aboutOf(setting));
+  if (setting.defaultValue === true) serve.option(`--no-${setting.name}`, `turn --${setting.name} off`);
 }
 
 serve

@@ -45,6 +45,11 @@ const DEFINITIONS = {
     about: "checksum each object in memory, in all clients, to detect corruption",
     defaultValue: false,
   },
+  overflow: {
+    kind: "flag",
+    about: "write the arguments and results of calls to temporary files if a store stays full (default)",
+    defaultValue: true,
+  },
   socket: { kind: "text", value: "PATH", about: "Unix socket (default: serve.sock in the store directory)" },
   listen: {
     kind: "text",

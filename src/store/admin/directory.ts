@@ -89,11 +89,15 @@ export function createParents(directory: string): void {
   }
 }
 
+/** Whether a directory's files are in memory. Undefined if it does not exist, or a sandbox denies statfs. */
+export function isInMemory(directory: string): boolean | undefined {
+  const type = attempt(() => statfsSync(directory))?.type;
+  return type === undefined ? undefined : type === TMPFS_MAGIC || type === RAMFS_MAGIC;
+}
+
 /** Warns once per directory if its stores are not in memory. */
 export function warnIfOnDisk(directory: string): void {
-  // A sandbox may deny statfs.
-  const type = attempt(() => statfsSync(directory))?.type;
-  if (type === undefined || type === TMPFS_MAGIC || type === RAMFS_MAGIC) return;
+  if (isInMemory(directory) !== false) return;
   const text = `the stores in ${directory} are on a disk, which is slower because pages are written back; use /dev/shm`;
   warnOnce(directory, () => text);
 }

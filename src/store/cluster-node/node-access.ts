@@ -13,7 +13,7 @@ import type { Refs } from "../refs.ts";
 import { nodeAt, packHome, type RemoteRef, RemoteRows, remoteRef, toRefList } from "../remote/remote-refs.ts";
 import { UPLOAD_PROGRESS_INTERVAL_MS } from "../timeouts.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
-import type { WaitOptions } from "../wait/wait-options.ts";
+import { OVERFLOWS, type SpaceOptions } from "../wait/wait-options.ts";
 import type { WaitQueue } from "../wait/wait-queue.ts";
 import type { Exports } from "../write/exports.ts";
 import type { PendingObjects } from "../write/pending-objects.ts";
@@ -211,16 +211,13 @@ export class NodeAccess {
   }
 
   /** Allocates an incoming object, waiting for space if needed. @throws StoreFullError, FreedError, ObjectLostError */
-  async receive(
-    ref: RefId,
-    layout: ArrivingLayout,
-    options: WaitOptions & { timeoutMs: number },
-  ): Promise<ArrivingObject> {
+  async receive(ref: RefId, layout: ArrivingLayout, options: SpaceOptions): Promise<ArrivingObject> {
     const object = new ArrivingObject(this.#segment, ref, layout);
     let code = object.create();
     if (SpaceReclaimer.isOutOfSpace(code)) {
       const bytes = layout.buffers.reduce((sum, length) => sum + length, layout.inband);
-      code = await this.#deps.reclaimer.reclaimOrOverflow(onDisk => object.create(onDisk), bytes, options);
+      const wait = { [OVERFLOWS]: this.#segment.spills, ...options };
+      code = await this.#deps.reclaimer.reclaimAsync(onDisk => object.create(onDisk), bytes, wait);
     }
     this.#segment.check(code);
     return object;

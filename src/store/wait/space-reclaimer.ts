@@ -1,17 +1,17 @@
-import { LockTimeoutError, SpillError, type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
+import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, Shortage } from "../../native/code.ts";
-import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
-import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
+import { FULL_TIMEOUT_MS, SPACE_POLL_MS } from "../timeouts.ts";
+import { Overflow } from "./overflow.ts";
 import { RefHolders } from "./ref-holders.ts";
 import { SpaceQueue } from "./space-queue.ts";
 import { SpaceReuse } from "./space-reuse.ts";
-import { RENEWS, type WaitOptions } from "./wait-options.ts";
+import { OVERFLOWS, RENEWS, type SpaceOptions } from "./wait-options.ts";
 import type { WaitQueue } from "./wait-queue.ts";
 
 /** If the last garbage collection was less than this long ago, try spilling to disk before collecting again. */
@@ -39,7 +39,8 @@ interface Steps {
  * 3. Repeat both once the JIT compiler has released its references.
  * 4. Ask other processes, if any, to do the same, and wait for space in FIFO order.
  * 5. Release weak pins, which exited processes left behind by serializing refs to JSON.
- * 6. Throw StoreFullError or TableFullError; NoSpaceError if the file system is full, SpillError on disk failure.
+ * 6. For a call's arguments or result, overflow to a file.
+ * 7. Throw StoreFullError or TableFullError; NoSpaceError if the file system is full, SpillError on disk failure.
  *
  * The same steps apply to a process over its quota, and to an object larger than the store, which goes to disk and may
  * hit the spill limit. A collection takes milliseconds, so step 2 comes first after a recent one.
@@ -47,6 +48,7 @@ interface Steps {
 export class SpaceReclaimer {
   /** Reclaims space before the store is full. */
   readonly reuse: SpaceReuse;
+  readonly overflow: Overflow;
   readonly #segment: Segment;
   readonly #waits: WaitQueue;
   readonly #gc: Governor;
@@ -56,7 +58,7 @@ export class SpaceReclaimer {
   #privateLimit = "";
   readonly #queue: SpaceQueue;
   readonly #refHolders: RefHolders;
-  /** How many asynchronous waiters got their space at the head of the queue. */
+  /** How many waiters got their space at the head of this thread's queue. */
   #servedCount = 0;
   // Result of the last spill pass, and its error if it failed.
   #spillCode = 0;
@@ -72,6 +74,7 @@ export class SpaceReclaimer {
     this.#privateViews = privateViews;
     this.#queue = new SpaceQueue(segment);
     this.#refHolders = new RefHolders(segment);
+    this.overflow = new Overflow(segment);
     this.reuse = new SpaceReuse(segment, gc, fullTimeoutMs ?? FULL_TIMEOUT_MS.usual);
   }
 
@@ -104,7 +107,9 @@ export class SpaceReclaimer {
     if (isAlone && !this.#isUnannounced(code)) throw this.#full(code, bytes);
     const ticket = this.#queue.join(bytes);
     try {
-      return this.#awaitOthers(() => this.#queue.attempt(ticket, attempt), code, needed, bytes);
+      code = this.#awaitOthers(() => this.#queue.attempt(ticket, attempt), code, needed, bytes);
+      this.#countServed(ticket);
+      return code;
     } finally {
       if (this.#queue.leave(ticket)) this.#pollSoon();
     }
@@ -141,27 +146,44 @@ export class SpaceReclaimer {
 
   /**
    * Like `reclaim`, but waits asynchronously for up to `timeoutMs`. Only this thread's first waiter collects garbage.
-   * Later waiters just retry, and only if they need less than everyone ahead of them.
+   * Later waiters just retry, and only if they need less than everyone ahead of them. With `OVERFLOWS`, a stalled wait ends
+   * with `attempt(true)`, which creates the object on disk.
    */
-  reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
+  reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
     // Restore normal lock waits, because the caller may be the poll of another wait, running inside `briefly`.
     return this.#waits.lock.patiently(() => this.#reclaimAsync(attempt, bytes, options));
   }
 
-  async #reclaimAsync(attempt: () => number, bytes: number, options: WaitOptions): Promise<number> {
+  async #reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
     const { core, at } = this.#segment;
+    const overflow = options[OVERFLOWS] ? this.overflow : undefined;
+    const written = overflow && this.#neverFits(bytes) ? overflow.write(() => attempt(true), bytes) : undefined;
+    if (written !== undefined) return written;
     const needed = this.#spaceNeeded(bytes, bytes);
     const since = now();
     const ticket = this.#queue.join(bytes);
-    const queuedAttempt = () => this.#segment.checkLock(this.#queue.attempt(ticket, attempt));
-    let code = 0;
+    const queuedAttempt = () => this.#segment.checkLock(this.#queue.attempt(ticket, () => attempt(false)));
+    let code: number = Code.STORE_FULL;
     let polls = 0;
+    let moved = { at: since, progress: this.progress };
+    let isOnDisk = false;
+    const overflows = () => {
+      // The first waiter collects garbage in its second poll. A file doesn't help if the object table is full.
+      if (overflow === undefined || code === Code.TABLE_FULL || (this.#queue.isFirst(ticket) && polls < 2))
+        return false;
+      if (moved.progress !== this.progress) moved = { at: now(), progress: this.progress };
+      if (!overflow.isDue(since, moved.at)) return false;
+      const written = overflow.write(() => this.#queue.attempt(ticket, () => attempt(true)), bytes);
+      code = this.#segment.checkLock(written ?? code);
+      isOnDisk = written !== undefined;
+      return isOnDisk;
+    };
     const poll = () => {
       // Watch before the attempt, so that no release between the two is missed.
       this.#segment.check(core.plasmid_watch_space(at));
-      if (!this.#queue.mayFit(ticket, bytes)) return false;
+      if (!this.#queue.mayFit(ticket, bytes)) return overflows();
       code = queuedAttempt();
-      if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code);
+      if (!this.#queue.isFirst(ticket)) return !SpaceReclaimer.isOutOfSpace(code) || overflows();
       if (SpaceReclaimer.isOutOfSpace(code) && polls++ === 0) {
         // The current stack may still reference garbage, so defer the expensive steps to the next loop iteration.
         code = this.#gc.retry("queued", queuedAttempt, code);
@@ -173,14 +195,15 @@ export class SpaceReclaimer {
       }
       if (!SpaceReclaimer.isOutOfSpace(this.#segment.checkLock(code))) return true;
       this.#gc.requestFromOthers();
+      if (overflows()) return true;
       // Retry periodically: if the first waiter stays idle, the core assumes it is stopped and serves the next one.
       this.#schedulePoll();
       return false;
     };
     let isRenewed = false;
-    let served = this.#servedCount;
+    let served = 0;
     const onTimeout = () => {
-      isRenewed = RENEWS in options && options[RENEWS] === true && served < this.#servedCount;
+      isRenewed = options[RENEWS] === true && served !== this.progress;
       if (isRenewed) return undefined;
       core.plasmid_reap(at);
       code = this.#steps(queuedAttempt, queuedAttempt(), needed, { collects: "waiter", since, endsWeakPins: true });
@@ -188,45 +211,31 @@ export class SpaceReclaimer {
     };
     try {
       do {
-        [isRenewed, served] = [false, this.#servedCount];
+        [isRenewed, served] = [false, this.progress];
         await this.#waits.until(poll, options, onTimeout);
       } while (isRenewed);
-      if (this.#queue.isFirst(ticket)) this.#servedCount++;
+      if (!isOnDisk) this.#countServed(ticket);
       return code;
     } finally {
       if (this.#queue.leave(ticket)) this.#pollSoon();
     }
   }
 
-  /**
-   * Like `reclaimAsync`, but in a store that spills, a long wait ends with `attempt(true)`, which creates the object on
-   * disk. Waiting longer could deadlock: the space may be fragmented, or leased by tasks that wait for this object.
-   */
-  async reclaimOrOverflow(
-    attempt: (onDisk: boolean) => number,
-    bytes: number,
-    options: WaitOptions & { timeoutMs: number },
-  ): Promise<number> {
-    const wait = (timeoutMs: number) => this.reclaimAsync(() => attempt(false), bytes, { ...options, timeoutMs });
-    if (options.timeoutMs <= OVERFLOW_DELAY_MS || statsOf(this.#segment).spillDirectories === 0)
-      return await wait(options.timeoutMs);
-    try {
-      return await this.reclaimAsync(() => attempt(false), bytes, {
-        signal: options.signal,
-        timeoutMs: OVERFLOW_DELAY_MS,
-      });
-    } catch (error) {
-      if (!(isFull(error) || error instanceof SpillError || error instanceof LockTimeoutError)) throw error;
-    }
-    const code = attempt(true);
-    const isRefused = SpaceReclaimer.isOutOfSpace(code) || code === Code.SPILL;
-    return isRefused ? await wait(options.timeoutMs - OVERFLOW_DELAY_MS) : code;
+  /** A count that changes whenever a write that has waited for space gets it, at the head of this thread's queue or the store's. */
+  get progress(): number {
+    return this.#servedCount + this.#segment.core.plasmid_queue_served(this.#segment.at, 0);
   }
 
   /** Collects garbage and retries. After a recent collection, returns `code` unchanged unless `again` is true. */
   collect(attempt: () => number, code: number, again = false): number {
     const isRecent = now() - this.#gc.at < RECENT_MS;
     return isRecent && !again ? code : this.#gc.retry("shortage", attempt, code);
+  }
+
+  #countServed(ticket: number): void {
+    if (!this.#queue.isFirst(ticket)) return;
+    this.#servedCount++;
+    this.#segment.core.plasmid_queue_served(this.#segment.at, 1);
   }
 
   // Whether space can appear without a wake-up, and must be polled for. That is so when the file system or spill disk
@@ -246,11 +255,14 @@ export class SpaceReclaimer {
 
   // Returns the heap space needed, which is 0 for an object that goes straight to disk.
   #spaceNeeded(bytes: number, largest: number): number {
-    const { capacity, quota, spillDirectories } = statsOf(this.#segment);
-    if (spillDirectories > 0 && largest > capacity) return 0;
-    // The object is larger than the whole store or this process's quota, so reclaiming cannot help.
-    if (bytes > capacity || (quota > 0 && bytes > quota)) throw this.#full(Code.STORE_FULL, bytes);
+    if (this.#segment.spills && largest > statsOf(this.#segment).capacity) return 0;
+    if (this.#neverFits(bytes)) throw this.#full(Code.STORE_FULL, bytes);
     return bytes;
+  }
+
+  #neverFits(bytes: number): boolean {
+    const { capacity, quota } = statsOf(this.#segment);
+    return bytes > capacity || (quota > 0 && bytes > quota);
   }
 
   // Runs the steps that need no other process, for as long as `attempt` fails. `code` is its last result.

@@ -34,8 +34,17 @@ export function timeoutOf(options: WaitOptions | undefined, fallback = Infinity)
   return parseDuration(options?.timeoutMs ?? options?.timeout ?? fallback, timeoutNameOf(options));
 }
 
-/** The key of an internal option: a wait for space does not time out while this thread's earlier waits succeed. */
+/** The key of an internal option: a wait for space does not time out while earlier waits succeed. */
 export const RENEWS = Symbol("renews");
+
+/** The key of an internal option for a call's arguments or result: a wait for space may end with `Overflow`. */
+export const OVERFLOWS = Symbol("overflows");
+
+/** The options of a wait for space. */
+export interface SpaceOptions extends WaitOptions {
+  readonly [RENEWS]?: boolean;
+  readonly [OVERFLOWS]?: boolean | undefined;
+}
 
 /** Applies a default timeout for space. It renews, so that a burst of writes succeeds if each would on its own. */
 export function withSpaceTimeout<T extends WaitOptions>(

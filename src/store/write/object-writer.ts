@@ -130,6 +130,26 @@ export class ObjectWriter {
     throw putFailure(segment, code);
   }
 
+  /** Stores a call's arguments in a file at once. Returns undefined if that is not possible. */
+  overflow(object: EncodedObject): ObjectRef | undefined {
+    const { segment, reclaimer } = this.#deps;
+    const write = (object: EncodedObject) => {
+      const items = new Items([object]);
+      items.setOnDisk(true);
+      const code = reclaimer.overflow.write(() => putItems(segment, items.words, 1), payloadBytes(object));
+      if (code !== undefined && code < 0) throw putFailure(segment, code);
+      return code === undefined ? undefined : this.refOf(items);
+    };
+    try {
+      if (object.parts === undefined) return write(object);
+      return this.parts.writeWith(object, ({ part }) => this.tryWrite(part) ?? write(part) ?? null)
+        ? write(object)
+        : undefined;
+    } finally {
+      releaseParts(object);
+    }
+  }
+
   /** Makes one attempt to store the message in the exchange buffer, ignoring any failure. The ref doesn't retain it. */
   tryWriteSmall(size: number, name: string | undefined, flags: number, onlyIf?: PutCondition): ObjectRef | undefined {
     const { segment, refs } = this.#deps;
@@ -168,9 +188,10 @@ export class ObjectWriter {
     const lengths = object.buffers.map(buffer => buffer.byteLength);
     let items!: Items;
     // Read the buffers' addresses again on each attempt, because the caller may change its arrays in between.
-    const attempt = () => {
+    const attempt = (onDisk = false) => {
       if (object.buffers.some((buffer, i) => buffer.byteLength !== lengths[i])) throw bufferChangedError(segment.name);
       items = new Items([object]);
+      items.setOnDisk(onDisk);
       return putItems(segment, items.words, 1, options[CONDITION]?.());
     };
     // Don't overtake puts that are waiting for a stuck lock. A server's puts never wait for it; they fail at once.

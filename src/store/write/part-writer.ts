@@ -18,7 +18,7 @@ import { holderRows } from "../admin/holders.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
-import { checkSignal, timeoutOf, type WaitOptions } from "../wait/wait-options.ts";
+import { checkSignal, OVERFLOWS, type SpaceOptions, timeoutOf } from "../wait/wait-options.ts";
 import { warnPostponed } from "./merge-advice.ts";
 import type { ObjectWriter, WriteDeps } from "./object-writer.ts";
 import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
@@ -49,7 +49,7 @@ export class PartWriter {
   /** Stores the parts and adds their refs to `object.parts`, which the caller must release even on failure. */
   write(object: EncodedObject, condition?: PutCondition): void {
     using _ = holdPrevious(this.#deps.refs, condition);
-    this.#run(object, request => this.#store(request), condition?.onLongWork);
+    this.writeWith(object, request => this.#store(request), condition?.onLongWork);
   }
 
   /** Like `write`, but works in time slices and waits on the event loop. */
@@ -58,7 +58,8 @@ export class PartWriter {
       object.buffers = object.buffers.map(privateCopy);
       object.parts = [...object.parts!, ...this.#objects.own(object)];
     }
-    const partPut: AsyncPut = { options: { signal: put.options.signal }, deadline: put.deadline, keepsBuffers: true };
+    const options = { signal: put.options.signal, [OVERFLOWS]: put.options[OVERFLOWS] };
+    const partPut: AsyncPut = { options, deadline: put.deadline, keepsBuffers: true };
     const condition = put.options[CONDITION]?.();
     using _ = holdPrevious(this.#deps.refs, condition);
     const onLongWork = () => {
@@ -91,10 +92,10 @@ export class PartWriter {
   }
 
   /** Stores the parts, calls `put`, and releases them. Waits only if there is no space for them right now. */
-  writeThen<T>(object: EncodedObject, options: WaitOptions, put: () => T | Promise<T>): T | Promise<T> {
+  writeThen<T>(object: EncodedObject, options: SpaceOptions, put: () => T | Promise<T>): T | Promise<T> {
     let result: T | Promise<T> | undefined;
     try {
-      result = this.#run(object, ({ part }) => this.#objects.tryWrite(part) ?? null)
+      result = this.writeWith(object, ({ part }) => this.#objects.tryWrite(part) ?? null)
         ? put()
         : this.writeAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false }).then(put);
       return result instanceof Promise ? result.finally(() => releaseParts(object)) : result;
@@ -127,9 +128,15 @@ export class PartWriter {
     return refs.bare(0, items.signed, items.refAt(0));
   }
 
-  // `store` returns undefined if a part doesn't fit, or null to make this stop and return false. A later call then
-  // starts over, reusing the parts that are already stored.
-  #run(object: EncodedObject, store: (next: Request) => ObjectRef | undefined | null, onStep?: () => void): boolean {
+  /**
+   * `store` returns undefined if a part doesn't fit, or null to make this stop and return false. A later call then starts
+   * over, reusing the parts that are already stored.
+   */
+  writeWith(
+    object: EncodedObject,
+    store: (next: Request) => ObjectRef | undefined | null,
+    onStep?: () => void,
+  ): boolean {
     const steps = this.#steps(object);
     for (let step = steps.next(); !step.done; ) {
       const request = step.value as Request | undefined;

@@ -11,6 +11,7 @@ import type { Refs } from "../refs.ts";
 import { RemoteRows } from "../remote/remote-refs.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
+import type { SpaceOptions } from "../wait/wait-options.ts";
 import { type ObjectWriter, objectOf, type WriteDeps } from "./object-writer.ts";
 
 /** Maximum object size that `plasmid_fulfil` accepts. */
@@ -68,6 +69,12 @@ export class PendingObjects {
     return code === Code.TABLE_FULL ? undefined : this.#refs.bare(this.#segment.check(code));
   }
 
+  /** The same for `promise`. */
+  tryPromise(): ObjectRef | undefined {
+    const code = this.#core.plasmid_promise_new(this.#at);
+    return code === Code.TABLE_FULL ? undefined : this.#refs.adopt(this.#segment.check(code));
+  }
+
   // The table may be full of results whose refs are garbage.
   #newToken(): number {
     const code = this.#core.plasmid_promise_new(this.#at);
@@ -119,28 +126,32 @@ export class PendingObjects {
   }
 
   /** Like `fulfil`, but waits asynchronously for space. */
-  fulfilAsync(ref: ObjectRef, value: unknown, options: { timeoutMs: number }): boolean | Promise<boolean> {
+  fulfilAsync(ref: ObjectRef, value: unknown, options: SpaceOptions): boolean | Promise<boolean> {
     const object = this.#beginFulfil(ref, value);
     if (typeof object === "boolean") return object;
     if (object.parts === undefined) return this.#fulfilWhenFits(ref, object, options);
     return this.#objects.parts.writeThen(object, options, () => this.#fulfilWhenFits(ref, object, options));
   }
 
-  #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: { timeoutMs: number }): boolean | Promise<boolean> {
+  #fulfilWhenFits(ref: ObjectRef, object: EncodedObject, options: SpaceOptions): boolean | Promise<boolean> {
     let items = itemsOf(ref, object);
     const code = this.#core.plasmid_create(this.#at, items.words);
     if (!SpaceReclaimer.isOutOfSpace(code)) return this.#sealPromised(ref, code);
     // Copy before waiting: the next call overwrites the exchange buffer, and the caller may reuse its buffers.
     object.inband = object.inband.slice();
     object.buffers = object.buffers.map(privateCopy);
+    const retained = this.#objects.own(object);
     items = itemsOf(ref, object);
     const again = (onDisk: boolean) => {
       items.setOnDisk(onDisk);
       return this.#core.plasmid_create(this.#at, items.words);
     };
     return this.#reclaimer
-      .reclaimOrOverflow(again, payloadBytes(object), options)
-      .then(draft => this.#sealPromised(ref, draft));
+      .reclaimAsync(again, payloadBytes(object), options)
+      .then(draft => this.#sealPromised(ref, draft))
+      .finally(() => {
+        for (const one of retained) one[Symbol.dispose]();
+      });
   }
 
   // Stores a small value right away. For any other, returns the encoded object.

@@ -2,11 +2,11 @@ import { showValue, warnOnce } from "../../base/arguments.ts";
 import { ItemFlag } from "../../native/code.ts";
 import { checkObjectName } from "../name.ts";
 import type { PutOptions } from "../options.ts";
-import type { WaitOptions } from "../wait/wait-options.ts";
+import type { SpaceOptions } from "../wait/wait-options.ts";
 import type { ConditionalPutOptions } from "./put-condition.ts";
 
 export interface AsyncPut {
-  readonly options: ConditionalPutOptions & WaitOptions;
+  readonly options: ConditionalPutOptions & SpaceOptions;
   readonly deadline: number;
   /** Whether the caller leaves the value's buffers unchanged. If not, they are copied before the put waits. */
   readonly keepsBuffers: boolean;

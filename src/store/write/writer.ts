@@ -1,8 +1,9 @@
 import { showValue } from "../../base/arguments.ts";
-import { InvalidArgumentError } from "../../base/errors.ts";
+import { InvalidArgumentError, TableFullError } from "../../base/errors.ts";
 import { Blobs } from "../../codec/blobs.ts";
 import { withPath } from "../../codec/wire/errors.ts";
 import { ItemFlag } from "../../native/code.ts";
+import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { type EncodedObject, type EncodedValue, payloadBytes, SmallItem } from "../../object/item.ts";
@@ -14,7 +15,7 @@ import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
-import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
+import { checkSignal, type SpaceOptions, timeoutOf, within } from "../wait/wait-options.ts";
 import { versionBytes } from "./merge-advice.ts";
 import { type MeasuredObject, type ObjectWriter, objectOf } from "./object-writer.ts";
 import type { PutCondition } from "./put-condition.ts";
@@ -28,10 +29,10 @@ const MIN_AWAITED_BYTES = 2 ** 20;
 /** A value on its way into the store: a private snapshot, then a promise while it waits for space, and finally its ref. */
 export type DeferredPut = Snapshot | Promise<ObjectRef> | ObjectRef;
 
-export interface PutWhenFitsOptions extends WaitOptions {
+export interface PutWhenFitsOptions extends SpaceOptions {
   /** Allows a `BareRef` to be returned for a small object. */
   readonly isBare?: boolean;
-  /** Whether to block and throw like `put` if the store is full. */
+  /** Whether to block and throw like `put` if the store is full, unless the value can overflow. */
   readonly blocks?: boolean | undefined;
 }
 
@@ -198,11 +199,22 @@ export class Writer {
     }
     const object = objectOf(this.#segment, encoded, 0);
     const objects = this.#objects;
-    if (options.blocks) return objects.refOf(objects.write([object]));
+    if (options.blocks) return this.#writeOrOverflow(object);
     const write = () =>
       objects.tryWrite(object) ??
       objects.retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false });
     return object.parts === undefined ? write() : objects.parts.writeThen(object, options, write);
+  }
+
+  #writeOrOverflow(object: EncodedObject): ObjectRef {
+    const objects = this.#objects;
+    try {
+      return objects.refOf(objects.write([{ ...object }]));
+    } catch (error) {
+      const ref = isFull(error) && !(error instanceof TableFullError) ? objects.overflow(object) : undefined;
+      if (ref === undefined) throw error;
+      return ref;
+    }
   }
 
   /** Returns undefined if the value has parts, or the core refuses it for any reason. `flags` are bits of `ItemFlag`. */

@@ -1,0 +1,112 @@
+import { statfsSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { resolve } from "node:path";
+import { attempt } from "../../base/attempt.ts";
+import { memoryLimit } from "../../base/system/memory.ts";
+import { isThisProcess, type ProcessId } from "../../base/system/process-id.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
+import { Code, OverflowState } from "../../native/code.ts";
+import type { Segment } from "../../native/segment.ts";
+import { now } from "../../runtime/time/clock.ts";
+import { isInMemory } from "../admin/directory.ts";
+import { holderRows } from "../admin/holders.ts";
+import { statsOf } from "../admin/stats.ts";
+import { OVERFLOW_DELAY_MS } from "../timeouts.ts";
+
+const MIB = 2 ** 20;
+const NO_DIRECTORY = new Uint8Array(1);
+
+/** Gives a call's arguments or result a file of their own if the store has no space for them. */
+export class Overflow {
+  readonly #segment: Segment;
+  /** Receives the number of results that the store has promised. */
+  readonly #promised = new Uint32Array(1);
+  #writtenAt = -Infinity;
+  #refusedAt = -Infinity;
+  /** Set from the time that this Store has created the directory until it has warned. */
+  #created: string | undefined;
+
+  constructor(segment: Segment) {
+    this.#segment = segment;
+  }
+
+  /** Whether a write should overflow that began to wait at `since`, if the queue for space last moved at `movedAt`. */
+  isDue(since: number, movedAt: number): boolean {
+    const time = now();
+    const { stalled, spilling } = OVERFLOW_DELAY_MS;
+    if (time - this.#refusedAt < stalled) return false;
+    if (this.#segment.spills) return time - since >= spilling;
+    // Otherwise each write of a long stall would wait for a second of its own.
+    return time - this.#writtenAt < stalled || time - Math.max(since, movedAt) >= stalled;
+  }
+
+  /** Returns the code of `create`, which writes an item of `bytes` with `ItemFlag.ON_DISK`, or undefined if no file can. */
+  write(create: () => number, bytes: number): number | undefined {
+    const code = this.#prepare() ? create() : Code.SPILL;
+    if (code === Code.SPILL || code === Code.SPILL_LIMIT) this.#refusedAt = now();
+    // Even such an object needs an entry, and a few bytes of the heap.
+    if ([Code.SPILL, Code.SPILL_LIMIT, Code.STORE_FULL, Code.TABLE_FULL, Code.NO_SPACE].some(one => one === code))
+      return undefined;
+    this.#writtenAt = now();
+    if (this.#created !== undefined) this.#warn(this.#created, bytes);
+    return code;
+  }
+
+  #prepare(): boolean {
+    const { core, at, spills } = this.#segment;
+    if (spills) return true;
+    // An in-process store has no files.
+    if (core.host !== undefined) return false;
+    const state = core.plasmid_overflow(at, NO_DIRECTORY, 0, this.#promised);
+    if (state !== OverflowState.UNPREPARED && state !== OverflowState.READY) return false;
+    const directory = overflowDirectory();
+    const others = attempt(() => holderRows(this.#segment).filter(row => row.pid !== 0 && !isThisProcess(row)));
+    if (!others?.every(other => mayShare(other, directory))) return false;
+    if (state === OverflowState.READY) return true;
+    const path = Buffer.from(`${directory}\0`);
+    const prepared = core.plasmid_overflow(at, path, Math.floor(limitOf(directory) / MIB), this.#promised);
+    if (prepared === OverflowState.FIRST) this.#created = directory;
+    return prepared === OverflowState.FIRST || prepared === OverflowState.READY;
+  }
+
+  #warn(directory: string, bytes: number): void {
+    this.#created = undefined;
+    const { capacity = 0, used = 0 } = attempt(() => statsOf(this.#segment)) ?? {};
+    // Each of the other calls may need as much, for its arguments and for its result.
+    const needed = Math.max(capacity + bytes, used + 2 * bytes * this.#promised[0]!);
+    process.emitWarning(
+      `The store "${this.#segment.name}" (${formatBytes(capacity)}) has no space for ${formatBytes(bytes)} of a call's ` +
+        `arguments or result, so calls overflow to files in ${directory}, which is slower. A capacity of ` +
+        `${formatBytes(2 ** Math.ceil(Math.log2(needed)))} would avoid this for the calls made so far. Or make fewer ` +
+        "calls at a time, and drop their results sooner.",
+      "PlasmidWarning",
+      "PLASMID_OVERFLOW",
+    );
+  }
+}
+
+/** The temporary directory, unless that is in memory and the user has not chosen it. */
+function overflowDirectory(): string {
+  const directory = resolve(tmpdir());
+  return process.env.TMPDIR || !isInMemory(directory) || isInMemory("/var/tmp") !== false ? directory : "/var/tmp";
+}
+
+/** Half of the free space, or 0 if the directory does not exist. Files in memory count toward a container's limit. */
+function limitOf(directory: string): number {
+  const { bavail = 0, bsize = 0 } = attempt(() => statfsSync(directory)) ?? {};
+  return Math.min(bavail * bsize, isInMemory(directory) ? memoryLimit() / 2 : 2 ** 50) / 2;
+}
+
+/**
+ * Whether another process can be expected to find the same directory at this path. One with a private /tmp could not read
+ * the results. Another container's mounts cannot be inspected, so there the user must have chosen the directory.
+ */
+function mayShare({ pid, elsewhere }: ProcessId, directory: string): boolean {
+  if (elsewhere) return Boolean(process.env.TMPDIR);
+  const identify = (path: string) => {
+    const info = attempt(() => statSync(path, { bigint: true }));
+    return info && `${info.dev}:${info.ino}`;
+  };
+  const root = `/proc/${pid}/root`;
+  return identify(root + directory) === identify(directory) || identify(`${root}/`) === undefined;
+}
