@@ -2,8 +2,8 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { Pool } from "../../src/tasks/index.ts";
-import { WIDEN_MS } from "../../src/tasks/timeouts.ts";
 import { withoutDirectory } from "../support/directory.ts";
+import { ownTimeouts } from "../support/timeouts.ts";
 import { eachFrame, meet, Resizer } from "../tasks/burst-tasks.ts";
 import { TestCluster } from "./cluster.ts";
 
@@ -12,9 +12,7 @@ const OPTIONS = ["--workers", "1", "--modules", join(root, "spec")];
 test.skipIf(withoutDirectory)(
   "held calls are sent if calls on another node wait for them, even if they exceed the store",
   async () => {
-    using stack = new DisposableStack();
-    stack.adopt({ ...WIDEN_MS }, saved => void Object.assign(WIDEN_MS, saved));
-    Object.assign(WIDEN_MS, { started: 10, queued: Infinity });
+    using _ = ownTimeouts({ stalledCallsMs: 10 });
     await using cluster = await TestCluster.start(1, [...OPTIONS, "--capacity", "8MiB"]);
     await cluster.add([...OPTIONS, "--capacity", "32MiB", "--resources", "far=10"]);
     await cluster.untilComplete();

@@ -116,3 +116,75 @@ export async function burst({ way, count, argumentBytes, resultBytes }: Burst, p
 }
 
 export const nestedBurst = task(import.meta, "nestedBurst", (shape: Burst) => burst(shape));
+
+/** Fills a frame with a number that depends on both ends of every input. */
+function mixed(seed: number, bytes: number, ...inputs: Uint8Array[]): Uint8Array {
+  return new Uint8Array(bytes).fill(inputs.reduce((sum, input) => sum + input[0]! + 2 * input.at(-1)!, seed));
+}
+
+const mix = task(import.meta, "mix", mixed);
+
+const Mixer = actor(
+  import.meta,
+  "Mixer",
+  class {
+    mix = mixed;
+  },
+);
+
+export interface Node {
+  readonly runsOn: "task" | "actor";
+  /** Whether the caller passes on the result's ref, or reads the value and passes that. */
+  readonly isRef: boolean;
+  /** Whether the caller keeps the result until all calls have finished. */
+  readonly isKept: boolean;
+  readonly bytes: number;
+  /** Each selects one of the earlier nodes. */
+  readonly inputs: readonly number[];
+}
+
+function inputsOf<T>({ inputs }: Node, earlier: readonly T[]): T[] {
+  return earlier.length === 0 ? [] : inputs.map(input => earlier[input % earlier.length]!);
+}
+
+/** The last byte of each node's result, for one item. */
+export function expectedOf(nodes: readonly Node[], item: number): number[] {
+  const values: Uint8Array[] = [];
+  for (const node of nodes) values.push(mixed(item, 1, ...inputsOf(node, values)));
+  return values.map(([byte]) => byte!);
+}
+
+/** Runs a graph for all items at once. */
+export async function runGraph(nodes: readonly Node[], count: number, pool = Pool.current): Promise<number[][]> {
+  await using mixer = await Mixer.create({ pool });
+  const kept: unknown[] = [];
+  const runItem = async (item: number) => {
+    const results: Uint8Array[] = [];
+    for (const node of nodes) {
+      const args = [item, node.bytes, ...inputsOf(node, results)] as const;
+      const onTask = () => (node.isRef ? mix.with({ pool }).submit(...args) : pool.run(mix, ...args));
+      const onActor = () => (node.isRef ? mixer.call.mix(...args) : mixer.mix(...args));
+      results.push((await (node.runsOn === "task" ? onTask() : onActor())) as Uint8Array);
+    }
+    const bytes: number[] = [];
+    for (const { isRef, isKept } of nodes) {
+      const result = results.shift()!;
+      const value = isRef ? await pool.get<Uint8Array>(result as never) : result;
+      bytes.push(value.at(-1)!);
+      if (isKept) kept.push(result, value);
+    }
+    return bytes;
+  };
+  return await Promise.all(Array.from({ length: count }, (_, item) => runItem(item)));
+}
+
+export const slowResize = task(import.meta, "slowResize", async (frame: Uint8Array, ms: number) => {
+  await new Promise(resolve => setTimeout(resolve, ms));
+  return frame[0]!;
+});
+
+export const echo = task(import.meta, "echo", (value: unknown) => value);
+
+export const frames = task(import.meta, "frames", function* (count: number, bytes: number) {
+  for (let i = 0; i < count; i++) yield new Uint8Array(bytes).fill(i);
+});

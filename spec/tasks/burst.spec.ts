@@ -9,18 +9,18 @@ import { realClock } from "../../src/runtime/time/real-clock.ts";
 import { PUT_ASYNC_TIMEOUT_MS } from "../../src/store/timeouts.ts";
 import { Pool, type PoolOptions, TaskCancelledError, TaskQueueFullError } from "../../src/tasks/index.ts";
 import { requestedErrors } from "../../src/tasks/protocol/failure.ts";
-import { WIDEN_MS } from "../../src/tasks/timeouts.ts";
 import { ServeProcess, TestFolder } from "../server/serve.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { longOnly } from "../support/long-only.ts";
-import { workerTimeouts } from "../support/timeouts.ts";
+import { ownTimeouts, workerTimeouts } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
 import {
   type Burst,
   burst,
   eachFrame,
+  expectedOf,
   gated,
   gatedIdempotent,
   meet,
@@ -30,6 +30,7 @@ import {
   nestedBurst,
   Resizer,
   resize,
+  runGraph,
   submitAll,
   viaActor,
   WAYS,
@@ -95,11 +96,40 @@ describe("calls that succeed one by one succeed all at once", () => {
     TIMEOUT_MS,
   );
 
-  test.each(["run", "actor"] as const)(
-    "with %s, if a result needs the space of the queued calls",
-    async way => {
-      using _ = workerTimeouts({ keptArgumentsMs: 50 });
-      await using pool = await open();
+  test.each(["an embedded pool", "a pool without workers", "a server's pool"])(
+    "in random graphs of tasks, actors and callers that keep results, in %s",
+    kind => {
+      const node = fc.record({
+        runsOn: fc.constantFrom("task", "actor"),
+        isRef: fc.boolean(),
+        isKept: fc.boolean(),
+        bytes: fc.oneof(fc.integer({ min: 1, max: 4096 }), fc.integer({ min: MIB / 8, max: 2 * MIB })),
+        inputs: fc.array(fc.nat(), { maxLength: 2 }),
+      });
+      const graphs = fc.array(node, { minLength: 2, maxLength: scaled(4, 8) });
+      const property = fc.asyncProperty(graphs, fc.integer({ min: 10, max: scaled(16, 100) }), async (nodes, count) => {
+        using folder = new TestFolder();
+        await using server = kind === "a server's pool" ? await serve(folder.path) : undefined;
+        await using pool = await (server
+          ? Pool.connect("main", { directory: folder.path })
+          : open({ workers: kind === "an embedded pool" ? 2 : 0 }));
+        expect(await runGraph(nodes, count, pool)).toEqual(indexes(count).map(item => expectedOf(nodes, item)));
+      });
+      return fc.assert(property, { numRuns: scaled(1, 12), endOnFailure: true });
+    },
+    TIMEOUT_MS,
+  );
+
+  test.each([
+    ["run", true],
+    ["actor", true],
+    ["run", false],
+    ["actor", false],
+  ] as const)(
+    "with %s, if a result needs the space of the queued calls, with overflow: %p",
+    async (way, overflow) => {
+      using _ = workerTimeouts(overflow ? {} : { keptArgumentsMs: 50 });
+      await using pool = await open({ overflow });
       expect(await burst({ way, count: 4, argumentBytes: MIB, resultBytes: 6.5 * MIB }, pool)).toEqual(indexes(4));
     },
     TIMEOUT_MS,
@@ -120,16 +150,21 @@ describe("calls that succeed one by one succeed all at once", () => {
     TIMEOUT_MS,
   );
 
-  test("if they are small, but exceed the object table", async () => {
-    await using pool = await open({ maxObjects: 256 });
-    expect(await burst({ way: "run", count: 1000, argumentBytes: 1, resultBytes: 1 }, pool)).toEqual(indexes(1000));
-  });
+  test.each(["run", "submitAsync", "map"] as const)(
+    "with %s, if they are small, but exceed the object table",
+    async way => {
+      await using pool = await open({ maxObjects: 256 });
+      expect(await burst({ way, count: 1000, argumentBytes: 1, resultBytes: 1 }, pool)).toEqual(indexes(1000));
+    },
+  );
 });
 
 describe("calls that wait", () => {
-  const widenMs = { ...WIDEN_MS };
-  beforeAll(() => void Object.assign(WIDEN_MS, { started: 10, queued: Infinity }));
-  afterAll(() => void Object.assign(WIDEN_MS, widenMs));
+  let shorter: Disposable;
+  beforeAll(() => {
+    shorter = ownTimeouts({ stalledCallsMs: 10 });
+  });
+  afterAll(() => shorter[Symbol.dispose]());
 
   test("for each other all start and can be retried, although an actor has queued calls", async () => {
     await using pool = await open();
@@ -184,6 +219,27 @@ describe("held calls", () => {
     const calls = eachFrame(10, MIB, (frame, i) => resizer.resize(i % 2 ? frame.slice(0, 1) : frame, 1));
     const [seen] = await Promise.all([resizer.seen(), resizer[Symbol.asyncDispose](), ...calls]);
     expect(seen).toEqual(indexes(10));
+  });
+
+  test("of an actor that outlives its client are delivered when that closes", async () => {
+    using folder = new TestFolder();
+    await using _server = await serve(folder.path);
+    const connect = () => Pool.connect("main", { directory: folder.path });
+    await using first = await connect();
+    const resizer = await Resizer.create({ name: "log", detached: true, pool: first });
+    eachFrame(24, MIB, frame => resizer.call.resize(frame, 1));
+    await first.close();
+    await using second = await connect();
+    const found = await Resizer.getOrCreate({ name: "log", pool: second });
+    await until(async () => (await found.seen()).length === 24);
+    expect(await found.seen()).toEqual(indexes(24));
+  });
+
+  test("keep their retries while other calls wait for space", async () => {
+    using _ = workerTimeouts({ keptArgumentsMs: 10 });
+    using _own = ownTimeouts({ stalledCallsMs: 10 });
+    await using pool = await open();
+    expect(await Promise.all(eachFrame(12, MIB, frame => pool.run(meetAndRetry, frame, 12)))).toEqual(indexes(12));
   });
 
   test("count as queued, and can be cancelled", async () => {

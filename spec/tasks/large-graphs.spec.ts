@@ -123,9 +123,15 @@ longOnly(test)(
 );
 
 longOnly(test)(
-  "a tree whose leaves are all kept fails with the error of the full store",
+  "without overflow, a tree whose leaves are all kept fails with the error of the full store",
   async () => {
-    await using pool = await open("kept", 2);
+    await using pool = await Pool.open("kept", {
+      workers: 2,
+      capacity: "16MiB",
+      lifetime: "last-close",
+      directory,
+      overflow: false,
+    });
     const kept = leaves(COUNT);
     await expect(pool.get(reduce([...kept], 2, false))).rejects.toThrow("StoreFullError");
     expect(kept).toHaveLength(COUNT);

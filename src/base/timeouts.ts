@@ -29,8 +29,10 @@ export const DEFAULT_TIMEOUTS = {
   taskOrderMs: 1000,
   /** How long a server caches the version of a task module before it checks the files again. */
   moduleVersionMs: 1000,
-  /** If a task's result doesn't fit in the store, its arguments are kept this long for a retry, then released. */
+  /** If a result cannot overflow and no writer gets space for this long, arguments kept for a retry are released. */
   keptArgumentsMs: 5000,
+  /** If all of a caller's sent calls have started and none finishes for this long, it sends more of its held ones. */
+  stalledCallsMs: 1000,
   /** Tasks that were paused because their results would fill the store resume once the caller is idle this long. */
   quietCallerMs: 300,
   /** The minimum time that the worker of a bundle gets to start. */

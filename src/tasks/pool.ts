@@ -1,6 +1,7 @@
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { checkInteger, checkOptionsStrict } from "../base/arguments.ts";
+import { race } from "../base/async/race.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { isTerminal, STDERR } from "../base/system/write-all.ts";
@@ -31,6 +32,7 @@ import { checkNotWorker, isWorker } from "./process/worker-mark.ts";
 import type { ActorAddress, ActorId, ActorInfo } from "./protocol/messages.ts";
 import type { MethodCall, TaskCall } from "./protocol/task-call.ts";
 import type { TraceEvent } from "./protocol/trace.ts";
+import { ACTOR_STOP_GRACE_MS } from "./timeouts.ts";
 import { stopReplay } from "./worker/replay.ts";
 
 const MAX_WORKERS = 1000;
@@ -356,7 +358,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    this.sender.release();
+    // Held actor calls get the same grace period as the sent ones.
+    const flushed = this.sender.close();
+    if (flushed !== undefined) await race(flushed, { timeoutMs: ACTOR_STOP_GRACE_MS });
     this.#isClosed = true;
     this.queueLimit = Infinity;
     this.#leave();

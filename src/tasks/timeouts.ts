@@ -53,6 +53,9 @@ export const BUNDLE_SETTLE_MS = 5000;
 /** How long the arguments of a call wait for space. */
 export const ARGUMENT_SPACE_TIMEOUT_MS = 600_000;
 
+/** How long a closing client waits for space for its held actor calls, while none of them gets any. */
+export const CLOSE_SPACE_TIMEOUT_MS = 30_000;
+
 /** How long a result waits for space. */
 export const RESULT_SPACE_TIMEOUT_MS = 30_000;
 
@@ -115,9 +118,6 @@ export const PLAN_POLL_MS = 25;
 /** The longest time for which large tasks wait while their caller keeps submitting. */
 export const MAX_PAUSE_MS = 5000;
 
-/** If such a wait did not help, calls of the same task do not wait again for this long. */
-export const FUTILE_PAUSE_BACKOFF_MS = { initial: 10_000, max: 600_000 };
-
 /** If none of a plan's tasks has succeeded for this long and none computes, more are admitted. */
 export const PLAN_STALL_MS = 80 * PLAN_POLL_MS;
 
@@ -158,9 +158,6 @@ export const ACTOR_MESSAGE_POLL_MS = 2;
 
 /** How often a client that holds calls back checks whether other callers have left it more room. */
 export const HELD_CALL_POLL_MS = 100;
-
-/** After this long without a finished call, `ByteWindow.widen` has reached half of its maximum. */
-export const WIDEN_MS = { started: 2000, queued: 20_000 } as const;
 
 /** The window of calls sent ahead to a remote actor grows while replies arrive within this time, and halves if not. */
 export const ACTOR_WINDOW_MS = 50;

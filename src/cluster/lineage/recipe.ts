@@ -117,7 +117,7 @@ type CallRefs = Pick<TaskCall, "args" | "results" | "near" | "onNoCode"> & { rea
 /** The inverse of `recipeOf`. `inputs` and `results` are refs for those of the recipe. */
 export function callOf(store: GatedStore, recipe: Recipe, { inputs, ...refs }: CallRefs): TaskCall {
   const { task, module, version, code, each, file, needs } = recipe;
-  const { hasSignal: _, isSurplus: _isSurplus, ...options } = recipe.options;
+  const { hasSignal: _, ...options } = recipe.options;
   return {
     task,
     module,

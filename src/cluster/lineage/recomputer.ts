@@ -4,6 +4,7 @@ import { Encoded } from "../../object/snapshot.ts";
 import { inNextTurn, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { OVERFLOWS } from "../../store/wait/wait-options.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
 import { withoutFingerprints } from "../../tasks/protocol/definitions.ts";
@@ -201,7 +202,7 @@ export class Recomputer {
     const list = new Encoded({ inband, buffers, references: inputs });
     const gate = gateOf(store);
     const args = await gate.retry(store =>
-      valuesOf(store).writer.putWhenFits(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS }),
+      valuesOf(store).writer.putWhenFits(list, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, [OVERFLOWS]: true }),
     );
     const near = await gate.retry(store => this.#nearOf(store, recipe));
     const homes = new Map<ObjectRef, Origin>();

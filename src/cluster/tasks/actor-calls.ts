@@ -35,11 +35,11 @@ export class ActorCalls {
     this.#deps = deps;
   }
 
-  call(address: ActorAddress, { method, args, result, caller, needs, origin, isSurplus }: MethodCall): void {
+  call(address: ActorAddress, { method, args, result, caller, needs, origin }: MethodCall): void {
     const [number, node, end] = [++this.#lastNumber, address.node!, Promise.withResolvers<void>()];
     // Format the refs before changing any state: this can time out on the store's lock, and the host then retries.
     const refs = { args: String(args), result: String(result), needs: needs?.map(String) };
-    const sent = { number, actor: address.number, method, caller: String(caller), isSurplus, ...refs };
+    const sent = { number, actor: address.number, method, caller: String(caller), ...refs };
     const call = { number, node, method, args, result, origin, end, isSent: false, cancels: 0, isCancelDue: false };
     this.#calls.set(number, call);
     this.#byResult.set(refKey(result), call);

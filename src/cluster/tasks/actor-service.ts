@@ -115,7 +115,7 @@ export class ActorService {
       entry.arrival = undefined;
       const origin = { isInterrupted: () => caller.unread?.has(number) === true };
       const request = { method, args: given, result: own, caller: `${caller.node} ${sent.caller}`, needs, origin };
-      this.#deps.host.callActor({ number: actor }, { ...request, isSurplus: sent.isSurplus });
+      this.#deps.host.callActor({ number: actor }, request);
     };
     const fail = (error: unknown) => {
       const failure = arrival.signal.aborted ? cancelledCall(method) : failureOf(error, { task: method, pid: 0 });

@@ -87,7 +87,7 @@ export class GuestActor implements ActorJob {
   }
 
   #call(store: Store, actor: ActorHost, sent: SentMethodCall): void {
-    const { number, method, caller, list, isSurplus } = sent;
+    const { number, method, caller, list } = sent;
     const { host } = this.#deps;
     const needs = sent.needs.map(text => store.parse(text));
     const copy = list && pendingOf(store).promise();
@@ -106,7 +106,7 @@ export class GuestActor implements ActorJob {
       host.release(result);
     };
     this.#results.set(number, result);
-    actor.call({ method, args, result, caller, needs, isSurplus, onEnd });
+    actor.call({ method, args, result, caller, needs, onEnd });
   }
 
   async #onExit(exit: ActorExit): Promise<void> {

@@ -88,7 +88,6 @@ const isSentMethodCall = is.object({
   list: is.optional(isBytes),
   result: isRefWords,
   needs: isStrings,
-  isSurplus: is.optional(is.boolean),
 });
 
 /** An `ActorCommand`. It has one of these fields. */
@@ -170,7 +169,6 @@ const isActorCall = is.object({
   /** See `MethodCall`. Release 0.4 neither sends nor reads these. */
   caller: is.optional(is.string),
   needs: is.optional(isStrings),
-  isSurplus: is.optional(is.boolean),
 });
 
 /** A finished actor call. `slots` locates its result in the object table of the actor's node. */

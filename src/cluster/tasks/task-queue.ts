@@ -370,9 +370,9 @@ export class TaskQueue implements ClusterQueue {
 
   #sentCommand(command: ActorCommand): SentCommand {
     if (!("call" in command)) return command;
-    const { method, caller, args, result, isSurplus, needs = [] } = command.request;
+    const { method, caller, args, result, needs = [] } = command.request;
     const refs = { args: String(args), result: wordsOf(result), needs: needs.map(String) };
     const list = readInline(this.#deps.store, args);
-    return { call: { number: command.call, method, caller: String(caller), list, isSurplus, ...refs } };
+    return { call: { number: command.call, method, caller: String(caller), list, ...refs } };
   }
 }

@@ -103,10 +103,6 @@ export class Inspector {
     }
   }
 
-  get isSpaceAwaited(): boolean {
-    return this.#segment.core.plasmid_queue_busy(this.#segment.at) === 1;
-  }
-
   /** The total size of the parts that `partsOf` finds. */
   partBytesOf(info: ObjectInfo): number {
     return this.partsOf(info).reduce((sum, { bytes }) => sum + bytes, 0);

@@ -7,26 +7,22 @@ import { BareRef } from "../../object/bare-ref.ts";
 import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
 import { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { coalesced, nextTurn, now } from "../../runtime/time/clock.ts";
+import { coalesced, nextTurn, now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, gateOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { OVERFLOWS } from "../../store/wait/wait-options.ts";
 import type { DeferredPut } from "../../store/write/writer.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
+import { BUDGET_SHARE, ENTRIES_PER_CALL } from "../protocol/budget.ts";
 import { TaskCancelledError, TaskQueueFullError } from "../protocol/errors.ts";
 import { cancelledMessage, failureOf, rejectResults, requestedErrors, requestFailure } from "../protocol/failure.ts";
 import { type ActorAddress, type ActorId, type RefWords, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
-import { ARGUMENT_SPACE_TIMEOUT_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
+import { ARGUMENT_SPACE_TIMEOUT_MS, CLOSE_SPACE_TIMEOUT_MS, DRAIN_POLL_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
 import { ByteWindow } from "./byte-window.ts";
 import { beforeReturn, currentCaller, currentContext } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { stillPending } from "./signals.ts";
-
-/** Maximum fraction of the object table that one client's sent calls may use. Each call takes two entries. */
-const TABLE_SHARE = 1 / 4;
-
-/** Replaces `TABLE_SHARE` for urgent calls: those whose task has returned, or whose actor is being disposed. */
-const DUE_SHARE = 3 / 4;
 
 /** Minimum number of calls and lanes before a sweep, which drops finished calls and idle lanes. */
 const MIN_SWEEP = 64;
@@ -48,14 +44,16 @@ interface Arguments {
 /** A task call, which returns a `T` to its caller. */
 export interface TaskRequest<T> {
   readonly name: string;
-  readonly list: unknown;
   /** A caller's tasks with the same key are sent by priority, and then in order. */
   readonly key: string;
   readonly priority: number;
   readonly signal: AbortSignal | undefined;
   readonly kind: "submit" | "submitAsync" | "run" | "map";
-  /** Creates the refs of the results, and passes the call to `add`. A held call gets its `args` later. */
-  start(args: ObjectRef | undefined, add: (call: TaskCall) => void): T;
+  /**
+   * Creates the refs of the results, and passes the call to `add`. A held call gets its `args` later. Except for
+   * "submit", returns undefined if the object table has no room for the refs.
+   */
+  start(args: ObjectRef | undefined, add: (call: TaskCall) => void): T | undefined;
 }
 
 /** A call that is buffered in this process until there is room in the actor's queue and in the store. */
@@ -65,7 +63,8 @@ interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   readonly priority?: number;
   /** Keeps the actor alive. */
   readonly actor?: ActorId;
-  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, window: ByteWindow): void };
+  /** `send` returns false if the object table is full. */
+  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, window: ByteWindow): boolean };
   readonly needs?: ObjectRef[] | undefined;
   /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
@@ -84,6 +83,7 @@ class SpaceWait {
   readonly controller = new AbortController();
   readonly signal = this.controller.signal;
   readonly timeoutMs = ARGUMENT_SPACE_TIMEOUT_MS;
+  readonly [OVERFLOWS] = true;
   blocks = false;
 
   constructor(readonly isBare: boolean) {}
@@ -110,7 +110,7 @@ interface Lane {
   spaceWait: SpaceWait;
   /** Resolves once no call is held. */
   pumped?: Promise<void> | undefined;
-  /** Set if `DUE_SHARE` applies: the held calls fail at this time, unless the actor finishes a call first. */
+  /** Set once the held calls' task has returned. They fail at this time, unless the actor finishes a call first. */
   deadline?: number | undefined;
 }
 
@@ -175,43 +175,54 @@ export class CallSender {
   }
 
   /** Sends or holds a task call. Returns a promise if its refs are only created once it is sent. */
-  submit<T>(request: TaskRequest<T>, workers: number): T | Promise<T> {
+  submit<T>(request: TaskRequest<T>, list: unknown, workers: number): T | Promise<T> {
     if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
     if (this.#maxObjects === Infinity) this.#readTableSize();
     const lane = this.#laneOf(TASKS, request.key, 1);
     lane.concurrency = workers || 1;
-    const { list, kind } = request;
+    const { kind } = request;
     const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, !lane.held.length, kind);
-    if (!isRef(args)) return this.#holdTask(lane, request, { args, bytes });
-    return request.start(args, bytes === 0 ? this.#pool.add : this.#adder(lane.window, bytes));
+    const started = isRef(args) ? request.start(args, this.#adder(lane.window, bytes)) : undefined;
+    return started ?? this.#holdTask(lane, request, { args, bytes });
   }
 
   #adder(window: ByteWindow, bytes: number): (call: TaskCall) => void {
+    if (bytes === 0) return this.#pool.add;
     return call => {
-      this.#pool.add(window.isSurplus ? { ...call, options: { ...call.options, isSurplus: true } } : call);
-      window.add(call.args, call.results[0]!, bytes);
+      this.#pool.add(call);
+      window.add(call.results[0]!, bytes);
     };
   }
 
   #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
     const { name: method, kind, signal, priority } = request;
     const { store, capacity } = lane.window;
-    const hold = (result: HeldCall["result"], results: readonly ObjectRef[], send: TaskRequest<void>["start"]) => {
+    const { bytes } = list;
+    const hold = (result: HeldCall["result"], results: readonly ObjectRef[], start: TaskRequest<unknown>["start"]) => {
       // The context names the parent task.
-      const bound = AsyncLocalStorage.bind((args: ObjectRef, window: ByteWindow) => {
+      const send = AsyncLocalStorage.bind((args: ObjectRef, window: ByteWindow) => {
         if (currentContext()?.signal.aborted) throw cancelled(method);
-        send(args, this.#adder(window, list.bytes));
+        return start(args, this.#adder(window, bytes)) !== undefined;
       });
       this.heldTaskCount++;
-      return this.#hold(store, lane, { ...list, method, priority, result, task: { results, send: bound } });
+      return this.#hold(store, lane, { ...list, method, priority, result, task: { results, send } });
     };
     // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
-    if (kind === "submit" || (kind === "submitAsync" && lane.heldBytes < capacity && !(list.args instanceof Promise)))
-      return request.start(undefined, call =>
-        hold(call.results[0]!, call.results, (args, add) => add({ ...call, args: args! })),
+    if (kind === "submit" || (kind === "submitAsync" && lane.heldBytes < capacity && list.args instanceof Snapshot)) {
+      const refs = request.start(undefined, call =>
+        hold(call.results[0]!, call.results, (args, add) => {
+          add({ ...call, args: args! });
+          return true;
+        }),
       );
+      if (refs !== undefined) return refs;
+    }
     const result = Promise.withResolvers<unknown>();
-    const call = hold(result, [], (args, add) => result.resolve(request.start(args, add)));
+    const call = hold(result, [], (args, add) => {
+      const refs = request.start(args, add);
+      if (refs !== undefined) result.resolve(refs);
+      return refs;
+    });
     const cancel = () => this.#cancel(lane, call, cancelled(method));
     if (signal?.aborted) cancel();
     return result.promise.finally(signal && whenAborted(signal, cancel)) as Promise<T>;
@@ -223,8 +234,9 @@ export class CallSender {
     let bytes = 0;
     const args = valuesOf(window.store).writer.putWhenFits(list, spaceWait, size => {
       const { store, capacity } = window;
-      // Small calls run out of table entries first. Each takes two.
-      if (kind === "run") bytes = Math.max(size, (2 * capacity) / this.#maxObjects);
+      // Small calls run out of table entries first.
+      if (kind === "run" || kind === "submitAsync")
+        bytes = Math.max(size, (ENTRIES_PER_CALL * capacity) / this.#maxObjects);
       // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
       else if (size >= MIN_HELD_BYTES && !(kind === "submit" && attachmentOf(store).segment.spills)) bytes = size;
       spaceWait.blocks = kind === "submit" && (bytes === 0 || bytes > capacity || this.#pool.isIdle());
@@ -253,18 +265,32 @@ export class CallSender {
       for (const call of lane.held) if (call.task && !call.isDone) this.#cancel(lane, call, errorOf(call.method));
   }
 
-  /** Cancels the held tasks, and sends the held actor calls as far as they fit. Returns whether any call was held. */
-  release(): boolean {
+  /** Cancels the held tasks, as a closing pool cancels the sent ones, and flushes the held actor calls. */
+  close(): Promise<number> | undefined {
     this.failTasks(task => cancelled(task, `the pool of task "${task}" was closed`));
-    const lanes = [...this.#lanes.values()].filter(({ held }) => held.length > 0);
-    for (const lane of lanes) this.#release(lane);
-    return lanes.length > 0;
+    return this.flush();
   }
 
-  /** Sends the calls that are held for an actor, as far as `DUE_SHARE` and the store's space allow. */
-  hurry({ number, node }: ActorAddress): void {
-    for (const lane of this.#lanes.values())
-      if (lane.address.number === number && lane.address.node === node) void this.#hurry(lane, true);
+  /**
+   * Sends the calls that are held for one actor or for all, whatever the budget. Returns a promise if any were held. That
+   * resolves to the number that are left, once none has been sent for `CLOSE_SPACE_TIMEOUT_MS`.
+   */
+  flush(actor?: ActorAddress): Promise<number> | undefined {
+    const applies = ({ address: { number, node }, held }: Lane) =>
+      held.length > 0 && (actor === undefined ? number !== TASKS : number === actor.number && node === actor.node);
+    const lanes = [...this.#lanes.values().filter(applies)];
+    const calls = lanes.flatMap(({ held }) => held);
+    for (const lane of lanes) this.#release(lane);
+    return calls.length === 0 ? undefined : this.#whenSent(calls);
+  }
+
+  async #whenSent(calls: HeldCall[]): Promise<number> {
+    for (let [left, since] = [calls, now()]; ; await sleep(DRAIN_POLL_MS)) {
+      const { length } = left;
+      left = left.filter(({ isDone }) => !isDone);
+      if (left.length < length) since = now();
+      if (left.length === 0 || now() - since >= CLOSE_SPACE_TIMEOUT_MS) return left.length;
+    }
   }
 
   /** Forgets the calls that were sent to a store that the server has since replaced. */
@@ -293,11 +319,13 @@ export class CallSender {
     return this.#lastLane;
   }
 
-  // A lane's limit is the unused rest of the client's share, so a flooded actor never starves another. At least
-  // `concurrency` calls are always allowed, because they may be waiting for each other.
+  // A lane's limit is the unused rest of the client's budget, so a flooded actor never starves another. At least
+  // `concurrency` calls are always allowed, because they may be waiting for each other. The calls of a task that has
+  // returned only have to leave a budget free.
   #limitOf({ concurrency, count, deadline }: Lane): number {
-    if (deadline) return Math.max(concurrency, (this.#maxObjects * DUE_SHARE) / 2 - this.#count + count);
-    return Math.max(concurrency, Math.min(this.#pool.limit(), (this.#maxObjects * TABLE_SHARE) / 2 - this.#count));
+    const calls = this.#maxObjects / ENTRIES_PER_CALL;
+    if (deadline) return Math.max(concurrency, (1 - BUDGET_SHARE) * calls - this.#count + count);
+    return Math.max(concurrency, Math.min(this.#pool.limit(), BUDGET_SHARE * calls - this.#count));
   }
 
   #add(lane: Lane, count: number): void {
@@ -342,16 +370,15 @@ export class CallSender {
   // A held call's ref also takes a table entry, so refuse more calls than the table could hold at two entries each.
   #checkRefs(): void {
     if (this.#maxObjects === Infinity) this.#readTableSize();
-    const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / 2;
+    const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / ENTRIES_PER_CALL;
     if (isFull()) this.#sweep();
-    if (isFull()) throw new TaskQueueFullError(this.#maxObjects / 2, "actor refs");
+    if (isFull()) throw new TaskQueueFullError(this.#maxObjects / ENTRIES_PER_CALL, "actor refs");
   }
 
   #send({ address, caller, window }: Lane, call: StoredCall, result: ObjectRef): void {
     const { method, args, needs, bytes, actorCall } = call;
-    const isSurplus = window.isSurplus || undefined;
-    this.#pool.send(address, { method, args, needs, result, actorCall, caller, isSurplus });
-    window.add(args, result, bytes);
+    this.#pool.send(address, { method, args, needs, result, actorCall, caller });
+    window.add(result, bytes);
   }
 
   #submit(lane: Lane, call: StoredCall, result: ObjectRef): ObjectRef {
@@ -403,11 +430,11 @@ export class CallSender {
   }
 
   // Returns a promise if some calls still have to wait.
-  #hurry(lane: Lane, ignoresWindow = false): Promise<void> | undefined {
+  #hurry(lane: Lane): Promise<void> | undefined {
     if (lane.held.length === 0) return undefined;
     this.#readTableSize();
     lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
-    this.#advance(lane, ignoresWindow);
+    this.#advance(lane);
     lane.wake?.abort();
     return lane.held.length === 0 ? undefined : lane.pumped;
   }
@@ -470,7 +497,7 @@ export class CallSender {
   }
 
   async #awaitWindow(lane: Lane, signal: AbortSignal): Promise<void> {
-    const { window, held, concurrency, deadline } = lane;
+    const { window, held, concurrency } = lane;
     const [next] = held;
     if (next === undefined || window.admits(next.bytes, concurrency)) return;
     const results = window.sent.map(({ result }) => result);
@@ -478,25 +505,31 @@ export class CallSender {
     const waiting = window.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
     await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
     if (window.prune() < results.length) return;
+    if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) await this.#sendReady(lane, signal);
+    await this.#widenIfStalled(lane, window, next, signal);
+  }
+
+  // The sent calls may be waiting for held ones. Sending more helps only if those could start.
+  async #widenIfStalled(lane: Lane, window: ByteWindow, next: HeldCall, signal: AbortSignal): Promise<void> {
+    if (!window.isStalled) return;
     // The calls of a task that has returned may need its resources or its result in order to start.
-    let running = deadline === undefined ? concurrency - 1 : Infinity;
-    if (next.task !== undefined && deadline === undefined) running = await race(this.#pool.runningCount(), { signal });
-    if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) this.#sendReady(lane, running);
-    if (next.task !== undefined || running >= results.length) window.widen(running >= results.length, next.bytes);
+    let running = lane.deadline === undefined ? lane.concurrency - 1 : Infinity;
+    if (next.task !== undefined && running < Infinity) running = await race(this.#pool.runningCount(), { signal });
+    if (running >= window.prune() && window.isStalled) window.widen(next.bytes);
   }
 
   // The sent calls may wait indefinitely for their arguments, so held calls whose own are ready don't wait for them.
-  #sendReady(lane: Lane, running: number): void {
+  async #sendReady(lane: Lane, signal: AbortSignal): Promise<void> {
     const { window, held } = lane;
     const isReady = ({ isDone, retained = [] }: HeldCall) =>
       !isDone && pendingRefs(window.store, retained).length === 0;
     const ready = gateOf(window.store).ifUnlocked(() => held.filter(isReady)) ?? [];
     if (lane.readyWindow?.store !== window.store) lane.readyWindow = new ByteWindow(window.store);
     const waiting = ready.find(call => !this.#trySend(lane, call, false, lane.readyWindow));
-    if (waiting !== undefined) lane.readyWindow.widen(running >= lane.readyWindow.sent.length, waiting.bytes);
     lane.held = held.filter(call => !call.isDone);
     // Only the first call's wait for space is awaited.
     if (waiting?.args instanceof Promise) lane.held = [...new Set([waiting, ...lane.held])];
+    else if (waiting !== undefined) await this.#widenIfStalled(lane, lane.readyWindow, waiting, signal);
   }
 
   // Sends held calls until one has to wait.
@@ -522,25 +555,26 @@ export class CallSender {
       }
       if (!isRef(call.args)) return false;
       const { method, args, needs, bytes, actorCall, result, task } = call;
-      if (task !== undefined) {
-        task.send(args, window);
-      } else if ("promise" in result) {
-        const entry = pendingOf(store).tryPromiseBare();
-        if (entry === undefined) {
-          call.args = awaitFreeEntry(store, lane.spaceWait).then(() => args);
-          return false;
-        }
-        // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
-        const release = () => store.closed || refsOf(store).release([args]);
-        result.resolve(this.#run(store, lane, { method, args, needs, bytes, actorCall }, entry).finally(release));
-      } else {
-        this.#submit(lane, { method, args, needs, bytes, actorCall }, result);
+      const sent = { method, args, needs, bytes, actorCall };
+      if (task !== undefined ? !task.send(args, window) : !this.#trySendMethod(store, lane, sent, result)) {
+        call.args = awaitFreeEntry(store, lane.spaceWait).then(() => args);
+        return false;
       }
       this.#unhold(lane, call);
     } catch (error) {
       this.#fail(lane, call, error);
     }
     return true;
+  }
+
+  // Returns false if the object table is full.
+  #trySendMethod(store: Store, lane: Lane, call: StoredCall, result: HeldCall["result"]): boolean {
+    if (!("promise" in result)) return Boolean(this.#submit(lane, call, result));
+    const entry = pendingOf(store).tryPromiseBare();
+    // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
+    const release = () => store.closed || refsOf(store).release([call.args]);
+    if (entry !== undefined) result.resolve(this.#run(store, lane, call, entry).finally(release));
+    return entry !== undefined;
   }
 
   #fail(lane: Lane, call: HeldCall, error: unknown): void {
@@ -579,5 +613,6 @@ async function awaitFreeEntry(store: Store, wait: SpaceWait): Promise<void> {
 /** Stores the arguments of a call or an actor's constructor, waiting for space if needed. */
 export function putArguments(store: Store, args: unknown, wait?: SpaceWait): ObjectRef | Promise<ObjectRef> {
   const { signal, isBare } = wait ?? {};
-  return valuesOf(store).writer.putWhenFits(args, { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare });
+  const options = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare, [OVERFLOWS]: true };
+  return valuesOf(store).writer.putWhenFits(args, options);
 }

@@ -1,4 +1,5 @@
 import { checkOptions } from "../../base/arguments.ts";
+import { race } from "../../base/async/race.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
@@ -12,6 +13,7 @@ import { discard, isPending, type ListSource } from "../protocol/arguments.ts";
 import { TaskQueueFullError } from "../protocol/errors.ts";
 import { type ActorAddress, type ActorId, type JobOptions, wordsOf } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
+import { ACTOR_STOP_GRACE_MS } from "../timeouts.ts";
 import { CallSender, DEPENDENT, type TaskRequest } from "./call-sender.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
@@ -44,12 +46,19 @@ const THROTTLE_ABOVE_REFS = 1000;
 const AS_COMPLETED_OPTION_NAMES = new OptionNames<WaitOptions>("asCompleted", { timeout: "or Ms", signal: 1 });
 const REFS_PER_MS = 500;
 
-/** A task call that the host does not have yet. */
+/** What the host needs to know about a call's arguments. */
+interface Inputs extends Pick<TaskCall, "consumes" | "directRefs"> {
+  /** The arguments that are refs. */
+  readonly refs: readonly ObjectRef[] | undefined;
+  readonly isDependent: boolean;
+}
+
+const NO_INPUTS: Inputs = { consumes: undefined, directRefs: undefined, refs: undefined, isDependent: false };
+
+/** A task call that the host does not have yet. It must not retain the arguments, whose views would fill the store. */
 interface Submission {
   readonly task: Task;
-  readonly args: readonly unknown[];
-  /** With the `code` option, its first element is the function. */
-  readonly list: ListSource;
+  readonly inputs: Inputs;
   readonly options: SubmitOptions;
   /** With "map", runs the task once per argument and returns one array of results. */
   readonly kind: TaskRequest<RefsOfCall>["kind"];
@@ -135,51 +144,54 @@ export abstract class PoolClient implements TaskPool {
   submit(task: Task, args: readonly unknown[], options: SubmitOptions = {}): RefsOfCall {
     this.shutdown.checkAccepts(this);
     this.#checkSpace();
-    return this.#send({ task, args, list: this.#listOf(task)(args), options, kind: "submit" }) as RefsOfCall;
+    const call = { task, inputs: this.#inputsOf(task, args), options, kind: "submit" as const };
+    return this.#send(call, this.#listOf(task)(args)) as RefsOfCall;
   }
 
   /** @internal See `Task.submitAsync`. */
   async submitAsync(task: Task, args: readonly unknown[], options: SubmitOptions = {}): Promise<RefsOfCall> {
     this.shutdown.checkAccepts(this);
     if (!this.#isQueueFull) this.#checkSpace();
-    return await this.#submitWhenFits({ task, args, list: this.#listOf(task)(args), options, kind: "submitAsync" });
+    const call = { task, inputs: this.#inputsOf(task, args), options, kind: "submitAsync" as const };
+    // An `await` would retain the arguments.
+    return this.#submitWhenFits(call, this.#listOf(task)(args));
   }
 
-  // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space.
-  #submitWhenFits(call: Submission): RefsOfCall | Promise<RefsOfCall> {
-    const { codec } = valuesOf(this.store);
-    const { list } = call;
+  // Submits a call, capturing its arguments now. Returns a promise only if it must wait for queue or store space. With
+  // the `code` option, the first element of `list` is the function.
+  #submitWhenFits(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
     call.stopped?.throwIfAborted();
     if (this.#isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const snapshot = isRef(list) ? undefined : codec.snapshot(list);
-      const snapshotted = { ...call, list: snapshot ?? list, options: { ...call.options } };
-      const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(snapshotted));
+      const snapshot = isRef(list) ? undefined : valuesOf(this.store).codec.snapshot(list);
+      const [waiting, copy] = [{ ...call, options: { ...call.options } }, snapshot ?? list];
+      const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(waiting, copy));
       submitted.catch(() => snapshot?.[Symbol.dispose]());
       return this.shutdown.track(submitted);
     }
     this.#checkSpace();
-    return this.#send(call);
+    return this.#send(call, list);
   }
 
-  #send(call: Submission): RefsOfCall | Promise<RefsOfCall> {
-    const { task, args, list, options, kind, hasSignal, stopped: signal = options.signal } = call;
+  #send(call: Submission, list: ListSource): RefsOfCall | Promise<RefsOfCall> {
+    const { task, inputs, options, kind, hasSignal, stopped: signal = options.signal } = call;
     const rules = jobOptionsOf(task.options, options, hasSignal);
     // Tasks that the scheduler may start ahead of others must not be held behind them.
     const { priority = 0, resources, cpus } = rules;
     let key = priority || resources || cpus === 0 ? JSON.stringify([Math.sign(priority), resources, cpus]) : "";
-    if (args.some(this.#isPendingResult)) key += DEPENDENT;
+    if (inputs.isDependent) key += DEPENDENT;
     const start: TaskRequest<RefsOfCall>["start"] = (stored, add) => this.#start(call, rules, stored!, add);
-    return this.sender.submit(
-      { name: task.name, list, key, priority, signal, kind, start },
-      this.workers + this.otherWorkers,
-    );
+    const request = { name: task.name, key, priority, signal, kind, start };
+    return this.sender.submit(request, list, this.workers + this.otherWorkers);
   }
 
-  readonly #isPendingResult = (argument: unknown): boolean => {
-    const first = Array.isArray(argument) ? argument[0] : argument;
-    return isRef(first) && isPending(this.store, first);
-  };
+  #inputsOf(task: Task, args: readonly unknown[]): Inputs {
+    if (!args.some(mayFreeSpace)) return NO_INPUTS;
+    const refs = args.filter(isRef);
+    const directRefs = task.options.code || args.some(mayContainRefs) ? refs.length : undefined;
+    const isDependent = args.map(firstOf).some(first => isRef(first) && isPending(this.store, first));
+    return { consumes: true, directRefs, refs: refs.length > 0 ? refs : undefined, isDependent };
+  }
 
   async #whenQueueHasSpace(submit: () => RefsOfCall | Promise<RefsOfCall>): Promise<RefsOfCall> {
     try {
@@ -223,21 +235,23 @@ export abstract class PoolClient implements TaskPool {
   }
 
   // See `TaskRequest.start`.
-  #start(call: Submission, rules: JobOptions, storedArgs: ObjectRef, add: (call: TaskCall) => void): RefsOfCall {
-    const { task, args, options, kind, held, onEnd } = call;
+  #start(call: Submission, rules: JobOptions, args: ObjectRef, add: (call: TaskCall) => void): RefsOfCall | undefined {
+    const { task, inputs, options, kind, held, onEnd } = call;
     const each = kind === "map";
     const returns = each ? undefined : task.options.returns;
     const isStream = !each && isGenerator(task.run);
     const count = returns ?? (isStream ? 2 : 1);
     const pending = pendingOf(this.store);
     const results: ObjectRef[] = held ?? [];
-    while (results.length < count) results.push(held === undefined ? pending.promise() : pending.promiseBare());
+    while (results.length < count) {
+      const result = kind === "submit" ? pending.promise() : held ? pending.tryPromiseBare() : pending.tryPromise();
+      if (result === undefined) return undefined;
+      results.push(result);
+    }
     const { module } = task;
     const name = task.identity.key;
-    const consumes = args.some(mayFreeSpace);
-    const directRefs =
-      consumes && (task.options.code || args.some(mayContainRefs)) ? args.filter(isRef).length : undefined;
-    const needs = args.some(isRef) && this.#listsNeeds(rules) ? args.filter(isRef) : undefined;
+    const { consumes, directRefs, refs } = inputs;
+    const needs = refs !== undefined && this.#listsNeeds(rules) ? refs : undefined;
     const { near, signal } = options;
     // Unused fields are undefined, so that all calls have one shape and messages omit them.
     add({
@@ -246,9 +260,9 @@ export abstract class PoolClient implements TaskPool {
       code: task.options.code || undefined,
       each: each || undefined,
       stream: isStream || undefined,
-      consumes: consumes || undefined,
+      consumes,
       directRefs,
-      args: storedArgs,
+      args,
       results: isStream ? withoutValues(this.store, results) : results,
       options: rules,
       needs: needs?.map(ref => refsOf(this.store).borrow(ref)),
@@ -276,7 +290,8 @@ export abstract class PoolClient implements TaskPool {
 
   /** @internal Stops an actor. The calls that are held here get the same grace period as the others. */
   async disposeActor(actor: ActorAddress): Promise<void> {
-    this.sender.hurry(actor);
+    const flushed = this.sender.flush(actor);
+    if (flushed !== undefined) await race(flushed, { timeoutMs: ACTOR_STOP_GRACE_MS });
     await this.endActor(actor);
   }
 
@@ -324,24 +339,38 @@ export abstract class PoolClient implements TaskPool {
    * console.log(await pool.run(double.with({ timeout: 5000 }), 4)); // 8
    * ```
    */
-  async run<A extends unknown[], R, N extends number | undefined = undefined>(
+  run<A extends unknown[], R, N extends number | undefined = undefined>(
     task: Task<A, R, N> | BoundTask<A, R, N>,
     ...args: NoInfer<Submitted<A>>
   ): Promise<Awaited<R>> {
-    const { task: called, options } = unbind(task, "run");
-    this.shutdown.checkAccepts(this);
-    const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
-    const list = this.#listOf(called)(args);
     const held: BareRef[] = [];
+    // Not an async function, which would retain the arguments while it waits.
     try {
-      const call = { task: called, args, list, options, kind: "run" as const, held, onEnd: ended?.resolve };
-      const submitted = this.#submitWhenFits(call);
+      const { task: called, options } = unbind(task, "run");
+      this.shutdown.checkAccepts(this);
+      const ended = this.isHost ? Promise.withResolvers<void>() : undefined;
+      const inputs = this.#inputsOf(called, args);
+      const call = { task: called, inputs, options, kind: "run" as const, held, onEnd: ended?.resolve };
+      const submitted = this.#submitWhenFits(call, this.#listOf(called)(args));
+      return this.#valueOf(submitted, held, ended?.promise) as Promise<Awaited<R>>;
+    } catch (error) {
+      for (const result of held) discard(result);
+      return Promise.reject(error);
+    }
+  }
+
+  async #valueOf(
+    submitted: RefsOfCall | Promise<RefsOfCall>,
+    held: BareRef[],
+    ended?: Promise<void>,
+  ): Promise<unknown> {
+    try {
       const refs = (submitted instanceof Promise ? await submitted : submitted) as ObjectRef | ObjectRef[];
       const { store } = this;
-      if (ended !== undefined) await countAsWait(ended.promise);
+      if (ended !== undefined) await countAsWait(ended);
       // The first of several results is written last, so none is freed while the worker writes it.
       if (Array.isArray(refs)) await store.wait([refs[0]!]);
-      return (await store.get(refs as ObjectRef)) as Awaited<R>;
+      return await store.get(refs as ObjectRef);
     } finally {
       for (const result of held) discard(result);
     }
@@ -401,10 +430,16 @@ export abstract class PoolClient implements TaskPool {
       store: this.store,
       workers: () => this.workers + this.otherWorkers,
       listOf: this.#listOf(called, holds),
-      submit: (args, list, stopped) =>
-        this.#submitWhenFits({ task: called, args, list, options: chunkOptions, kind: "map", stopped, ...abortable }) as
-          | ObjectRef
-          | Promise<ObjectRef>,
+      submit: (args, list, stopped) => {
+        const call = {
+          task: called,
+          inputs: this.#inputsOf(called, args),
+          options: chunkOptions,
+          stopped,
+          ...abortable,
+        };
+        return this.#submitWhenFits({ ...call, kind: "map" }, list) as ObjectRef | Promise<ObjectRef>;
+      },
       flush: () => this.flush(),
       cancel: result => this.cancel(result),
       abort: results => this.#signals.cancel(results.map(wordsOf)),
@@ -415,8 +450,12 @@ export abstract class PoolClient implements TaskPool {
 
 /** Whether consuming this argument may free store space: it is a ref, a stream, or an array that starts with one. */
 function mayFreeSpace(argument: unknown): boolean {
-  const first = Array.isArray(argument) ? argument[0] : argument;
+  const first = firstOf(argument);
   return isRef(first) || first instanceof RefStream;
+}
+
+function firstOf(argument: unknown): unknown {
+  return Array.isArray(argument) ? argument[0] : argument;
 }
 
 function mayContainRefs(argument: unknown): boolean {

@@ -6,6 +6,7 @@ import { isImmutable, type Preserved, Snapshot } from "../../object/snapshot.ts"
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { freeArguments } from "../protocol/arguments.ts";
+import { BUDGET_SHARE } from "../protocol/budget.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
 const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;
@@ -110,9 +111,6 @@ function closedOnAbort(items: AsyncIterable<unknown>, signal: AbortSignal): Asyn
   return { [Symbol.asyncIterator]: () => ({ next: () => iterator.next(), return: close }) };
 }
 
-/** The fraction of free store space that waiting chunks may take. */
-const STORE_SHARE = 1 / 8;
-
 /** Smaller chunks are cheap to copy twice, and many of them would fill the object table. */
 const MIN_STORED_BYTES = 16_384;
 
@@ -125,12 +123,12 @@ export interface ChunkCopy {
 /** Copies the waiting chunks of a `map`. While the store has ample space they go there, which saves a second copy. */
 export class ChunkCopies {
   readonly #store: Store;
-  readonly #unsent = new Set<ObjectRef>();
+  readonly #unsent = new Set<ObjectRef | Snapshot>();
   #bytesLeft: number;
 
   constructor(store: Store, freeBytes: number) {
     this.#store = store;
-    this.#bytesLeft = freeBytes * STORE_SHARE;
+    this.#bytesLeft = freeBytes * BUDGET_SHARE;
   }
 
   /** @throws EncodeError */
@@ -139,21 +137,23 @@ export class ChunkCopies {
     return codec.withEncoded(list, encoded => {
       const bytes = payloadBytes(encoded);
       const ref = bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft ? writer.tryPut(encoded) : undefined;
-      if (ref === undefined) return { list: new Snapshot(encoded), bytes };
-      this.#bytesLeft -= bytes;
-      this.#unsent.add(ref);
-      return { list: ref, bytes };
+      const copy = ref ?? new Snapshot(encoded);
+      if (ref !== undefined) this.#bytesLeft -= bytes;
+      this.#unsent.add(copy);
+      return { list: copy, bytes };
     });
   }
 
   /** From now on, the chunk's job frees its arguments. */
   onSent({ list }: ChunkCopy): void {
-    if (!(list instanceof Snapshot)) this.#unsent.delete(list);
+    this.#unsent.delete(list);
   }
 
-  /** Frees the stored chunks that were never sent. */
+  /** Releases the chunks that were never sent. */
   close(): void {
-    for (const ref of this.#unsent) freeArguments(this.#store, ref);
+    for (const list of this.#unsent)
+      if (list instanceof Snapshot) list[Symbol.dispose]();
+      else freeArguments(this.#store, list);
     this.#unsent.clear();
   }
 }

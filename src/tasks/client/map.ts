@@ -10,6 +10,7 @@ import { inspectorOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import type { ListSource } from "../protocol/arguments.ts";
+import { BUDGET_SHARE } from "../protocol/budget.ts";
 import { TaskCancelledError } from "../protocol/errors.ts";
 import { requestedErrors } from "../protocol/failure.ts";
 import { MAP_POLL_MS } from "../timeouts.ts";
@@ -48,9 +49,6 @@ const AHEAD_MS = 10;
 const BYTES_PER_MS = 2 ** 26;
 /** The weight of the newest sample in the moving average of the time per chunk. */
 const SMOOTHING = 0.1;
-/** The fraction of free store space that zero-copy results may hold. */
-const VIEW_SHARE = 0.25;
-
 /** The pool operations that `map` needs. */
 export interface MapPool {
   readonly store: Store;
@@ -147,7 +145,7 @@ class RunningChunks {
   constructor(pool: MapPool, stopped: AbortController, freeBytes: number) {
     this.#pool = pool;
     this.#stopped = stopped;
-    this.#viewBytesLeft = freeBytes * VIEW_SHARE;
+    this.#viewBytesLeft = freeBytes * BUDGET_SHARE;
     this.#aheadMs = Math.min(AHEAD_MS, freeBytes / BYTES_PER_MS);
   }
 

@@ -467,12 +467,11 @@ export class ActorHost {
       return;
     }
     this.#process.child.send({
-      call: calls.map(({ number, request: { method, args, result, isSurplus } }) => ({
+      call: calls.map(({ number, request: { method, args, result } }) => ({
         job: number,
         method,
         args: wordsOf(args),
         result: wordsOf(result),
-        isSurplus,
       })),
     });
   }

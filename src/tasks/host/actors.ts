@@ -121,11 +121,6 @@ export class Actors {
     return [...this.#entries.values()].map(({ host, owner }) => ({ ...host.report, isDetached: owner === undefined }));
   }
 
-  get queuedCalls(): IteratorObject<MethodCall> {
-    const queuedOf = ({ host }: Entry) => host.queue.state.calls.values().drop(host.settings.concurrency);
-    return this.#entries.values().flatMap(entry => queuedOf(entry).map(({ request }) => request));
-  }
-
   get hasCalls(): boolean {
     return this.#entries.values().some(({ host }) => host.callCount > 0);
   }

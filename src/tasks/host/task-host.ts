@@ -18,7 +18,7 @@ import type { Progress } from "../client/progress.ts";
 import { resumeStream, withoutValues } from "../client/stream.ts";
 import type { ServedCode } from "../code/served-code.ts";
 import type { OutputListener } from "../process/output-relay.ts";
-import { bytesHere, hasYielded } from "../protocol/arguments.ts";
+import { hasYielded } from "../protocol/arguments.ts";
 import { Failure, failureOf, rejectResults, requestFailure } from "../protocol/failure.ts";
 import {
   type ActorAddress,
@@ -270,17 +270,15 @@ export class TaskHost {
   }
 
   /**
-   * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for held calls.
-   * Returns 0 if the calls that they have queued take an eighth of the store: more of them would only fill it.
+   * Counts the running subtasks of `parent`, or with 0 the client's own tasks, that may be waiting for held calls. While
+   * all slots are taken, a held call could only start if it needs none.
    */
   countRunning(owner: number, parent: number): number {
-    const jobs = [...this.scheduler.jobs.values()].filter(({ call }) => call.actor === undefined);
+    const { jobs, state, queue } = this.scheduler;
+    const hasSlot = state.usedSlots < state.config.slots || queue !== undefined;
     const isOwn = (job: Job) => (job.parent ?? 0) === parent && (parent !== 0 || job.owner === owner);
-    const running = new Set<unknown>(jobs.filter(job => isOwn(job) && isAssigned(job)).map(job => job.number));
-    const subtasks = jobs.filter(job => running.has(job.parent) && !isAssigned(job)).map(job => job.call);
-    const queued = [...subtasks, ...this.actorRegistry.queuedCalls.filter(({ caller }) => running.has(caller))];
-    const bytes = queued.reduce((sum, { args }) => sum + bytesHere(this.#store, args), 0);
-    return bytes > (attachmentOf(this.#store).segment.capacityMiB * 2 ** 20) / 8 ? 0 : running.size;
+    const counts = (job: Job) => job.call.actor === undefined && isAssigned(job) && (hasSlot || job.cpus === 0);
+    return [...jobs.values().filter(job => isOwn(job) && counts(job))].length;
   }
 
   /** Whether all tasks and actor calls have finished. */
@@ -334,6 +332,7 @@ export class TaskHost {
   }
 
   callActor(actor: ActorAddress, call: MethodCall): void {
+    if (call.needs !== undefined) this.scheduler.addConsumer(actor, call);
     if (this.#isRemote(actor)) {
       this.observer?.onActorCall(call.method, call.result);
       this.placement!.actorCalls.call(actor, call);
@@ -384,14 +383,14 @@ export class TaskHost {
     cancel: ({ cancel }, store) => this.cancel(store, refAt(cancel)),
     gate: ({ gate, goesOn }, store) => this.#resumeStream(store, gate, goesOn),
     callActor: ({ callActor: sent }, store, { client, owner, actor }) => {
-      const { method, isSurplus, actor: address } = sent;
+      const { method, actor: address } = sent;
       // Negate the client's ID so that it cannot collide with a job number, which is positive.
       const caller = actor?.number ?? sent.caller ?? -owner;
       const origin = actor?.originOf(sent.actorCall) ?? (owner === 0 ? this.originOf(caller) : undefined);
       this.#attempt(store, method, [sent.result], false, ([result]) => {
         const args = refsOf(store).bind(refAt(sent.args));
         const needs = sent.needs?.map(words => refsOf(store).borrowAt(words));
-        this.callActor(address, { method, args, result: result!, caller, needs, isReceived: true, origin, isSurplus });
+        this.callActor(address, { method, args, result: result!, caller, needs, isReceived: true, origin });
       });
       client.send({ taken: 1 });
     },

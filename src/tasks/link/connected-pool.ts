@@ -196,12 +196,23 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
   close(options?: CloseOptions): Promise<void> {
     const isIdle = (signal: AbortSignal) => this.#isIdle(signal);
     const stop = (hasDrained: boolean) => {
-      if (!this.sender.release() || !this.isConnected) return this.#stop(hasDrained);
-      // An actor may outlive this client. A dummy lookup's reply confirms that the server has accepted all prior calls.
-      const taken = race(this.findActor("").catch(ignore), { timeoutMs: SERVER_CONNECT_TIMEOUT_MS });
-      return taken.then(() => this.#stop(hasDrained));
+      const flushed = this.sender.close();
+      return flushed === undefined || !this.isConnected ? this.#stop(hasDrained) : this.#stopAfter(flushed, hasDrained);
     };
     return this.shutdown.close({ store: () => this.store, isIdle, stop }, options);
+  }
+
+  // An actor may outlive this client, so it must get the calls that were held. A drain that is over cancels them instead.
+  async #stopAfter(flushed: Promise<number>, hasDrained: boolean): Promise<void> {
+    const left = hasDrained ? 0 : await flushed;
+    if (left > 0) {
+      const what = `The pool "${this.store.name}" was closed before ${left} actor calls had found space in its store`;
+      const advice = "Await the calls, or close with { drain: true }.";
+      process.emitWarning(`${what}, so they will not run. ${advice}`, "PlasmidWarning", "PLASMID_CALLS_NOT_SENT");
+    }
+    // A dummy lookup's reply confirms that the server has accepted all prior calls.
+    await race(this.findActor("").catch(ignore), { timeoutMs: SERVER_CONNECT_TIMEOUT_MS });
+    this.#stop(hasDrained);
   }
 
   async #isIdle(signal: AbortSignal): Promise<boolean> {

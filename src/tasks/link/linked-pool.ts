@@ -137,10 +137,10 @@ export class LinkedPool extends PoolClient implements ActorPool {
 
   /** @internal */
   protected sendCall(actor: ActorAddress, call: MethodCall): void {
-    const { method, args, result, actorCall, isSurplus } = call;
+    const { method, args, result, actorCall } = call;
     const [caller, needs] = [(call.caller as number) || undefined, call.needs?.map(wordsOf)];
     const message = {
-      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), caller, needs, actorCall, isSurplus },
+      callActor: { actor, method, args: wordsOf(args), result: wordsOf(result), caller, needs, actorCall },
       isUnhurried: this.#hasAmpleQueue || undefined,
     };
     this.request({ message, results: [result], inputs: [args] });

@@ -94,7 +94,7 @@ export interface NamedTask {
 export type Units = Readonly<Record<string, readonly number[]>>;
 
 /** The part of a `TaskContext` that the scheduler decides. */
-export interface Assignment extends Pick<JobOptions, "isSurplus"> {
+export interface Assignment {
   readonly attempt: number;
   readonly resources: Units;
   /** In an actor: its number, and that of the call. */
@@ -244,7 +244,7 @@ export interface ActorInfo {
 /** Stands for an actor's constructor among the numbers of its calls. */
 export const CONSTRUCTOR_CALL = 0;
 
-export interface CallMessage extends Pick<JobOptions, "isSurplus"> {
+export interface CallMessage {
   readonly job: number;
   readonly method: string;
   readonly args: RefWords;
@@ -336,8 +336,6 @@ const jobOptions = is.object({
   retryDelayMs: is.optional(is.count),
   /** The caller may cancel the call through a signal, which stops it by force if necessary. */
   hasSignal: is.optional(is.boolean),
-  /** Sent only because earlier calls may be waiting for it. It copies its arguments, so that it can free their space. */
-  isSurplus: is.optional(is.boolean),
   /** Default: that of the submitting task, or 0. */
   priority: is.optional(is.where(is.number, Number.isFinite)),
   /** The number of workers to reserve. Default: 1. */
@@ -438,7 +436,6 @@ const isActorCall = is.object({
   args: isRefWords,
   result: isRefWords,
   caller: is.optional(is.count),
-  isSurplus: is.optional(is.boolean),
   /** See `SubmitMessage`. */
   actorCall: is.optional(is.count),
   needs: is.optional(is.array(isRefWords)),

@@ -55,7 +55,7 @@ export interface TaskCall extends NamedTask {
 /** An application, a task or an actor. Its calls of an actor start in order. */
 export type Caller = number | string;
 
-export interface MethodCall extends Pick<JobOptions, "isSurplus"> {
+export interface MethodCall {
   readonly method: string;
   readonly args: ObjectRef;
   readonly result: ObjectRef;

@@ -54,6 +54,17 @@ export interface ClusterQueue {
   onDispatch(): void;
 }
 
+/** An actor call that waits for the results of tasks. */
+export interface ActorConsumer {
+  /** Its place among the numbers of jobs. */
+  readonly number: number;
+  /** The same for the calls from one caller to one actor, which start in order. */
+  readonly queue: string;
+  readonly needs: readonly ObjectRef[];
+  /** Does not retain the object. */
+  readonly result: ObjectRef;
+}
+
 /** The members of `Scheduler` that its components use. */
 export interface SchedulerView {
   readonly state: State;
@@ -62,6 +73,8 @@ export interface SchedulerView {
   readonly emit: (event: Event) => void;
   readonly dispatch: () => void;
   readonly queue: ClusterQueue | undefined;
+  /** Each is listed under the first job that it waits for. */
+  readonly actorConsumers: WeakMap<Job, readonly ActorConsumer[]>;
   /** The unfinished job that produces a result, if any. */
   producerOf(result: ObjectRef): Job | undefined;
 }

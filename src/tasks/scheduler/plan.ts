@@ -18,6 +18,8 @@ export class Step {
   isReducing = false;
   /** One of its inputs has failed. It will probably fail too, and its caller should learn that soon. */
   isDoomed = false;
+  /** Whether its own arguments are large, so that running it frees space as a consumer does. */
+  hasLargeArguments = false;
   /** The size of its results, once it has ended. */
   bytes = 0;
   /** Its position among the calls of its plan. */
@@ -150,7 +152,8 @@ export class Plan {
 
   /** Whether a step is queued ahead of independent steps. Limited by age, so an endless chain cannot starve them. */
   isPreferred(step: Step): boolean {
-    return step.isLinked && step.sequence - this.steps.values().next().value!.sequence <= 2 * this.#peak;
+    const frees = step.isLinked || step.hasLargeArguments;
+    return frees && step.sequence - this.steps.values().next().value!.sequence <= 2 * this.#peak;
   }
 
   #charge(step: Step, bytes: number | undefined): void {

@@ -1,32 +1,22 @@
 /** Takes over the order of a caller's jobs once their results may not fit in the store. Loaded on first use. */
 
-import { backoffDelay } from "../../base/async/backoff.ts";
 import { timeouts } from "../../base/timeouts.ts";
+import type { ObjectRef } from "../../object/ref.ts";
+import { ignore } from "../../rpc/dispatch.ts";
 import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import type { GatedStore } from "../../store/access.ts";
+import { bytesHere } from "../protocol/arguments.ts";
+import { BUDGET_SHARE } from "../protocol/budget.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
-import { isFinal, type Job } from "../state-machine/job.ts";
-import {
-  BUSY_PLAN_STALL_MS,
-  FUTILE_PAUSE_BACKOFF_MS,
-  MAX_PAUSE_MS,
-  PLAN_POLL_MS,
-  PLAN_STALL_MS,
-  REMOTE_SIZE_INTERVAL_MS,
-} from "../timeouts.ts";
-import type { SchedulerView } from "./executor.ts";
+import { isFinal, Job } from "../state-machine/job.ts";
+import { BUSY_PLAN_STALL_MS, MAX_PAUSE_MS, PLAN_POLL_MS, PLAN_STALL_MS, REMOTE_SIZE_INTERVAL_MS } from "../timeouts.ts";
+import type { ActorConsumer, SchedulerView } from "./executor.ts";
 import { Plan, Step } from "./plan.ts";
 import { StoredResults } from "./stored-results.ts";
 
-/** A caller's jobs are planned if all results together may take more than this share of the store's space. */
-const PLAN_SHARE = 1 / 2;
-
-/** The share of space for results that await their consumers. The rest holds garbage, and copies from other nodes. */
-const BUDGET_SHARE = 1 / 4;
-
-/** A caller is paused once results without a known consumer use `BUDGET_SHARE`, and are projected to use this share. */
-const PAUSE_SHARE = 3 / 4;
+/** The task of the steps that stand for actor calls. Their results are not planned. */
+const ACTOR_CALL = "";
 
 /** A plan is dropped after this many small results in a row. */
 const MAX_SMALL_RESULTS = 1024;
@@ -44,22 +34,23 @@ interface Profile {
   bytes: number;
   /** When the size of a result on another node was last requested. */
   sampledAt: number;
-  /** The number of consecutive pauses that did not help, and the earliest time for the next pause. */
-  futilePauses: number;
-  pauseAt: number;
 }
 
 /** The planned jobs that one client or task has submitted. */
 class Group {
   readonly jobs = new Map<Step, Job>();
-  /** The jobs that are not in the plan yet. */
-  incoming: Job[] = [];
+  /** The planned actor calls whose inputs are not ready yet. */
+  readonly actorCalls = new Map<Step, ActorConsumer>();
+  /** The latest call of each `ActorConsumer.queue`. */
+  readonly lastCalls = new Map<string, Step>();
+  /** The calls that are not in the plan yet. */
+  incoming: (Job | ActorConsumer)[] = [];
   /** Counted in polls, so that a stall of this process does not look like a silent client. */
   quietPolls = 0;
-  /** Set while large tasks wait for the caller to submit their consumers. */
-  pause: { readonly since: number; readonly profile: Profile; isFutile: boolean } | undefined;
-  /** The task whose pause ran out while the caller was still submitting. */
-  overrun: Profile | undefined;
+  /** Whether large tasks wait for the caller to submit their consumers. */
+  isPaused = false;
+  /** When the pause began. It remains if that did not bring the consumers, so that a caller loses the time only once. */
+  pausedAt: number | undefined;
   smallResults = 0;
   /** The polls since a job succeeded. */
   stalledPolls = 0;
@@ -81,6 +72,7 @@ type Caller = Pick<Job, "owner" | "parent" | "priority">;
 export class Planner {
   readonly #host: SchedulerView;
   readonly #allow: (owner: number, count: number) => void;
+  readonly #store: GatedStore;
   readonly #stored: StoredResults;
   readonly #groups = new Map<number, Group>();
   readonly #steps = new Map<Job, Step>();
@@ -95,6 +87,7 @@ export class Planner {
   constructor(store: GatedStore, host: SchedulerView, allow: (owner: number, count: number) => void) {
     this.#allow = allow;
     this.#host = host;
+    this.#store = store;
     this.#stored = new StoredResults(store);
   }
 
@@ -109,6 +102,10 @@ export class Planner {
     const group = this.#groups.get(keyOf(job));
     if (group !== undefined) group.incoming.push(job);
     else if (this.#isLarge(task)) this.#consider(job, task);
+  }
+
+  onActorCall(producer: Job, consumer: ActorConsumer): void {
+    this.#groups.get(keyOf(producer))?.incoming.push(consumer);
   }
 
   /** Call it before the end of a job that has stored large results on this node. */
@@ -156,7 +153,9 @@ export class Planner {
   /** Holds and resumes jobs. Call it before they are assigned. */
   update(): void {
     for (const group of this.#groups.values()) {
-      const fresh = group.incoming.splice(0).flatMap(job => this.#add(group, job) ?? []);
+      const fresh = group.incoming
+        .splice(0)
+        .flatMap(call => (call instanceof Job ? this.#add(group, call) : this.#addActorCall(group, call)) ?? []);
       if (group.jobs.size === 0 || group.smallResults > MAX_SMALL_RESULTS) this.#drop(group);
       else this.#advance(group, fresh);
     }
@@ -177,11 +176,13 @@ export class Planner {
       return;
     }
     const { jobs, leaders } = this.#host.state;
-    if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, PLAN_SHARE)) return;
+    if (!this.#stored.wouldExceed(this.#sizeOf(task) * this.#host.count, BUDGET_SHARE)) return;
     const group = new Group(key, new Plan(this.#sizeOf), latest);
     for (const job of leaders) if (keyOf(job) === key) this.#host.emit({ type: "unpack", job });
     const candidates = jobs.get(parent ?? 0)?.children ?? jobs.values();
-    group.incoming = [...candidates].filter(job => keyOf(job) === key && !job.call.isGuest);
+    group.incoming = [...candidates]
+      .filter(job => keyOf(job) === key && !job.call.isGuest)
+      .flatMap(job => [job, ...(this.#host.actorConsumers.get(job) ?? [])]);
     // Restore submission order, because unpacking appends jobs after newer ones.
     group.incoming.sort((a, b) => a.number - b.number);
     this.#groups.set(key, group);
@@ -190,7 +191,7 @@ export class Planner {
 
   #drop(group: Group): void {
     this.#groups.delete(group.key);
-    this.#endPause(group);
+    this.#setPaused(group, false);
     for (const job of group.jobs.values()) {
       this.#steps.delete(job);
       this.#resume(job, false);
@@ -205,22 +206,50 @@ export class Planner {
     // A generator runs along with its reader.
     if (isFinal(job.state) || stream) return undefined;
     const step = new Step(task, job.priority);
+    step.hasLargeArguments = bytesHere(this.#store, args) >= Math.max(MIN_REPORTED_BYTES, this.#latestBytes / 2);
+    // Resuming it puts it ahead of the jobs that only produce.
+    if (step.hasLargeArguments && !group.isPaused) this.#hold(job);
     const refs = this.#stored.refsIn(args) ?? needs ?? [];
     const areDirect = consumes === true && !each && refs.length <= directRefs;
     const direct = new Set(needs?.map(({ slot }) => slot));
-    for (const ref of refs) {
-      const producer = this.#host.producerOf(ref);
-      const input = producer === undefined ? this.#stored.take(ref) : this.#steps.get(producer);
-      if (input !== undefined && (input.state === "ended" || group.jobs.has(input)))
-        step.read(input, !areDirect && !direct.has(ref.slot));
-    }
+    for (const ref of refs) this.#link(group, step, ref, !areDirect && !direct.has(ref.slot));
     // The results of `run` and `map` get no consumers, so steady calls of those must not prolong a pause.
-    if (step.inputs.length > 0 || (this.#isLarge(task) && onEnd === undefined && !each)) group.quietPolls = 0;
-    if (step.inputs.length > 0 && group.pause !== undefined) group.pause.isFutile = false;
+    if (this.#isLarge(task) && onEnd === undefined && !each) group.quietPolls = 0;
     group.plan.add(step);
     group.jobs.set(step, job);
     this.#steps.set(job, step);
     return step;
+  }
+
+  #addActorCall(group: Group, call: ActorConsumer): undefined {
+    const { queue, needs } = call;
+    const step = new Step(ACTOR_CALL, group.latest.priority);
+    const previous = group.lastCalls.get(queue);
+    if (previous !== undefined) step.read(previous, false);
+    for (const ref of needs) this.#link(group, step, ref, false);
+    group.plan.add(step);
+    group.actorCalls.set(step, call);
+    group.lastCalls.set(queue, step);
+  }
+
+  // Records that a step reads an object, if that is a result of its group.
+  #link(group: Group, step: Step, ref: ObjectRef, isNested: boolean): void {
+    const producer = this.#host.producerOf(ref);
+    const input = producer === undefined ? this.#stored.take(ref) : this.#steps.get(producer);
+    if (input === undefined || (input.state !== "ended" && !group.jobs.has(input))) return;
+    step.read(input, isNested);
+    group.quietPolls = 0;
+  }
+
+  // The planner cannot hold an actor call. It only waits for the end of one whose inputs are ready.
+  async #awaitActorCall(group: Group, step: Step): Promise<void> {
+    const { queue, result } = group.actorCalls.get(step)!;
+    group.actorCalls.delete(step);
+    await this.#store.wait([result]).catch(ignore);
+    if (group.lastCalls.get(queue) === step) group.lastCalls.delete(queue);
+    group.plan.end(step, 0);
+    group.stalledPolls = group.widenings = 0;
+    this.#host.dispatch();
   }
 
   #advance(group: Group, fresh: readonly Step[]): void {
@@ -230,19 +259,16 @@ export class Planner {
     if (isDue) this.#checkPause(group);
     const sorts = isDue && plan.isStale;
     if (sorts) this.#sort(group);
-    // The caller was only slow, and has now submitted the consumers. Its next graph needs a pause too.
-    if (sorts && group.overrun !== undefined && !this.#stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)) {
-      group.overrun.pauseAt = 0;
-      group.overrun = undefined;
-    }
     const workers = this.#host.state.config.slots + (this.#host.queue?.otherWorkers ?? 0);
     const budget = (BUDGET_SHARE * this.#stored.room) / this.#groups.size;
-    const released = group.pause ? [] : plan.release({ budget, window: workers * 2 ** (1 + group.widenings) });
+    const released = group.isPaused ? [] : plan.release({ budget, window: workers * 2 ** (1 + group.widenings) });
     for (const step of sorts ? plan.steps : fresh) {
       const isExempt = !step.isLinked && (step.priority > group.latest.priority || !this.#isLarge(step.task));
-      if (step.state === "held" && !isExempt) this.#hold(jobs.get(step)!);
+      if (step.state === "held" && !isExempt && jobs.has(step)) this.#hold(jobs.get(step)!);
     }
-    for (const step of released) this.#resume(jobs.get(step)!, plan.isPreferred(step));
+    for (const step of released)
+      if (jobs.has(step)) this.#resume(jobs.get(step)!, plan.isPreferred(step));
+      else if (group.actorCalls.has(step)) void this.#awaitActorCall(group, step);
     const ms = now() - start;
     if (isDue && ms > FREE_PASS_MS) group.nextPassAt = now() + Math.min(MAX_PAUSE_MS, PASS_PAUSE * ms);
   }
@@ -271,40 +297,32 @@ export class Planner {
   // Pauses large tasks while their caller is still submitting. If it submits a graph level by level, the consumers come
   // last, and a good order cannot be chosen without them.
   #checkPause(group: Group): void {
-    const { plan, pause, latest } = group;
+    const { plan, quietPolls, pausedAt = now() } = group;
     const stored = this.#stored;
-    const isQuiet = group.quietPolls * PLAN_POLL_MS >= timeouts.quietCallerMs;
-    if (pause !== undefined) {
-      const isOver = isQuiet || now() - pause.since >= MAX_PAUSE_MS;
-      if (isOver || !stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)) this.#endPause(group);
-      return;
-    }
-    const profile = this.#profileOf(latest.task);
-    if (isQuiet || now() < profile.pauseAt || stored.spills) return;
-    if (!stored.wouldExceed(0, BUDGET_SHARE) || !stored.wouldExceed(plan.finalBytes, PAUSE_SHARE)) return;
-    group.pause = { since: now(), profile, isFutile: true };
-    plan.isStale = true;
-    // Raise the caller's queue limit, because a full queue may be keeping it from submitting the consumers.
-    const last = [...group.jobs.values()].at(-1)!;
-    if (latest.parent === undefined) this.#allow(latest.owner, stored.roomForCalls(last.call.args));
+    const mayPause = quietPolls * PLAN_POLL_MS < timeouts.quietCallerMs && now() - pausedAt < MAX_PAUSE_MS;
+    // The results without a known consumer use up the budget, and those to come will not fit.
+    const isNeeded = () =>
+      group.isPaused
+        ? stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)
+        : !stored.spills && stored.wouldExceed(0, BUDGET_SHARE) && stored.wouldExceed(plan.finalBytes, 1);
+    const wasPaused = group.isPaused;
+    this.#setPaused(group, mayPause && isNeeded());
+    if (mayPause && group.isPaused !== wasPaused) group.pausedAt = wasPaused ? undefined : pausedAt;
   }
 
-  #endPause(group: Group): void {
-    const { pause, latest } = group;
-    if (pause === undefined) return;
-    group.pause = undefined;
-    const { profile, isFutile, since } = pause;
-    group.overrun = now() - since >= MAX_PAUSE_MS ? profile : undefined;
-    if (isFutile || group.overrun !== undefined)
-      profile.pauseAt = now() + backoffDelay(FUTILE_PAUSE_BACKOFF_MS, profile.futilePauses++);
-    else profile.futilePauses = 0;
-    if (latest.parent === undefined) this.#allow(latest.owner, 0);
+  #setPaused(group: Group, isPaused: boolean): void {
+    if (group.isPaused === isPaused) return;
+    group.isPaused = isPaused;
+    group.plan.isStale = true;
+    // Raise the caller's queue limit, because a full queue may be keeping it from submitting the consumers.
+    const count = isPaused ? this.#stored.roomForCalls([...group.jobs.values()].at(-1)!.call.args) : 0;
+    if (group.latest.parent === undefined) this.#allow(group.latest.owner, count);
   }
 
   #poll(): void {
     for (const group of this.#groups.values()) {
       group.quietPolls++;
-      if (group.pause === undefined && (++group.stalledPolls * PLAN_POLL_MS) % PLAN_STALL_MS === 0) this.#widen(group);
+      if (!group.isPaused && (++group.stalledPolls * PLAN_POLL_MS) % PLAN_STALL_MS === 0) this.#widen(group);
     }
     this.#host.dispatch();
   }
@@ -334,10 +352,7 @@ export class Planner {
 
   #profileOf(task: string): Profile {
     if (this.#profiles.size > MAX_KNOWN_TASKS) this.#profiles.delete(this.#profiles.keys().next().value!);
-    return (
-      this.#profiles.get(task) ??
-      getOrInsert(this.#profiles, task, { bytes: -1, sampledAt: -Infinity, futilePauses: 0, pauseAt: 0 })
-    );
+    return this.#profiles.get(task) ?? getOrInsert(this.#profiles, task, { bytes: -1, sampledAt: -Infinity });
   }
 
   #isLarge(task: string): boolean {
@@ -345,7 +360,7 @@ export class Planner {
   }
 
   readonly #sizeOf = (task: string): number => {
-    const bytes = this.#profiles.get(task)?.bytes ?? -1;
+    const bytes = task === ACTOR_CALL ? 0 : (this.#profiles.get(task)?.bytes ?? -1);
     return bytes < 0 ? this.#latestBytes : bytes;
   };
 }

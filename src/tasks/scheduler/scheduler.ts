@@ -13,7 +13,8 @@ import { workerVersionError } from "../process/worker-version.ts";
 import { freeArguments, isPending, isSpent, isUnusable } from "../protocol/arguments.ts";
 import { withoutFingerprints } from "../protocol/definitions.ts";
 import { Failure, failureOf, rejectResults } from "../protocol/failure.ts";
-import type { TaskCall } from "../protocol/task-call.ts";
+import type { ActorAddress } from "../protocol/messages.ts";
+import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { isCancelled } from "../state-machine/cancel.ts";
 import type { Effect, Event, JobFailure } from "../state-machine/events.ts";
 import { isAway, isFinal, isOnWorker, Job } from "../state-machine/job.ts";
@@ -21,7 +22,7 @@ import { handle } from "../state-machine/machine.ts";
 import { type Config, State } from "../state-machine/state.ts";
 import type { Worker } from "../state-machine/worker.ts";
 import { IDLE_WORKER_MS } from "../timeouts.ts";
-import type { ClusterQueue, Executor } from "./executor.ts";
+import type { ActorConsumer, ClusterQueue, Executor } from "./executor.ts";
 import { failureFor, type Involved, shortageError, stallWarning } from "./explain.ts";
 import { InlineWorker, inlineCallOf } from "./inline-worker.ts";
 import { Inputs, UNLIMITED } from "./inputs.ts";
@@ -60,6 +61,7 @@ export class Scheduler {
   /** For reading only. */
   readonly state: State;
   readonly history: TaskHistory;
+  readonly actorConsumers = new WeakMap<Job, ActorConsumer[]>();
   /** Set in a cluster. */
   queue: ClusterQueue | undefined;
   readonly #store: GatedStore;
@@ -273,7 +275,7 @@ export class Scheduler {
   /** Like `add`, without its checks. With `isAway`, the cluster chooses a node for the job. */
   submit(call: TaskCall, owner: number, parent?: number, isAway = false): Job {
     const job = new Job(++this.#lastNumber, call, owner, parent, parent ? this.jobs.get(parent) : undefined);
-    if (call.needs !== undefined && this.state.leaders.size > 0) this.#unpackProducers(job);
+    if (call.needs !== undefined && parent === undefined) this.#unpackProducers(call.needs, owner);
     this.emit({ type: "submit", job, isAway, mayPack: !this.#planner?.plans(owner) });
     if (job.state !== "new" && !isFinal(job.state)) this.#index(job);
     if (job.state === "ready") job.queuedAt = this.state.now;
@@ -293,10 +295,21 @@ export class Scheduler {
 
   // `Inputs` can wait cheaply only for unpacked producers. Unpack all of the client's jobs, because searching the packs
   // for each argument would take quadratic time.
-  #unpackProducers({ call, owner, parent }: Job): void {
+  #unpackProducers(needs: readonly ObjectRef[], owner?: number): void {
     const mayBePacked = (ref: ObjectRef) => this.producerOf(ref) === undefined && isPending(this.#store, ref);
-    if (parent !== undefined || !call.needs!.some(mayBePacked)) return;
-    for (const job of this.state.leaders) if (job.owner === owner) this.emit({ type: "unpack", job });
+    if (this.state.leaders.size === 0 || !needs.some(mayBePacked)) return;
+    for (const job of this.state.leaders) if (job.owner === (owner ?? job.owner)) this.emit({ type: "unpack", job });
+  }
+
+  /** Records an actor call as a consumer of the tasks whose results it waits for. */
+  addConsumer({ number, node }: ActorAddress, { needs = [], result, caller }: MethodCall): void {
+    this.#unpackProducers(needs);
+    const job = needs.map(ref => this.producerOf(ref)).find(Boolean);
+    if (job === undefined) return;
+    const queue = `${number} ${node} ${caller}`;
+    const consumer = { number: ++this.#lastNumber, queue, needs, result: refsOf(this.#store).borrow(result) };
+    getOrInsert(this.actorConsumers, job, []).push(consumer);
+    this.#planner?.onActorCall(job, consumer);
   }
 
   /** The unfinished job with this result, whose ref must have its slot in this store. */

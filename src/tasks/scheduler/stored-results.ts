@@ -6,6 +6,7 @@ import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
 import type { Synchronous } from "../../store/wait/lock-gate.ts";
 import { bytesHere, isPending, isStored } from "../protocol/arguments.ts";
+import { BUDGET_SHARE, ENTRIES_PER_CALL } from "../protocol/budget.ts";
 import { PLAN_POLL_MS } from "../timeouts.ts";
 import { Step } from "./plan.ts";
 
@@ -49,7 +50,7 @@ export class StoredResults {
     this.#measuredAt = now();
     this.#stats = this.#tryTo(store => store.stats()) ?? this.#stats;
     const { capacity = Infinity, used = 0 } = this.#stats ?? {};
-    this.#room = Math.max(capacity / 4, capacity - Math.max(0, used - this.#bytes));
+    this.#room = Math.max(BUDGET_SHARE * capacity, capacity - Math.max(0, used - this.#bytes));
     return this.#room;
   }
 
@@ -90,12 +91,11 @@ export class StoredResults {
     return this.#tryTo(store => inspectorOf(store).referencesOf(args));
   }
 
-  /** How many more calls with arguments of this size fit in 1/8 of `room` and half of the free object table entries. */
+  /** How many more calls with arguments of this size fit in the budget. */
   roomForCalls(args: ObjectRef): number {
     const { maxObjects = 0, objects = 0 } = this.#stats ?? {};
     const callBytes = Math.max(CALL_BYTES, bytesHere(this.#store, args));
-    // A call has an entry for its arguments and one for its result.
-    return Math.floor(Math.min((maxObjects - objects) / 4, this.room / 8 / callBytes));
+    return Math.floor(BUDGET_SHARE * Math.min((maxObjects - objects) / ENTRIES_PER_CALL, this.room / callBytes));
   }
 
   #delete(slot: number): void {

@@ -153,8 +153,7 @@ class TaskJob {
   /** Undefined for an ordinary first attempt without resources. */
   get assignment(): Assignment | undefined {
     const { attempt, units } = this;
-    const { isSurplus } = this.call.options;
-    return attempt === 1 && !units && !isSurplus ? undefined : { attempt, resources: units ?? {}, isSurplus };
+    return attempt === 1 && !units ? undefined : { attempt, resources: units ?? {} };
   }
 
   get retriesLeft(): number {

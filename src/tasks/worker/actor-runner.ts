@@ -157,9 +157,9 @@ export class ActorRunner {
     }
   }
 
-  #assignmentOf(call: number, isSurplus?: boolean): Assignment {
+  #assignmentOf(call: number): Assignment {
     const { number: actor, assignment: { attempt = 1, resources = {} } = {} } = this.#message;
-    return { attempt, resources, actor, call, isSurplus };
+    return { attempt, resources, actor, call };
   }
 
   #next(): void {
@@ -184,7 +184,7 @@ export class ActorRunner {
 
   readonly #callNext = () => this.#call(this.#object!, this.#queue.shift()!);
 
-  async #call(object: Instance, { job, method, args, copiedArgs, result, isSurplus }: QueuedCall): Promise<void> {
+  async #call(object: Instance, { job, method, args, copiedArgs, result }: QueuedCall): Promise<void> {
     const run = (...values: never[]) => {
       if (typeof object[method] !== "function" || method === "constructor")
         throw new TypeError(`the actor has no method "${method}"`);
@@ -200,7 +200,7 @@ export class ActorRunner {
       makeRoom: this.#moveQueuedArguments,
       results: [refsOf(this.#store).borrowAt(result)],
       mayRetry: false,
-      assignment: this.#assignmentOf(job, isSurplus),
+      assignment: this.#assignmentOf(job),
       // A caller that gives up fails the result first. Its cancellation may still be on the way.
       mayStart: () => pendingOf(this.#store).isPending(refAt(result)),
     };

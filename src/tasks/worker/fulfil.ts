@@ -1,12 +1,11 @@
-import { attempt } from "../../base/attempt.ts";
 import { timeouts } from "../../base/timeouts.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
-import { inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
+import { attachmentOf, inspectorOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { withSpaceTimeout } from "../../store/wait/wait-options.ts";
+import { OVERFLOWS, withSpaceTimeout } from "../../store/wait/wait-options.ts";
 import type { MeasuredObject } from "../../store/write/writer.ts";
-import { freeArguments, isPending } from "../protocol/arguments.ts";
+import { freeArguments } from "../protocol/arguments.ts";
 import { MIN_REPORTED_BYTES } from "../protocol/messages.ts";
 import { RESULT_SPACE_TIMEOUT_MS, SPACE_WAIT_REPORT_DELAY_MS, STREAM_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 
@@ -17,7 +16,7 @@ export interface UsedArguments {
   readonly isNeeded: boolean;
   /** Holds the refs that a sent function has borrowed, which a generator or a result may need after `args` is freed. */
   readonly code?: unknown;
-  /** Called every `keptArgumentsMs` while the result still does not fit. */
+  /** Called if the result has neither found space nor overflowed for `keptArgumentsMs`. */
   readonly makeRoom?: (() => void) | undefined;
 }
 
@@ -34,8 +33,6 @@ export interface PendingResults {
 /** Measuring smaller results would cost more than an overestimate. */
 const MIN_MEASURED_BYTES = 65_536;
 
-const PRESSURE_POLLS = 10;
-
 let waiting = 0;
 let unstored = 0;
 let onChange: (isFull: boolean) => void = () => undefined;
@@ -50,33 +47,31 @@ export function unstoredResults(): number {
   return unstored;
 }
 
-// Awaits a write that needs store space. If the wait is long, notifies the host and frees the task's arguments.
-// Otherwise two results could deadlock, each waiting for the space of the other's arguments.
+// Awaits a write that needs store space. If the wait is long, notifies the host, and frees the call's arguments unless a
+// retry needs them. Those are given up only if the write has not overflowed and nothing moves.
 async function watchWait<T>(store: Store, work: Promise<T>, used?: UsedArguments): Promise<T> {
+  const { reclaimer } = attachmentOf(store);
   let isLong = false;
-  const lastResort = used?.makeRoom && startInterval(used.makeRoom, timeouts.keptArgumentsMs);
-  let timer = startTimeout(() => {
+  let { progress } = reclaimer;
+  const lastResort = startInterval(() => {
+    if (used !== undefined && progress === reclaimer.progress) {
+      freeArguments(store, used.args);
+      used.makeRoom?.();
+    }
+    ({ progress } = reclaimer);
+  }, timeouts.keptArgumentsMs);
+  const timer = startTimeout(() => {
     isLong = true;
     if (++waiting === 1) onChange(true);
-    if (used !== undefined)
-      timer = startTimeout(() => freeArguments(store, used.args), used.isNeeded ? timeouts.keptArgumentsMs : 0);
+    if (used?.isNeeded === false) freeArguments(store, used.args);
   }, SPACE_WAIT_REPORT_DELAY_MS);
   try {
     return await work;
   } finally {
     timer.cancel();
-    lastResort?.cancel();
+    lastResort.cancel();
     if (isLong && --waiting === 0) onChange(false);
   }
-}
-
-/** Frees arguments that only a retry needs, if writers wait for space for `keptArgumentsMs` while `result` is pending. */
-export function freeUnderPressure(store: Store, args: ObjectRef, result: ObjectRef, polls = 0): void {
-  if (!attempt(() => isPending(store, result))) return;
-  const count = inspectorOf(store).isSpaceAwaited ? polls + 1 : 0;
-  const pollMs = timeouts.keptArgumentsMs / PRESSURE_POLLS;
-  if (count > PRESSURE_POLLS) freeArguments(store, args);
-  else startTimeout(() => freeUnderPressure(store, args, result, count), pollMs).unref();
 }
 
 /** Stores a generator's value. Returns undefined if aborted. @throws (rejects) StoreFullError, EncodeError */
@@ -86,19 +81,16 @@ export async function putWhenFits(
   signal: AbortSignal,
   used: UsedArguments,
 ): Promise<MeasuredObject | undefined> {
+  const wait = { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal, [OVERFLOWS]: true };
   try {
-    return await watchWait(
-      store,
-      valuesOf(store).writer.putAsync(value, { timeoutMs: STREAM_SPACE_TIMEOUT_MS, signal }, "transient"),
-      used,
-    );
+    return await watchWait(store, valuesOf(store).writer.putAsync(value, wait, "transient"), used);
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;
   }
 }
 
-const RESULT_WAIT = withSpaceTimeout({}, RESULT_SPACE_TIMEOUT_MS);
+const RESULT_WAIT = { ...withSpaceTimeout({}, RESULT_SPACE_TIMEOUT_MS), [OVERFLOWS]: true };
 
 /** Fulfils a result. Returns a promise if it must wait for space. @throws EncodeError; (rejects) StoreFullError */
 export function fulfilWhenFits(

@@ -1,6 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
-import { attempt } from "../../base/attempt.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Preserved } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
@@ -12,12 +11,12 @@ import { type ArgumentList, restoreContext } from "../client/propagation.ts";
 import { isIterator, ownTurn, whenReturned } from "../client/returned.ts";
 import { functionOf, type SentCode, type TaskFunction } from "../client/sent-functions.ts";
 import { retriesOf } from "../client/task.ts";
-import { awaitArguments, freeArguments, isPending, isStored, resolveArguments } from "../protocol/arguments.ts";
+import { awaitArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
 import { type Failure, failureOf, rejectResults } from "../protocol/failure.ts";
 import type { Assignment } from "../protocol/messages.ts";
 import { retryDelay } from "../protocol/pacing.ts";
 import type { Outcome } from "../state-machine/events.ts";
-import { freeUnderPressure, fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
+import { fulfilWhenFits, type PendingResults, type UsedArguments } from "./fulfil.ts";
 import { sendStream } from "./send-stream.ts";
 
 /** A call that a worker, an actor or the host itself runs. */
@@ -77,9 +76,8 @@ export async function runCall(
     // If the task was cancelled or recalled, assume that this caused the error.
     if (cancellation.isAborted || call.mayFail?.() === false) return "cancelled";
     let reason = error;
-    const hasArguments = !call.assignment?.isSurplus || isStored(store, call.args);
     try {
-      if (mayRetry && !each && options?.retryOn?.(error) === true && hasArguments) return "retry";
+      if (mayRetry && !each && options?.retryOn?.(error) === true) return "retry";
     } catch (retryOnError) {
       reason = retryOnError; // `retryOn` is user code and can throw too.
     }
@@ -113,8 +111,7 @@ async function callFunction(
 ): Promise<Delivery | undefined> {
   const { task, job, each, args, results, hold, mayStart, onStored, onFailure, retriesOnCrash = false } = runnable;
   const { mayRetry, isOnNode, makeRoom } = runnable;
-  const copy = runnable.assignment?.isSurplus ? attempt(() => valuesOf(store).resolver.copyOf(args)) : undefined;
-  const stored = (await (runnable.copiedArgs ?? copy ?? store.get(args))) as ArgumentList;
+  const stored = (await (runnable.copiedArgs ?? store.get(args))) as ArgumentList;
   const list = stored.slice(defined === undefined ? 1 : 0);
   const found = defined ?? (await functionOf(store, stored[0] as SentCode));
   if (defined === undefined) onSent(found);
@@ -130,8 +127,6 @@ async function callFunction(
     await held;
   }
   if (cancellation.isAborted || mayStart?.() === false) return undefined;
-  if (copy !== undefined && (mayRetry || retriesOf(options) > 0)) freeUnderPressure(store, args, results[0]!);
-  else if (copy !== undefined) freeArguments(store, args);
   const isList = results.length > 1 || (!each && options.returns === 1);
   const { context } = stored;
   const errors: unknown[] | undefined = context && [];
