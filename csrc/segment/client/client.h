@@ -14,6 +14,7 @@
 #include "net/receiver.h"
 #include "net/sender.h"
 #include "segment/layout/layout.h"
+#include "segment/layout/overflow_settings.h"
 #include "platform/cpu/atomic.h"
 #include "platform/files/file.h"
 #include "platform/process/process.h"

@@ -400,17 +400,6 @@ typedef struct pm_spill {
 	uint32_t path_hash; /* hash of the path at which the store was created; immutable */
 } pm_spill;
 
-/* Where the arguments and results of calls go if the store does not spill; see spill/directories/directories.h. */
-typedef struct pm_overflow_settings {
-	char directory[PM_SPILL_PATH]; /* immutable, like the next two */
-	uint64_t limit;                /* maximum total size of the files, in bytes */
-	uint32_t check;
-	uint32_t unused;
-	uint64_t last_file, last_file_check; /* once the store spills, files with a higher number are spill files */
-} pm_overflow_settings;
-
-#define PM_OVERFLOW_SETTINGS_AT 2304u /* offset in the page of pm_spill */
-
 /* ---- the plan: fixed when the store is created ----------------------------------------------------
  * `seal` is the checksum of all preceding fields. Each client works from its own copy, so later corruption in the
  * file has no effect. */
