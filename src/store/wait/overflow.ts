@@ -1,5 +1,4 @@
 import { statfsSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { resolve } from "node:path";
 import { attempt } from "../../base/attempt.ts";
 import { memoryLimit } from "../../base/system/memory.ts";
@@ -87,8 +86,8 @@ export class Overflow {
 
 /** The temporary directory, unless that is in memory and the user has not chosen it. */
 function overflowDirectory(): string {
-  const directory = resolve(tmpdir());
-  return process.env.TMPDIR || !isInMemory(directory) || isInMemory("/var/tmp") !== false ? directory : "/var/tmp";
+  if (process.env.TMPDIR) return resolve(process.env.TMPDIR);
+  return isInMemory("/tmp") && isInMemory("/var/tmp") === false ? "/var/tmp" : "/tmp";
 }
 
 /** Half of the free space, or 0 if the directory does not exist. Files in memory count toward a container's limit. */
