@@ -4,27 +4,26 @@ import { pause, race, whenAborted } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { BareRef } from "../../object/bare-ref.ts";
-import { isRef, type ObjectRef, refAt } from "../../object/ref.ts";
+import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
-import { coalesced, nextTurn, now, sleep } from "../../runtime/time/clock.ts";
+import { nextTurn, now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, gateOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { OVERFLOWS } from "../../store/wait/wait-options.ts";
 import type { DeferredPut } from "../../store/write/writer.ts";
 import { discard, freeArguments, pendingRefs } from "../protocol/arguments.ts";
-import { BUDGET_SHARE, ENTRIES_PER_CALL } from "../protocol/budget.ts";
+import { ENTRIES_PER_CALL } from "../protocol/budget.ts";
 import { TaskCancelledError, TaskQueueFullError } from "../protocol/errors.ts";
 import { cancelledMessage, failureOf, rejectResults, requestedErrors, requestFailure } from "../protocol/failure.ts";
-import { type ActorAddress, type ActorId, type RefWords, wordsOf } from "../protocol/messages.ts";
+import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import type { MethodCall, TaskCall } from "../protocol/task-call.ts";
 import { ARGUMENT_SPACE_TIMEOUT_MS, CLOSE_SPACE_TIMEOUT_MS, DRAIN_POLL_MS, HELD_CALL_POLL_MS } from "../timeouts.ts";
-import { ByteWindow } from "./byte-window.ts";
+import { CallBudget } from "./call-budget.ts";
 import { beforeReturn, currentCaller, currentContext } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
-import { stillPending } from "./signals.ts";
 
-/** Minimum number of calls and lanes before a sweep, which drops finished calls and idle lanes. */
+/** Minimum number of lanes before the idle ones are dropped. */
 const MIN_SWEEP = 64;
 
 const TASKS = -1;
@@ -35,7 +34,7 @@ export const DEPENDENT = "dependent";
 /** `submit` never holds smaller arguments for lack of space, because the call's ref takes about as much. */
 const MIN_HELD_BYTES = 256;
 
-/** The arguments of a call, and the space that they count for. */
+/** The arguments of a call, and their size. That is 0 for a call that does not count toward the budget. */
 interface Arguments {
   args: DeferredPut;
   readonly bytes: number;
@@ -64,7 +63,7 @@ interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   /** Keeps the actor alive. */
   readonly actor?: ActorId;
   /** `send` returns false if the object table is full. */
-  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, window: ByteWindow): boolean };
+  readonly task?: { readonly results: readonly ObjectRef[]; send(args: ObjectRef, budget: CallBudget): boolean };
   readonly needs?: ObjectRef[] | undefined;
   /** A promise if the caller only needs the value. The call then uses no object table entry until it is sent. */
   readonly result: ObjectRef | PromiseWithResolvers<unknown>;
@@ -94,15 +93,10 @@ interface Lane {
   /** For tasks, the number is `TASKS` and the node is their key. */
   readonly address: ActorAddress;
   readonly caller: number;
-  concurrency: number;
-  window: ByteWindow;
-  /** The window of the calls that have overtaken others, whose arguments were still pending. */
-  readyWindow?: ByteWindow;
+  budget: CallBudget;
+  /** The budget of the calls that have overtaken others, whose arguments were still pending. */
+  readyBudget?: CallBudget;
   heldBytes: number;
-  /** The number of sent actor calls that may be unfinished. */
-  count: number;
-  /** The results of sent calls whose caller got a ref. Stored as words, because real refs would keep them alive. */
-  refs: RefWords[];
   held: HeldCall[];
   /** Interrupts the wait of the first held call. */
   wake?: AbortController | undefined;
@@ -110,7 +104,7 @@ interface Lane {
   spaceWait: SpaceWait;
   /** Resolves once no call is held. */
   pumped?: Promise<void> | undefined;
-  /** Set once the held calls' task has returned. They fail at this time, unless the actor finishes a call first. */
+  /** Set while the budget `isDue`. Actor calls fail at this time, unless one is sent first. */
   deadline?: number | undefined;
 }
 
@@ -137,15 +131,11 @@ export class CallSender {
   readonly #pool: SenderPool;
   readonly #lanes = new Map<string, Lane>();
   #lastLane: Lane | undefined;
-  /** The sum of the lanes' counts. */
-  #count = 0;
   #sweepAt = MIN_SWEEP;
-  // Deferred, because a finished call's table entries stay in use until the event loop delivers the actor's report.
-  readonly #sweepLater = coalesced(() => this.#sweep(), 1);
   /** The held calls whose caller got a ref, by that ref's slot. */
   readonly #bySlot = new Map<number, { readonly lane: Lane; readonly call: HeldCall }>();
-  /** The size of the object table. Read only once there are many calls, and again by each sweep: it can grow. */
-  #maxObjects = Infinity;
+  /** The size of the object table when it was last read. It can grow. */
+  #maxObjects = 0;
   readonly #watched = new WeakSet<Store>();
 
   constructor(pool: SenderPool) {
@@ -155,19 +145,19 @@ export class CallSender {
   /** Returns a ref to the call's result, or without `needsRef` a promise for its value. @throws TaskQueueFullError */
   call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     const store = this.#pool.store();
-    if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
-    if (this.#count >= MIN_SWEEP && this.#maxObjects === Infinity) this.#readTableSize();
     const lane = this.#laneOf(actor.number, actor.node, actor.concurrency ?? 1);
     const list = withContext(values, captureContext());
     const pending = values.length === 0 ? values : pendingRefs(store, values);
     const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
-    const isNext = lane.held.length === 0 && lane.count < this.#limitOf(lane);
-    if (needsRef && !isNext) this.#checkRefs();
-    const { args, bytes } = this.#put(lane, list, isNext);
+    if (needsRef && lane.held.length > 0 && !this.#hasRoomForRefs(lane))
+      throw new TaskQueueFullError(this.#maxObjects / ENTRIES_PER_CALL, "actor refs");
+    const { args, bytes } = this.#put(lane, list);
     const actorCall = lane.caller === 0 ? undefined : currentContext()!.call;
     if (isRef(args)) {
       const call = { method, args, needs, bytes, actorCall };
-      return needsRef ? this.#submit(lane, call, pendingOf(store).promise()) : this.#run(store, lane, call);
+      if (needsRef) return this.#submit(lane, call, pendingOf(store).promise());
+      const entry = pendingOf(store).tryPromiseBare();
+      if (entry !== undefined) return this.#run(store, lane, call, entry);
     }
     const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<unknown>();
     this.#hold(store, lane, { method, actor, args, needs, result, bytes, actorCall });
@@ -176,39 +166,37 @@ export class CallSender {
 
   /** Sends or holds a task call. Returns a promise if its refs are only created once it is sent. */
   submit<T>(request: TaskRequest<T>, list: unknown, workers: number): T | Promise<T> {
-    if (this.#count + this.#lanes.size >= this.#sweepAt) this.#sweepLater();
-    if (this.#maxObjects === Infinity) this.#readTableSize();
     const lane = this.#laneOf(TASKS, request.key, 1);
-    lane.concurrency = workers || 1;
-    const { kind } = request;
-    const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, !lane.held.length, kind);
-    const started = isRef(args) ? request.start(args, this.#adder(lane.window, bytes)) : undefined;
+    lane.budget.concurrency = workers || 1;
+    const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, request.kind);
+    const started = isRef(args) ? request.start(args, this.#adder(lane.budget, bytes)) : undefined;
     return started ?? this.#holdTask(lane, request, { args, bytes });
   }
 
-  #adder(window: ByteWindow, bytes: number): (call: TaskCall) => void {
+  #adder(budget: CallBudget, bytes: number): (call: TaskCall) => void {
     if (bytes === 0) return this.#pool.add;
     return call => {
       this.#pool.add(call);
-      window.add(call.results[0]!, bytes);
+      budget.add(call.results[0]!, bytes);
     };
   }
 
   #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
     const { name: method, kind, signal, priority } = request;
-    const { store, capacity } = lane.window;
+    const { store, capacity } = lane.budget;
     const { bytes } = list;
     const hold = (result: HeldCall["result"], results: readonly ObjectRef[], start: TaskRequest<unknown>["start"]) => {
       // The context names the parent task.
-      const send = AsyncLocalStorage.bind((args: ObjectRef, window: ByteWindow) => {
+      const send = AsyncLocalStorage.bind((args: ObjectRef, budget: CallBudget) => {
         if (currentContext()?.signal.aborted) throw cancelled(method);
-        return start(args, this.#adder(window, bytes)) !== undefined;
+        return start(args, this.#adder(budget, bytes)) !== undefined;
       });
       this.heldTaskCount++;
       return this.#hold(store, lane, { ...list, method, priority, result, task: { results, send } });
     };
     // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
-    if (kind === "submit" || (kind === "submitAsync" && lane.heldBytes < capacity && list.args instanceof Snapshot)) {
+    const hasRoom = () => list.args instanceof Snapshot && lane.heldBytes < capacity && this.#hasRoomForRefs(lane);
+    if (kind === "submit" || (kind === "submitAsync" && hasRoom())) {
       const refs = request.start(undefined, call =>
         hold(call.results[0]!, call.results, (args, add) => {
           add({ ...call, args: args! });
@@ -228,19 +216,15 @@ export class CallSender {
     return result.promise.finally(signal && whenAborted(signal, cancel)) as Promise<T>;
   }
 
-  // Stores the arguments of a new call if the window admits them, and otherwise copies them to private memory.
-  #put(lane: Lane, list: unknown, isNext: boolean, kind?: TaskRequest<0>["kind"]): Arguments {
-    const { window, spaceWait } = lane;
+  // Stores the arguments of a new call if the budget admits them, and otherwise copies them to private memory.
+  #put({ budget, spaceWait, held }: Lane, list: unknown, kind?: TaskRequest<0>["kind"]): Arguments {
     let bytes = 0;
-    const args = valuesOf(window.store).writer.putWhenFits(list, spaceWait, size => {
-      const { store, capacity } = window;
-      // Small calls run out of table entries first.
-      if (kind === "run" || kind === "submitAsync")
-        bytes = Math.max(size, (ENTRIES_PER_CALL * capacity) / this.#maxObjects);
+    const args = valuesOf(budget.store).writer.putWhenFits(list, spaceWait, size => {
       // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
-      else if (size >= MIN_HELD_BYTES && !(kind === "submit" && attachmentOf(store).segment.spills)) bytes = size;
-      spaceWait.blocks = kind === "submit" && (bytes === 0 || bytes > capacity || this.#pool.isIdle());
-      return isNext && (bytes === 0 || window.admits(bytes, lane.concurrency));
+      const isFree = kind === "submit" && (size < MIN_HELD_BYTES || attachmentOf(budget.store).segment.spills);
+      bytes = isFree ? 0 : size;
+      spaceWait.blocks = kind === "submit" && (isFree || bytes > budget.capacity || this.#pool.isIdle());
+      return held.length === 0 && (isFree || budget.admits(bytes));
     });
     return { args, bytes };
   }
@@ -272,7 +256,7 @@ export class CallSender {
   }
 
   /**
-   * Sends the calls that are held for one actor or for all, whatever the budget. Returns a promise if any were held. That
+   * Sends the calls that are held for one actor or for all, like those of a task that has returned. Returns a promise if any were held. That
    * resolves to the number that are left, once none has been sent for `CLOSE_SPACE_TIMEOUT_MS`.
    */
   flush(actor?: ActorAddress): Promise<number> | undefined {
@@ -280,7 +264,7 @@ export class CallSender {
       held.length > 0 && (actor === undefined ? number !== TASKS : number === actor.number && node === actor.node);
     const lanes = [...this.#lanes.values().filter(applies)];
     const calls = lanes.flatMap(({ held }) => held);
-    for (const lane of lanes) this.#release(lane);
+    for (const lane of lanes) void this.#hurry(lane);
     return calls.length === 0 ? undefined : this.#whenSent(calls);
   }
 
@@ -295,7 +279,7 @@ export class CallSender {
 
   /** Forgets the calls that were sent to a store that the server has since replaced. */
   onNewStore(): void {
-    for (const lane of this.#lanes.values()) lane.window = new ByteWindow(this.#pool.store());
+    for (const lane of this.#lanes.values()) lane.budget = this.#newBudget(lane.address, lane.budget.concurrency);
   }
 
   #find(result: ObjectRef): { lane: Lane; call: HeldCall } | undefined {
@@ -309,95 +293,48 @@ export class CallSender {
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
     const key = `${number} ${node} ${caller}`;
     if (!this.#lanes.has(key)) {
+      if (this.#lanes.size >= this.#sweepAt) this.#sweep();
       const address = { number, ...(node !== undefined && { node }) };
-      const window = new ByteWindow(this.#pool.store());
+      const budget = this.#newBudget(address, concurrency);
       const spaceWait = new SpaceWait(number === TASKS && this.#pool.isHost());
-      const lane = { address, caller, concurrency, count: 0, refs: [], held: [], heldBytes: 0, window, spaceWait };
-      this.#lanes.set(key, lane);
+      this.#lanes.set(key, { address, caller, held: [], heldBytes: 0, budget, spaceWait });
     }
     this.#lastLane = this.#lanes.get(key)!;
     return this.#lastLane;
   }
 
-  // A lane's limit is the unused rest of the client's budget, so a flooded actor never starves another. At least
-  // `concurrency` calls are always allowed, because they may be waiting for each other. The calls of a task that has
-  // returned only have to leave a budget free.
-  #limitOf({ concurrency, count, deadline }: Lane): number {
-    const calls = this.#maxObjects / ENTRIES_PER_CALL;
-    if (deadline) return Math.max(concurrency, (1 - BUDGET_SHARE) * calls - this.#count + count);
-    return Math.max(concurrency, Math.min(this.#pool.limit(), BUDGET_SHARE * calls - this.#count));
-  }
-
-  #add(lane: Lane, count: number): void {
-    lane.count += count;
-    this.#count += count;
-    if (lane.deadline && count < 0) lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
-  }
-
-  #prune(lane: Lane): void {
-    const { length } = lane.refs;
-    lane.refs = gateOf(this.#pool.store()).ifUnlocked(store => stillPending(store, lane.refs)) ?? lane.refs;
-    this.#add(lane, lane.refs.length - length);
+  #newBudget({ number }: ActorAddress, concurrency: number): CallBudget {
+    const budget = new CallBudget(this.#pool.store(), number === TASKS ? Infinity : this.#pool.limit());
+    return Object.assign(budget, { concurrency });
   }
 
   #sweep(): void {
-    this.#readTableSize();
-    for (const [key, lane] of this.#lanes) {
-      this.#prune(lane);
-      if (lane.count + lane.held.length + lane.window.prune() === 0) this.#lanes.delete(key);
-      else this.#wakeIfRoom(lane);
-    }
-    this.#lastLane = undefined;
-    this.#sweepAt = Math.max(MIN_SWEEP, 2 * (this.#count + this.#lanes.size));
+    for (const [key, { held, budget }] of this.#lanes) if (held.length + budget.prune() === 0) this.#lanes.delete(key);
+    this.#sweepAt = Math.max(MIN_SWEEP, 2 * this.#lanes.size);
   }
 
-  // Returns how many more calls must finish before the lane resumes sending. Resuming once about a quarter of its limit
-  // is free keeps the actor busy with few wake-ups.
-  #missing(lane: Lane): number {
-    const limit = this.#limitOf(lane);
-    return lane.count - limit + Math.max(1, (limit - lane.concurrency) >> 2);
+  // A held call's ref also takes a table entry, so accept no more calls than the table could hold once they are sent.
+  #hasRoomForRefs({ budget }: Lane): boolean {
+    const fits = () => (this.#bySlot.size + budget.calls) * ENTRIES_PER_CALL < this.#maxObjects;
+    if (fits()) return true;
+    budget.prune();
+    const maxObjects = attempt(() => gateOf(budget.store).ifUnlocked(store => store.stats().maxObjects));
+    this.#maxObjects = maxObjects ?? this.#maxObjects;
+    return maxObjects === undefined || fits();
   }
 
-  #wakeIfRoom(lane: Lane): void {
-    if (lane.wake?.signal.aborted === false && this.#missing(lane) <= 0) lane.wake.abort();
-  }
-
-  #readTableSize(): void {
-    const read = () => gateOf(this.#pool.store()).ifUnlocked(store => store.stats().maxObjects);
-    this.#maxObjects = attempt(read) ?? this.#maxObjects;
-  }
-
-  // A held call's ref also takes a table entry, so refuse more calls than the table could hold at two entries each.
-  #checkRefs(): void {
-    if (this.#maxObjects === Infinity) this.#readTableSize();
-    const isFull = () => this.#bySlot.size + this.#count >= this.#maxObjects / ENTRIES_PER_CALL;
-    if (isFull()) this.#sweep();
-    if (isFull()) throw new TaskQueueFullError(this.#maxObjects / ENTRIES_PER_CALL, "actor refs");
-  }
-
-  #send({ address, caller, window }: Lane, call: StoredCall, result: ObjectRef): void {
+  #submit({ address, caller, budget }: Lane, call: StoredCall, result: ObjectRef): ObjectRef {
     const { method, args, needs, bytes, actorCall } = call;
     this.#pool.send(address, { method, args, needs, result, actorCall, caller });
-    window.add(result, bytes);
-  }
-
-  #submit(lane: Lane, call: StoredCall, result: ObjectRef): ObjectRef {
-    this.#send(lane, call, result);
-    lane.refs.push(wordsOf(result));
-    this.#add(lane, 1);
+    budget.add(result, bytes);
     return result;
   }
 
   // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
-  async #run(store: Store, lane: Lane, call: StoredCall, entry?: BareRef): Promise<unknown> {
-    const result = entry ?? pendingOf(store).promiseBare();
-    this.#add(lane, 1);
+  async #run(store: Store, lane: Lane, call: StoredCall, result: BareRef): Promise<unknown> {
     try {
-      this.#send(lane, call, result);
-      return await store.get(result);
+      return await store.get(this.#submit(lane, call, result));
     } finally {
-      this.#add(lane, -1);
-      this.#wakeIfRoom(lane);
       discard(result);
     }
   }
@@ -432,7 +369,7 @@ export class CallSender {
   // Returns a promise if some calls still have to wait.
   #hurry(lane: Lane): Promise<void> | undefined {
     if (lane.held.length === 0) return undefined;
-    this.#readTableSize();
+    lane.budget.isDue = true;
     lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
     this.#advance(lane);
     lane.wake?.abort();
@@ -444,7 +381,7 @@ export class CallSender {
       const lane = this.#find(ref)?.lane;
       // The awaited call may depend on calls that other lanes hold.
       for (const other of this.#lanes.values())
-        if (other !== lane && !other.window.sent.some(({ result }) => result.equals(ref))) this.#advance(other, true);
+        if (other !== lane && !other.budget.sent.some(({ result }) => result.equals(ref))) this.#advance(other, true);
       if (lane !== undefined) this.#release(lane, ref);
       if (this.#find(ref) === undefined) continue;
       const what = "getSync would deadlock: the call waits for store space, and cannot be sent meanwhile";
@@ -453,10 +390,10 @@ export class CallSender {
   };
 
   // Sends the held calls up to the one with the result `last`.
-  #release(lane: Lane, last?: ObjectRef): void {
+  #release(lane: Lane, last: ObjectRef): void {
     for (const call of lane.held) {
       call.isReleased = true;
-      if (last !== undefined && call === this.#find(last)?.call) break;
+      if (call === this.#find(last)?.call) break;
     }
     this.#advance(lane);
     lane.wake?.abort();
@@ -478,85 +415,76 @@ export class CallSender {
     lane.wake = undefined;
     lane.pumped = undefined;
     lane.deadline = undefined;
+    lane.budget.isDue = false;
   }
 
   async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {
     await nextTurn();
-    this.#prune(lane);
-    const count = Math.min(this.#missing(lane), lane.refs.length);
-    const refs = lane.refs.map(words => refAt(words));
-    if (count > 0) await this.#pool.store().wait(refs, { count, signal, timeoutMs: HELD_CALL_POLL_MS });
-    else if (this.#missing(lane) > 0) await pause(HELD_CALL_POLL_MS, signal);
-    else return await this.#awaitWindow(lane, signal);
-    this.#prune(lane);
-    this.#sweepLater();
-    // The deadline breaks a deadlock: the actor may be awaiting a task that cannot return until these calls are sent.
-    if (lane.deadline === undefined || now() < lane.deadline) return;
-    const error = new TaskQueueFullError(lane.count, "stalled actor");
-    for (const call of lane.held.splice(0)) this.#fail(lane, call, error);
-  }
-
-  async #awaitWindow(lane: Lane, signal: AbortSignal): Promise<void> {
-    const { window, held, concurrency } = lane;
+    const { budget, held } = lane;
     const [next] = held;
-    if (next === undefined || window.admits(next.bytes, concurrency)) return;
-    const results = window.sent.map(({ result }) => result);
+    if (next === undefined || budget.admits(next.bytes)) return;
+    const results = budget.sent.map(({ result }) => result);
     // An error, such as a lost result, is for the reader of that result.
-    const waiting = window.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
+    const waiting = budget.store.wait(results, { count: 1, signal, timeoutMs: HELD_CALL_POLL_MS });
     await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
-    if (window.prune() < results.length) return;
+    if (budget.prune() < results.length) return;
+    // The deadline breaks a deadlock: the actor may be awaiting a task that cannot return until these calls are sent.
+    if (next.task === undefined && now() >= (lane.deadline ?? Infinity)) {
+      const error = new TaskQueueFullError(budget.calls, "stalled actor");
+      for (const call of held.splice(0)) this.#fail(lane, call, error);
+    }
     if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) await this.#sendReady(lane, signal);
-    await this.#widenIfStalled(lane, window, next, signal);
+    await this.#widenIfStalled(budget, next, signal);
   }
 
   // The sent calls may be waiting for held ones. Sending more helps only if those could start.
-  async #widenIfStalled(lane: Lane, window: ByteWindow, next: HeldCall, signal: AbortSignal): Promise<void> {
-    if (!window.isStalled) return;
+  async #widenIfStalled(budget: CallBudget, next: HeldCall, signal: AbortSignal): Promise<void> {
+    if (!budget.isStalled) return;
     // The calls of a task that has returned may need its resources or its result in order to start.
-    let running = lane.deadline === undefined ? lane.concurrency - 1 : Infinity;
-    if (next.task !== undefined && running < Infinity) running = await race(this.#pool.runningCount(), { signal });
-    if (running >= window.prune() && window.isStalled) window.widen(next.bytes);
+    let running = budget.isDue ? Infinity : budget.concurrency - 1;
+    if (next.task !== undefined && !budget.isDue) running = await race(this.#pool.runningCount(), { signal });
+    if (running >= budget.prune() && budget.isStalled) budget.widen(next.bytes);
   }
 
   // The sent calls may wait indefinitely for their arguments, so held calls whose own are ready don't wait for them.
   async #sendReady(lane: Lane, signal: AbortSignal): Promise<void> {
-    const { window, held } = lane;
+    const { budget, held } = lane;
     const isReady = ({ isDone, retained = [] }: HeldCall) =>
-      !isDone && pendingRefs(window.store, retained).length === 0;
-    const ready = gateOf(window.store).ifUnlocked(() => held.filter(isReady)) ?? [];
-    if (lane.readyWindow?.store !== window.store) lane.readyWindow = new ByteWindow(window.store);
-    const waiting = ready.find(call => !this.#trySend(lane, call, false, lane.readyWindow));
+      !isDone && pendingRefs(budget.store, retained).length === 0;
+    const ready = gateOf(budget.store).ifUnlocked(() => held.filter(isReady)) ?? [];
+    if (lane.readyBudget?.store !== budget.store) lane.readyBudget = this.#newBudget(lane.address, budget.concurrency);
+    const waiting = ready.find(call => !this.#trySend(lane, call, false, lane.readyBudget));
     lane.held = held.filter(call => !call.isDone);
     // Only the first call's wait for space is awaited.
     if (waiting?.args instanceof Promise) lane.held = [...new Set([waiting, ...lane.held])];
-    else if (waiting !== undefined) await this.#widenIfStalled(lane, lane.readyWindow, waiting, signal);
+    else if (waiting !== undefined) await this.#widenIfStalled(lane.readyBudget, waiting, signal);
   }
 
   // Sends held calls until one has to wait.
-  #advance(lane: Lane, ignoresWindow = false): void {
+  #advance(lane: Lane, ignoresBudget = false): void {
     let at = 0;
     for (const call of lane.held) {
-      if (!call.isDone && !this.#trySend(lane, call, ignoresWindow)) break;
+      if (!call.isDone && !this.#trySend(lane, call, ignoresBudget)) break;
       // JavaScriptCore retains the old variables of `#pump`, and through them the call's result.
       Object.assign(call, { result: undefined, task: undefined });
       at++;
     }
     lane.held.splice(0, at);
+    if (at > 0 && lane.deadline !== undefined) lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
   }
 
   // Returns false if the call must wait.
-  #trySend(lane: Lane, call: HeldCall, ignoresWindow: boolean, window = lane.window): boolean {
+  #trySend(lane: Lane, call: HeldCall, ignoresBudget: boolean, budget = lane.budget): boolean {
     const store = this.#pool.store();
     try {
       if (!(isRef(call.args) || call.args instanceof Promise)) {
-        const fits = () => ignoresWindow || window.admits(call.bytes, lane.concurrency);
-        if (!call.isReleased && !(lane.count < this.#limitOf(lane) && fits())) return false;
+        if (!(call.isReleased || ignoresBudget || budget.admits(call.bytes))) return false;
         call.args = putArguments(store, call.args, lane.spaceWait);
       }
       if (!isRef(call.args)) return false;
       const { method, args, needs, bytes, actorCall, result, task } = call;
       const sent = { method, args, needs, bytes, actorCall };
-      if (task !== undefined ? !task.send(args, window) : !this.#trySendMethod(store, lane, sent, result)) {
+      if (task !== undefined ? !task.send(args, budget) : !this.#trySendMethod(store, lane, sent, result)) {
         call.args = awaitFreeEntry(store, lane.spaceWait).then(() => args);
         return false;
       }

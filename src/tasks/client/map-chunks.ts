@@ -128,7 +128,8 @@ export class ChunkCopies {
 
   constructor(store: Store, freeBytes: number) {
     this.#store = store;
-    this.#bytesLeft = freeBytes * BUDGET_SHARE;
+    // The chunks that are sent need the other half.
+    this.#bytesLeft = (BUDGET_SHARE * freeBytes) / 2;
   }
 
   /** @throws EncodeError */

@@ -25,7 +25,7 @@ export class PendingResults {
   }
 }
 
-export function stillPending(store: Store, results: readonly RefWords[]): RefWords[] {
+function stillPending(store: Store, results: readonly RefWords[]): RefWords[] {
   return store.closed ? [] : results.filter(words => pendingOf(store).isPending(refAt(words)));
 }
 
