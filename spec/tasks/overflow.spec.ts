@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "bun:test";
-import { readdirSync, statSync } from "node:fs";
+import { readdirSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { root } from "../../scripts/paths.ts";
 import { SharedMap } from "../../src/collections/index.ts";
@@ -149,6 +149,25 @@ test("the files of a killed pool go with its store", async () => {
   expect([await child.line(), overflowFiles().length]).toEqual(["ready", 1]);
   await child.kill();
   sweepStores({ directory });
+  expect(overflowDirectories()).toEqual([]);
+});
+
+test("the files of a store that outlives its processes stay until its file is deleted", async () => {
+  using folder = new TestFolder();
+  const options = { directory: join(folder.path, "stores") };
+  const program = `
+    const { Pool } = await import(${JSON.stringify(join(root, "src/tasks/index.ts"))});
+    const { resize } = await import(${JSON.stringify(join(root, "spec/tasks/burst-tasks.ts"))});
+    const pool = await Pool.open("kept", { capacity: "8MiB", lifetime: "explicit", workers: 0, ...${JSON.stringify(options)} });
+    const result = resize.submit(Uint8Array.of(5), 9 * 2 ** 20);
+    await pool.store.wait([result]);
+    pool.store.put([result], { name: "kept", pin: true });
+    await pool.close();`;
+  expect(await new Child([process.execPath, "-e", program], { ...process.env, NODE_NO_WARNINGS: "1" }).exited).toBe(0);
+  sweepStores(options);
+  expect(overflowFiles()).toHaveLength(1);
+  rmSync(options.directory, { recursive: true });
+  sweepStores(options);
   expect(overflowDirectories()).toEqual([]);
 });
 

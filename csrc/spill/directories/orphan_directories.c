@@ -14,13 +14,19 @@
 #include "segment/settings/settings.h"
 
 #define LAST_CLOSE "last-close "
+/* Replaces "explicit " in an overflow directory. LAST_CLOSE may overwrite it later, so it must not be longer. */
+#define ON_DEVICE "@%08x "
+#define ON_DEVICE_BYTES 10u
 #define SUFFIX_BYTES 26u /* length of the ".HASH-GENERATION" suffix */
 
 void pm_directories_attach(pm_client *client, bool is_writer) {
 	char path[PM_SPILL_PATH_MAX], text[PATH_MAX];
 	bool last_close = pm_is_last_close(&client->plan, client->super);
-	snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->file.path);
 	PM_FOR_EACH_DIRECTORY (client, i) {
+		if (i == PM_OVERFLOW_DIRECTORY && !last_close)
+			snprintf(text, sizeof text, ON_DEVICE "%s\n", (unsigned)client->file.device, client->file.path);
+		else
+			snprintf(text, sizeof text, "%s%s\n", last_close ? LAST_CLOSE : "explicit ", client->file.path);
 		pm_directories_store_path(client, i, path);
 		void *former = client->spill_attached[i];
 		if (former != NULL && !is_writer)
@@ -61,6 +67,17 @@ static bool has_clients(const char *file, const char *subdirectory) {
 	return any;
 }
 
+/* Returns whether the store's file has been deleted. A process that finds another file system at its path, as in another
+ * container, cannot tell. */
+static bool is_deleted(char *file, unsigned device) {
+	pm_file_info info;
+	bool is_missing = false;
+	for (char *slash; pm_file_stat_at(PM_WORKING_DIRECTORY, file, &info) != 0; *slash = 0, is_missing = true)
+		if (errno != ENOENT || (slash = strrchr(file, '/')) == NULL)
+			return false;
+	return is_missing && (unsigned)info.id.device == device;
+}
+
 /* Removes the subdirectory if its store is gone. Holds an exclusive lock meanwhile, so that a process that is just
  * opening the store cannot start using the subdirectory. That process finds the store abandoned and creates a new
  * one. */
@@ -77,6 +94,9 @@ static bool remove_orphan(const char *path) {
 	if (end != NULL)
 		*end = 0;
 	bool is_gone = strncmp(text, LAST_CLOSE, strlen(LAST_CLOSE)) == 0 && !has_clients(text + strlen(LAST_CLOSE), path);
+	unsigned device;
+	if (strlen(text) > ON_DEVICE_BYTES && sscanf(text, "@%8x", &device) == 1)
+		is_gone = is_deleted(text + ON_DEVICE_BYTES, device);
 	if (is_gone)
 		pm_directories_remove_at(path);
 	pm_fd_close(lock);

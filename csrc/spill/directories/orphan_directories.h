@@ -2,7 +2,8 @@
  *
  * A last-close store is gone once no process uses its subdirectory (spill/directories/directory_owners.h). The
  * subdirectories of a store that lives until it is destroyed are never treated as orphans, because its file may be
- * restored from a backup. */
+ * restored from a backup. Its overflow directory is, once its file has been deleted: nobody chose that directory, so nobody
+ * would clean it. */
 #ifndef PM_SPILL_ORPHAN_DIRECTORIES_H
 #define PM_SPILL_ORPHAN_DIRECTORIES_H
 

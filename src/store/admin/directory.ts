@@ -8,7 +8,7 @@ import {
   realpathSync,
   statfsSync,
 } from "node:fs";
-import { dirname, isAbsolute, join } from "node:path";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { showValue, warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, SystemError } from "../../base/errors.ts";
@@ -93,6 +93,12 @@ export function createParents(directory: string): void {
 export function isInMemory(directory: string): boolean | undefined {
   const type = attempt(() => statfsSync(directory))?.type;
   return type === undefined ? undefined : type === TMPFS_MAGIC || type === RAMFS_MAGIC;
+}
+
+/** Where calls overflow to: the temporary directory, unless that is in memory and the user has not chosen it. */
+export function overflowDirectory(): string {
+  if (process.env.TMPDIR) return resolve(process.env.TMPDIR);
+  return isInMemory("/tmp") && isInMemory("/var/tmp") === false ? "/var/tmp" : "/tmp";
 }
 
 /** Warns once per directory if its stores are not in memory. */

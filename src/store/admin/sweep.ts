@@ -1,5 +1,5 @@
 import { symbols } from "../../native/symbols.ts";
-import { directoryOf, listStores } from "./directory.ts";
+import { directoryOf, listStores, overflowDirectory } from "./directory.ts";
 
 export interface Swept {
   /** Names of the removed stores. */
@@ -10,7 +10,8 @@ export interface Swept {
 
 /**
  * Removes the "last-close" stores left behind by this user's killed processes, and their spill files. Looks for those
- * files in `options.spill` and in the spill directories of the remaining stores.
+ * files in `options.spill` and in the spill directories of the remaining stores. Also removes the overflow files of
+ * deleted stores.
  *
  * @throws InvalidArgumentError; SystemError if the directory cannot be listed.
  */
@@ -24,5 +25,6 @@ export function sweepStores(options: { directory?: string; spill?: readonly stri
     swept.spillFolders += removed >> 1;
   }
   for (const path of options.spill ?? []) swept.spillFolders += core.plasmid_sweep_spill(Buffer.from(`${path}\0`));
+  core.plasmid_sweep_spill(Buffer.from(`${overflowDirectory()}\0`));
   return swept;
 }

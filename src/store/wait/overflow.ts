@@ -1,5 +1,4 @@
 import { statfsSync, statSync } from "node:fs";
-import { resolve } from "node:path";
 import { attempt } from "../../base/attempt.ts";
 import { memoryLimit } from "../../base/system/memory.ts";
 import { isThisProcess, type ProcessId } from "../../base/system/process-id.ts";
@@ -7,7 +6,7 @@ import { formatBytes } from "../../base/units/size-text.ts";
 import { Code, OverflowState } from "../../native/code.ts";
 import type { Segment } from "../../native/segment.ts";
 import { now } from "../../runtime/time/clock.ts";
-import { isInMemory } from "../admin/directory.ts";
+import { isInMemory, overflowDirectory } from "../admin/directory.ts";
 import { holderRows } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
 import { OVERFLOW_DELAY_MS } from "../timeouts.ts";
@@ -82,12 +81,6 @@ export class Overflow {
       "PLASMID_OVERFLOW",
     );
   }
-}
-
-/** The temporary directory, unless that is in memory and the user has not chosen it. */
-function overflowDirectory(): string {
-  if (process.env.TMPDIR) return resolve(process.env.TMPDIR);
-  return isInMemory("/tmp") && isInMemory("/var/tmp") === false ? "/var/tmp" : "/tmp";
 }
 
 /** Half of the free space, or 0 if the directory does not exist. Files in memory count toward a container's limit. */
