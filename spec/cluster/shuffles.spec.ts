@@ -86,9 +86,9 @@ describe.skipIf(withoutDirectory)("on three small nodes that spill", () => {
 });
 
 test.skipIf(withoutDirectory)(
-  "without a spill directory, a fetch waits for the space that a long task occupies",
+  "without spilling or overflow, a fetch waits for the space that a long task occupies",
   async () => {
-    const options = ["--capacity", String(CAPACITY), "--workers", "2", "--modules", root];
+    const options = ["--capacity", String(CAPACITY), "--workers", "2", "--modules", root, "--no-overflow"];
     await using cluster = await TestCluster.start(1, options, {
       timeouts: { ...PATIENT, fetchSpaceMs: FETCH_SPACE_MS },
     });

@@ -309,7 +309,13 @@ async function actorService() {
     wait: ([ref]: string[]) => (ref === "args" ? Promise.resolve() : new Promise(() => undefined)),
   };
   const node = { directory: { timeoutMs: 60_000 }, state: "gone" };
-  const service = new ActorService({ node, peers: { stateOf: () => node.state }, store, host } as never);
+  const service = new ActorService({
+    node,
+    peers: { stateOf: () => node.state },
+    receiver: { allowOverflow() {} },
+    store,
+    host,
+  } as never);
   const result = `plasmid:${"1".repeat(32)}@1`;
   service.call("other", { epoch: "a", parts: [{ number: 1, actor: 1, method: "add", args: "", result }] });
   await until(() => seen.pop() === "call");

@@ -128,7 +128,19 @@ const ACTOR_APP = `
     await Bun.stdin.text();
   }`;
 
+/** Sends the other node a burst whose arguments and results exceed both stores. Prints the last byte of each result. */
+const BURST_APP = `
+  import { Pool, task } from "plasmid-store/tasks";
+  const grow = task(import.meta, "grow", (frame, bytes) => new Uint8Array(bytes).fill(frame.at(-1)));
+  if (import.meta.main) {
+    await using pool = await Pool.connect("main", { directory: process.argv[2] });
+    const far = grow.with({ resources: { [process.argv[3]]: 1 } });
+    const call = async (_, i) => (await pool.run(far, new Uint8Array(2 ** 20).fill(i), 2 ** 20)).at(-1);
+    console.log(JSON.stringify(await Promise.all(Array.from({ length: 40 }, call))));
+  }`;
+
 const PROGRAMS = {
+  "burst.js": BURST_APP,
   "actor.js": ACTOR_APP,
   "cluster.js": CLUSTER_APP,
   "refs.js": REFS_APP,
@@ -202,6 +214,18 @@ for (const release of LATER_RELEASES) {
         );
         for (const home of homes) expect(await home.json<number>()).toBe(100_000);
       }, 60_000);
+
+      if (release.isAtLeast("0.6")) {
+        test("run each other's bursts", async () => {
+          for (const [own, other] of pairs) {
+            const client = new Child(own.app.command("burst.js", own.directory, other.resource), {
+              ...env,
+              TMPDIR: own.app.path,
+            });
+            expect(await client.json<number[]>()).toEqual(Array.from({ length: 40 }, (_, i) => i));
+          }
+        }, 60_000);
+      }
 
       if (release.isAtLeast("0.4")) {
         test("change each other's layered collections, and fetch only the new layer", async () => {

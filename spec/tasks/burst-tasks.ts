@@ -154,15 +154,23 @@ export function expectedOf(nodes: readonly Node[], item: number): number[] {
   return values.map(([byte]) => byte!);
 }
 
+type Place = { readonly cpus?: number; readonly resources?: Record<string, number> };
+
 /** Runs a graph for all items at once. */
-export async function runGraph(nodes: readonly Node[], count: number, pool = Pool.current): Promise<number[][]> {
-  await using mixer = await Mixer.create({ pool });
+export async function runGraph(
+  nodes: readonly Node[],
+  count: number,
+  pool = Pool.current,
+  places: { task?: Place; actor?: Place } = {},
+): Promise<number[][]> {
+  await using mixer = await Mixer.create({ pool, ...places.actor });
+  const placed = mix.with({ pool, ...places.task });
   const kept: unknown[] = [];
   const runItem = async (item: number) => {
     const results: Uint8Array[] = [];
     for (const node of nodes) {
       const args = [item, node.bytes, ...inputsOf(node, results)] as const;
-      const onTask = () => (node.isRef ? mix.with({ pool }).submit(...args) : pool.run(mix, ...args));
+      const onTask = () => (node.isRef ? placed.submit(...args) : pool.run(placed, ...args));
       const onActor = () => (node.isRef ? mixer.call.mix(...args) : mixer.mix(...args));
       results.push((await (node.runsOn === "task" ? onTask() : onActor())) as Uint8Array);
     }

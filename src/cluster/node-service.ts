@@ -122,7 +122,7 @@ export class NodeService {
     this.fetcher = new Fetcher({ store, peers, held, moved, copies, traffic, log }, store.stats().capacity);
     this.reader = new ObjectReader(store, exported, settings.convertInThread);
     this.#ready = new ReadyNotices(store, peers);
-    this.objects = new ObjectService({ store, exported, ready: this.#ready, reader: this.reader, traffic });
+    this.objects = new ObjectService({ store, exported, moved, ready: this.#ready, reader: this.reader, traffic });
     this.sender = new PayloadSender(store, this.reader, traffic);
     this.locations = new Locations(store, peers, copies, directory);
 

@@ -41,6 +41,8 @@ const isSealed = is.object({
   buffers: is.array(is.count),
   /** The format of the encoded value. Default: 1. */
   format: is.optional(is.count),
+  /** Set for the result of a call, which may overflow on any node. */
+  isResult: is.optional(is.boolean),
   /** The refs that the value contains. */
   references: isRemoteRefList,
   /** The encoded value and the buffers, if they are small. */

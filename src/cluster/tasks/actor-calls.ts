@@ -123,7 +123,7 @@ export class ActorCalls {
   #finish(store: Store, node: string, { number, slots }: DoneCall): void {
     const call = this.#calls.get(number);
     if (call?.node !== node) return;
-    collectResults(store, [call.result], node, slots);
+    collectResults(store, this.#deps.receiver, [call.result], node, slots);
     this.#end(call);
   }
 

@@ -105,6 +105,7 @@ export class ActorService {
     entry.result = promised;
     const given = store.parse(args);
     const needs = sent.needs?.map(text => store.parse(text));
+    this.#deps.receiver.allowOverflow([given]);
     const arrived = store.wait([given], { signal: arrival.signal });
     // Suppress the unhandled rejection. `call` awaits this promise later, after the preceding calls.
     arrived.catch(ignore);

@@ -51,9 +51,9 @@ export class ClusterTasks implements Placement {
   readonly #timer: Timeout;
   #isClosed = false;
 
-  constructor(given: Omit<TaskDeps, "peers" | "held">, taskNode: TaskNode) {
+  constructor(given: Omit<TaskDeps, "peers" | "receiver" | "held">, taskNode: TaskNode) {
     const { node, host } = given;
-    const deps = { ...given, peers: node.peers, held: new HeldResults(node, host) };
+    const deps = { ...given, peers: node.peers, receiver: node.fetcher.receiver, held: new HeldResults(node, host) };
     const guestCode = new GuestCode(deps, this.#bundles);
     this.#deps = deps;
     this.#queue = new TaskQueue({ ...deps, taskNode, guestCode, place: job => this.#place(job) });
@@ -128,7 +128,12 @@ export class ClusterTasks implements Placement {
     return (await Promise.all(answers)).flat();
   }
 
+  allowOverflow(needs: readonly ObjectRef[] | undefined): void {
+    this.#deps.receiver.allowOverflow(needs);
+  }
+
   place(call: TaskCall, owner: number, parent: number | undefined): void {
+    this.allowOverflow(call.needs);
     // Register the job before choosing its node, so that later calls that use its results can wait for it.
     this.#place(this.#deps.host.scheduler.submit(call, owner, parent, true));
   }

@@ -94,6 +94,7 @@ export class GuestActor implements ActorJob {
     const isCopied = copy !== undefined && writeInline(store, copy, list!);
     const args = isCopied ? copy : store.parse(sent.args);
     if (!isCopied) needs.push(args);
+    this.#deps.receiver.allowOverflow(needs);
     const result = promiseResult(store, refAt(sent.result));
     const onEnd = (isReturned: boolean) => {
       this.#results.delete(number);

@@ -5,6 +5,7 @@ import { ignore } from "../../rpc/dispatch.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { OVERFLOWS } from "../../store/wait/wait-options.ts";
 import { withoutValues } from "../../tasks/client/stream.ts";
 import type { EndingActor } from "../../tasks/host/actors.ts";
 import { freeArguments, isPending } from "../../tasks/protocol/arguments.ts";
@@ -106,6 +107,7 @@ export class Guests {
     const needs = sent.needs?.map(text => store.parse(text));
     const holdings = this.#hold(store, guest, sent, needs, source);
     const { args, results } = holdings.call;
+    this.#deps.receiver.allowOverflow([args, ...(needs ?? [])]);
     if (!results.some(result => isPending(store, result))) {
       // An earlier attempt has finished here, but its owner never got the report.
       this.#finish(holdings, false);
@@ -158,7 +160,7 @@ export class Guests {
     if (typeof sent.args !== "string") {
       if (!isPending(store, args)) return;
       const layout = { inband: sent.args.length, buffers: [], references: [] };
-      const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS };
+      const options = { signal, timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, [OVERFLOWS]: true };
       const object = await gate.retry(store => nodeAccessOf(store).receive(args, layout, options), { signal });
       object.fill(sent.args);
       await gate.retry(() => object.seal());

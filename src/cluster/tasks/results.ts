@@ -8,6 +8,7 @@ import { type GatedStore, nodeAccessOf, pendingOf, refsOf } from "../../store/ac
 import type { Store } from "../../store/store.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { NodeService } from "../node-service.ts";
+import type { Receiver } from "../objects/fetching/receiver.ts";
 import { RESULT_FETCH_WINDOW_MS, RESULT_HOLD_MS, RESULT_HOLD_POLL_MS } from "../timeouts.ts";
 import type { SentResults } from "./task-messages.ts";
 
@@ -44,13 +45,20 @@ export function promiseResult(store: Store, ref: ObjectRef): ObjectRef {
  * The caller's side: stores results, or records that they are on `node`. Returns false if a value that was sent cannot
  * be stored. It is then fetched on demand, like those that were too large to send.
  */
-export function collectResults(store: Store, results: readonly ObjectRef[], node: string, sent: SentResults): boolean {
+export function collectResults(
+  store: Store,
+  receiver: Receiver,
+  results: readonly ObjectRef[],
+  node: string,
+  sent: SentResults,
+): boolean {
   let isStored = true;
   // The first result comes last, because it signals that the task is done.
   for (let i = results.length - 1; i >= 0; i--) {
     const value = sent[i] ?? 0;
     if (typeof value !== "number" && writeInline(store, results[i]!, value)) continue;
     if (typeof value !== "number") isStored = false;
+    receiver.allowOverflow([results[i]!]);
     nodeAccessOf(store).redirect(results[i]!, { node, slot: typeof value === "number" ? value : 0 });
   }
   return isStored;

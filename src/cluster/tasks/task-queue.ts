@@ -243,6 +243,7 @@ export class TaskQueue implements ClusterQueue {
         void this.#send(effect.node, effect.batch);
         break;
       case "streaming":
+        this.#deps.receiver.allowOverflow(effect.job.call.results);
         gateOf(store).run(store =>
           nodeAccessOf(store).redirect(effect.job.call.results[1]!, { node: effect.node, slot: 0 }),
         );
@@ -293,7 +294,7 @@ export class TaskQueue implements ClusterQueue {
     let isStored = false;
     // `isStored` stays false if a stuck lock postpones this, so that the other node retains the results.
     gateOf(this.#deps.store).run(
-      store => (isStored = collectResults(store, results, node, sent)),
+      store => (isStored = collectResults(store, this.#deps.receiver, results, node, sent)),
       error => {
         this.#deps.log("collecting results failed", error);
         const message = `the result from node ${this.#deps.peers.nameOf(node)} could not be recorded: ${error}`;

@@ -296,6 +296,14 @@ export class NodeAccess {
     return this.#segment.checkLock(this.#segment.byRef.redirect(ref, packHome(home))) === 0;
   }
 
+  /** Whether this is a complete object of this node whose ref existed before its value: a result, or an adopted copy. */
+  wasPromised(ref: RefId): boolean {
+    const [state] = this.states([ref]);
+    if ((state !== 0 && state !== Code.SPILLED) || !this.#deps.refs.originOf(ref)?.isHere) return false;
+    // The core refuses to redirect any complete object, with INVALID if it was not promised.
+    return this.#segment.byRef.redirect(ref, packHome()) === Code.ALREADY_SEALED;
+  }
+
   /**
    * Records that a remote object has moved to `home`. Without `home`, the local copy becomes an object of this node.
    * Returns false if the object is not remote, or if that copy is missing.

@@ -85,6 +85,8 @@ export interface Placement extends OtherNodes {
   /** This node's ID. */
   readonly node: string;
   nameOf(node: string): string;
+  /** Lets the arguments of a call overflow when they are fetched from other nodes. */
+  allowOverflow(needs: readonly ObjectRef[] | undefined): void;
   /** Describes what a job in the cluster's queue is waiting for, for status reports. */
   awaitedBy(job: Job): string;
   blockersOf(job: Job): string[];
@@ -337,6 +339,7 @@ export class TaskHost {
       this.observer?.onActorCall(call.method, call.result);
       this.placement!.actorCalls.call(actor, call);
     } else {
+      this.placement?.allowOverflow(call.needs);
       this.actorRegistry.call(actor.number, call);
     }
   }

@@ -7,7 +7,10 @@ import { now, sleep } from "../../../runtime/time/clock.ts";
 import { random } from "../../../runtime/values/random.ts";
 import { gateOf, nodeAccessOf, pendingOf } from "../../../store/access.ts";
 import type { ArrivingObject } from "../../../store/cluster-node/arriving-object.ts";
+import { refKey } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";
+import { OVERFLOW_DELAY_MS } from "../../../store/timeouts.ts";
+import { OVERFLOWS, RENEWS } from "../../../store/wait/wait-options.ts";
 import {
   FETCH_BEHIND_TASKS_MS,
   FETCH_SPACE_SLICE_MS,
@@ -34,6 +37,9 @@ const RACES = [NotSealedError, AlreadySealedError, FreedError, ObjectLostError];
 /** Maximum arrivals that `Refetches` remembers. Only the recent ones matter. */
 const MAX_ARRIVALS = 1024;
 
+/** A call's object keeps its place in the queue for space while that moves, and then until it is due to overflow. */
+const CALL_WAIT = { timeoutMs: OVERFLOW_DELAY_MS.stalled + FETCH_SPACE_SLICE_MS, [OVERFLOWS]: true, [RENEWS]: true };
+
 export type Sealed = Extract<ObjectAnswer, { state: "sealed" }>;
 
 interface Outcomes {
@@ -51,6 +57,8 @@ export class Receiver {
   readonly #outcomes: Outcomes;
   readonly #transfers: Budget;
   readonly #refetches = new Refetches();
+  /** The keys of the objects that may overflow, by local slot. That bounds the map without tracking their removal. */
+  readonly #ofCalls = new Map<number, string>();
 
   /** Whether running tasks may still release space. Until then, a wait for space does not time out. */
   expectsSpace: () => boolean = () => false;
@@ -66,6 +74,11 @@ export class Receiver {
   /** Total size of the objects that are being received. */
   get bytesRunning(): number {
     return this.#transfers.used;
+  }
+
+  /** Lets the arguments or results of a call overflow when they are fetched, and also the objects that they contain. */
+  allowOverflow(refs: readonly ObjectRef[] = []): void {
+    for (const ref of refs) this.#ofCalls.set(ref.slot, refKey(ref));
   }
 
   /** Allocates and fills an object. In a full store it retries in short waits, so that small objects can go first. */
@@ -85,7 +98,10 @@ export class Receiver {
       if (now() - start < FETCH_BEHIND_TASKS_MS && this.expectsSpace()) end = now() + timeouts.fetchSpaceMs;
       // Prefetches (priority 1 or lower) never wait for store space.
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
-      const options = { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left), signal: this.#signal };
+      const isOfCall = answer.isResult || this.#ofCalls.get(wanted.ref.slot) === refKey(wanted.ref);
+      if (isOfCall) this.allowOverflow(references);
+      const wait = isOfCall && wanted.priority > 1 ? CALL_WAIT : { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left) };
+      const options = { ...wait, signal: this.#signal };
       try {
         const filled = await this.#transfers.run(bytes, wanted.priority, async () => {
           const object = await nodeAccessOf(store).receive(wanted.ref, { inband, buffers, references }, options);

@@ -50,6 +50,10 @@ export class MovedObjects {
     this.#add(this.#adopted, ref, node);
   }
 
+  isAdopted(ref: RefId): boolean {
+    return this.#adopted.has(refKey(ref));
+  }
+
   /** Answers another node's `ObjectSearch`. */
   find(store: Store, body: unknown): FindReply {
     const access = nodeAccessOf(store);

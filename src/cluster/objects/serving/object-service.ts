@@ -6,6 +6,7 @@ import { inspectorOf, maintenanceOf, nodeAccessOf, refsOf } from "../../../store
 import { forEachRef, refIn, refsHomedAt, withKnownSlots } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";
 import { checkObjectsRequest, checkRefsMessage, type PackedAnswers } from "../messages.ts";
+import type { MovedObjects } from "../moves/moved-objects.ts";
 import type { Traffic } from "../peers/traffic.ts";
 import type { ExportedObjects } from "../references/exported-objects.ts";
 import type { ObjectReader } from "./object-reader.ts";
@@ -15,6 +16,7 @@ interface ObjectDeps {
   /** Opened with `openMessages`. */
   readonly store: Store;
   readonly exported: ExportedObjects;
+  readonly moved: MovedObjects;
   readonly ready: ReadyNotices;
   readonly reader: ObjectReader;
   readonly traffic: Traffic;
@@ -30,7 +32,7 @@ export class ObjectService {
 
   /** Describes objects to a peer and records its references to them. */
   async describe(peer: string, body: unknown): Promise<PackedAnswers> {
-    const { store, exported, ready, reader, traffic } = this.#deps;
+    const { store, exported, moved, ready, reader, traffic } = this.#deps;
     const { refs, at, format = 1 } = checkObjectsRequest(body);
     // Record the peer's references to objects created on this node. Those are the refs with a nonzero slot.
     exported.add(peer, at, withKnownSlots(refs));
@@ -42,6 +44,8 @@ export class ObjectService {
       i = answers.small.indexOf(-1, i + 1);
       if (object.state === "unsealed") early.push(refsOf(store).borrow(refIn(refs, i)));
       if (object.state !== "sealed") continue;
+      if (nodeAccessOf(store).wasPromised(refIn(refs, i)) && !moved.isAdopted(refIn(refs, i)))
+        Object.assign(object, { isResult: true });
       const contained = refsHomedAt(nodeAccessOf(store).number!, object.references);
       exported.add(peer, at, contained);
       if (object.format === ENVELOPE_FORMAT && object.references.length > 0) {
