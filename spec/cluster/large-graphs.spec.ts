@@ -13,7 +13,7 @@ describe.skipIf(withoutDirectory)("on three nodes", () => {
   let cluster: TestCluster;
   let pool: ConnectedPool;
   beforeAll(async () => {
-    const options = [...SMALL_STORE, "--workers", "2", "--modules", join(root, "spec")];
+    const options = [...SMALL_STORE, "--no-overflow", "--workers", "2", "--modules", join(root, "spec")];
     cluster = await TestCluster.start(3, options, { timeouts: { ...PATIENT, quietCallerMs: 5000 } });
     pool = await Pool.connect("main", { directory: cluster.nodes[0]!.folder.path });
   }, 60_000);
