@@ -54,6 +54,7 @@ describe.skipIf(!release.runs)("0.6 and overflow files", () => {
       expect([`${i}`, "SpillError", "StoreFullError"]).toContain(
         await early(`open().getSync(ObjectRef.parse("${ref}"))[0]`),
       );
+    await early("Bun.gc(true), open().stats().used");
     for (const [i, ref] of [...refs, ...puts].entries()) expect(spilling.getSync(ref)[0]).toBe(i % 12);
     spilling.check();
   });

@@ -80,6 +80,7 @@ test("lists of objects, events and commands show the kind and name of a structur
     "counter hits\u{1f600}",
     // The loader's own lock and its records of the saved store's id and name.
     "lock plasmid load channels and counters",
+    "snapshot loaded other",
     expect.stringMatching(/^snapshot origin /),
     expect.stringMatching(/^snapshot origin /),
     "value",
