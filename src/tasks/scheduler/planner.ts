@@ -306,7 +306,10 @@ export class Planner {
         ? stored.wouldExceed(plan.finalBytes, BUDGET_SHARE)
         : !stored.spills && stored.wouldExceed(0, BUDGET_SHARE) && stored.wouldExceed(plan.finalBytes, 1);
     const wasPaused = group.isPaused;
-    this.#setPaused(group, mayPause && isNeeded());
+    // A caller that makes a few calls at a time is not submitting a graph, and would wait for each of them.
+    const isGraph = () =>
+      group.jobs.size > 2 * this.#host.state.config.slots && plan.finalBytes > BUDGET_SHARE * stored.room;
+    this.#setPaused(group, mayPause && isNeeded() && (wasPaused || isGraph()));
     if (mayPause && group.isPaused !== wasPaused) group.pausedAt = wasPaused ? undefined : pausedAt;
   }
 
