@@ -645,11 +645,17 @@ enum plasmid_overflow_state {
 };
 
 /* Prepares a store that does not spill for items with PLASMID_ITEM_ON_DISK. Their files go to a private subdirectory of
- * `directory`, and may take `limit_mib` in total. Nothing else goes to disk, and the store can still adopt spilling. With a
+ * `directory`, and may take `limit_mib` in total. plasmid_spill moves nothing there, and the store can still adopt spilling. With a
  * limit of 0, only checks. Sets *promised to the number of promised objects, which may need space too. Returns an enum
  * plasmid_overflow_state. Errors: SPILL, INVALID, NO_SPACE, LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
                                      uint32_t *promised);
+
+/* Like plasmid_spill for a store that only overflows. Moves sealed objects that were promised, many to one file. */
+PLASMID_API int32_t plasmid_overflow_results(plasmid_store *store, uint64_t bytes);
+
+/* Returns the milliseconds since any process began a file, or INT32_MAX. Lock-free. */
+PLASMID_API int32_t plasmid_overflow_age(plasmid_store *store);
 
 /* Writes the spill directories to exchange.data, each with its NUL, and returns their total length. Sets sizes[0] to the
  * limit, and sizes[1] to the size of a file. */

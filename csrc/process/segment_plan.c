@@ -133,9 +133,6 @@ int32_t pm_plan_describe(const plasmid_options *options, uint64_t file_system_by
 	plan->capacity_limit = capacity_limit(plan, settings->capacity == 0 ? file_system_bytes / PM_PAGE * PM_PAGE : 0);
 	plan->first_objects = objects;
 	plan->max_objects = pm_plan_slots(plan, objects);
-	/* Even a small table needs room for the tables of overflow files. */
-	while (sizeof(void *) >= 8 && pm_plan_slots_with_spill(plan) < objects && plan->max_objects <= MAX_OBJECTS / 2)
-		plan->max_objects *= 2;
 	plan->max_clients = clients;
 	plan->holder_words = (clients + 63) / 64;
 	plan->flags = options->flags & (PLASMID_OPEN_LAST_CLOSE | PLASMID_OPEN_LRU);

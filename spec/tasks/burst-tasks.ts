@@ -196,3 +196,7 @@ export const echo = task(import.meta, "echo", (value: unknown) => value);
 export const frames = task(import.meta, "frames", function* (count: number, bytes: number) {
   for (let i = 0; i < count; i++) yield new Uint8Array(bytes).fill(i);
 });
+
+export const throwLarge = task(import.meta, "throwLarge", (bytes: number): never => {
+  throw Object.assign(new Error("large"), { data: new Uint8Array(bytes) });
+});

@@ -12,7 +12,7 @@ import { Child, startProcess } from "../store/process.ts";
 import { filesIn, removeFoldersAfterEach, spillFolder } from "../store/spill-folder.ts";
 import { ownTimeouts } from "../support/timeouts.ts";
 import { until } from "../support/until.ts";
-import { eachFrame, echo, frames, Resizer, resize, slowResize } from "./burst-tasks.ts";
+import { eachFrame, echo, frames, Resizer, resize, slowResize, throwLarge } from "./burst-tasks.ts";
 
 cleanUpAfterEach();
 removeFoldersAfterEach();
@@ -75,6 +75,36 @@ describe.each([1, 0])("with %d workers", workers => {
   });
 });
 
+test.each([
+  [20_480, 700],
+  [3000, 1500],
+])(
+  "results of %d bytes that the caller keeps share files, and stay readable",
+  async (bytes, count) => {
+    await using pool = await open({ capacity: 4 * MIB, workers: 2 });
+    const pinned = pool.store.put(new Uint8Array(MIB), { pin: true });
+    const refs: ObjectRef<Uint8Array>[] = [];
+    while (refs.length < count) {
+      refs.push(await resize.submitAsync(Uint8Array.of(refs.length), bytes));
+      await pool.store.wait([refs.at(-1)!]);
+    }
+    expect(overflowFiles().length).toBeWithin(1, count / 8);
+    const expected = indexes(count).map(i => i % 256);
+    expect((await pool.store.get(refs)).map(value => value.at(-1))).toEqual(expected);
+    expect(lastBytes(pool.store, refs)).toEqual(expected);
+    expect(await pool.run(slowResize, refs[1]!, 0)).toBe(1);
+    expect([...pool.store.objects()].find(({ ref }) => ref === `${pinned}`)?.state).toBe("sealed");
+    pool.store.check();
+  },
+  60_000,
+);
+
+test("an error keeps its cause in a full store", async () => {
+  await using pool = await open();
+  const { cause } = await pool.run(throwLarge, 9 * MIB).catch(error => error);
+  expect(cause.data).toHaveLength(9 * MIB);
+});
+
 test("the parts of a collection overflow too", async () => {
   await using pool = await open({ capacity: 2 * MIB });
   const map = SharedMap.from(indexes(30_000).map(i => [`key ${i}`, `${i}`.repeat(20)] as const));
@@ -90,7 +120,7 @@ test("the first overflow warns with a capacity that avoids it", async () => {
   try {
     await using small = await open({ workers: 0 });
     await overflow(small);
-    const capacity = /A capacity of (.*?) would/.exec(warnings[0]!)![1]!.replace(" ", "");
+    const capacity = /A capacity of at least (.*?) would/.exec(warnings[0]!)![1]!.replace(" ", "");
     await using large = await open({ workers: 0, capacity: capacity as "1MiB" });
     await overflow(large);
     expect([warnings.length, large.store.stats().spilled]).toEqual([1, 0]);

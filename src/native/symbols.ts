@@ -99,6 +99,8 @@ export const SIGNATURES = {
   plasmid_compact: { args: ["ptr"], returns: "i32" },
   plasmid_spill_options: { args: ["ptr", "ptr"], returns: "i32" },
   plasmid_overflow: { args: ["ptr", "ptr", "u32", "ptr"], returns: "i32" },
+  plasmid_overflow_results: { args: ["ptr", "u64"], returns: "i32" },
+  plasmid_overflow_age: { args: ["ptr"], returns: "i32" },
   plasmid_spills: { args: ["ptr"], returns: "i32" },
   plasmid_drain: { args: ["ptr"], returns: "i32" },
   plasmid_finish_releases: { args: ["ptr"], returns: "i32" },

@@ -1,5 +1,6 @@
 /* spill_calls.c - the public functions for spilling, restores and compaction. */
 #include "base/error.h"
+#include "platform/time/clock.h"
 #include "process/notifier.h"
 #include "spill/read/restore.h"
 #include "spill/write/evict_to_disk.h"
@@ -11,7 +12,20 @@
 PLASMID_API int32_t plasmid_spill(plasmid_store *store, uint64_t bytes) {
 	int32_t r = pm_usable(store);
 	/* Spilling frees no slots, so it cannot help if the table is full. */
-	return r != 0 || store->client->shortage.wanted == PM_WANTED_SLOT ? r : pm_spill_evict_to_disk(store->client, bytes);
+	if (r != 0 || store->client->shortage.wanted == PM_WANTED_SLOT || !pm_spills(store->client))
+		return r;
+	return pm_spill_evict_to_disk(store->client, bytes);
+}
+
+PLASMID_API int32_t plasmid_overflow_results(plasmid_store *store, uint64_t bytes) {
+	int32_t r = pm_usable(store);
+	return r != 0 || pm_spills(store->client) ? r : pm_spill_evict_to_disk(store->client, bytes);
+}
+
+PLASMID_API int32_t plasmid_overflow_age(plasmid_store *store) {
+	const uint32_t at = pm_usable(store) == 0 ? pm_load_relaxed(&store->client->super->file_ms) : 0;
+	const uint32_t age = ((uint32_t)pm_monotonic_ms() | 1) - at;
+	return at == 0 || age > INT32_MAX ? INT32_MAX : (int32_t)age;
 }
 
 static int32_t may_restore(const plasmid_store *store) {

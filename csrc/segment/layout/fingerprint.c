@@ -33,7 +33,7 @@ static const fact of_superblock[] = {
 	F(collect), F(space_watchers), F(tombstone_cursor), F(collect_ms), F(collect_pause_ms), ADDED(collect_hints)
 	ADDED(first_pages) ADDED(first_objects) ADDED(chosen_pages) ADDED(chosen_objects) ADDED(chosen_spill_sum)
 	F(entries_reserved), F(nodes_reserved), F(committed), F(touched), F(trims), F(queued),
-	F(name_buckets), ADDED(returned_version) ADDED(returned_slot) ADDED(has_events) ADDED(queue_served)
+	F(name_buckets), ADDED(returned_version) ADDED(returned_slot) ADDED(has_events) ADDED(queue_served) ADDED(file_ms)
 	F(free_slot), F(objects), F(names), F(newest), F(oldest), F(evictable), F(hand), F(behind_hand), F(clock), F(order), F(sealed_total), F(evicted_total),
 	F(entries_used), F(expiring), F(expiry_cursor), F(expiry_next), F(drop_head), F(drop_tail), F(hand_returned), F(event_head), F(event_tail), F(event_next),
 	F(freed_total), F(heap), F(promises), F(node), F(servers), F(promise_changes), F(promised),

@@ -532,6 +532,7 @@ typedef struct pm_superblock {
 	uint32_t returned_version, returned_slot;
 	uint32_t has_events;   /* hint: the ring of events is allocated */
 	uint32_t queue_served; /* hint: counts the waiters that got their space at the head of the queue */
+	uint32_t file_ms;      /* hint: monotonic time | 1 at which the last spill or overflow file was begun */
 
 	/* The following fields change under the lock, and a rebuild recomputes them. They are ordered so that a put into a
 	 * full store writes only the first cache line. */

@@ -9,7 +9,7 @@
  *   .store          tracks which processes use the subdirectory; see spill/directories/directory_owners.h
  *
  * A store that does not spill gets an overflow directory when the first call needs it (plasmid_overflow). That has the
- * index PM_OVERFLOW_DIRECTORY, and holds only oversize objects. If the store adopts spilling later, the files stay where
+ * index PM_OVERFLOW_DIRECTORY, and holds only what belongs to calls. If the store adopts spilling later, the files stay where
  * they are, and their numbers tell them from spill files. */
 #ifndef PM_SPILL_DIRECTORIES_H
 #define PM_SPILL_DIRECTORIES_H

@@ -254,7 +254,7 @@ int32_t pm_identity_check(pm_client *client, uint32_t index) {
 }
 
 int32_t pm_identity_check_any(pm_client *client) {
-	int32_t r = PLASMID_E_SPILL;
+	int32_t r = pm_spills(client) ? PLASMID_E_SPILL : pm_identity_check(client, PM_OVERFLOW_DIRECTORY);
 	for (uint32_t i = 0; i < client->plan.spill_directories && r == PLASMID_E_SPILL; i++)
 		r = pm_identity_check(client, i);
 	return r;

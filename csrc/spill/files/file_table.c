@@ -10,6 +10,7 @@
 #include "object/table/spill_location.h"
 #include "platform/cpu/atomic.h"
 #include "platform/files/file.h"
+#include "platform/time/clock.h"
 #include "spill/directories/directories.h"
 #include "spill/directories/directory_identity.h"
 #include "segment/settings/settings.h"
@@ -54,6 +55,8 @@ static uint64_t reserved_bytes(const pm_client *client) {
 }
 
 uint64_t pm_file_table_max_bytes(const pm_client *client) {
+	if (!pm_spills(client))
+		return pm_smallest_capacity(client);
 	uint64_t bytes = client->spill_settings.file_bytes, reserved = reserved_bytes(client),
 					 heap = pm_smallest_capacity(client);
 	if (client->spill_settings.limit != 0 && reserved < bytes)
@@ -115,6 +118,7 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	PM_FAILPOINT("spill:reserved");
 	pm_store(&file->state, PM_FILE_WRITING);
 	spill->disk_bytes = others + bytes;
+	pm_store_relaxed(&client->super->file_ms, (uint32_t)pm_monotonic_ms() | 1);
 	return (int32_t)index;
 }
 

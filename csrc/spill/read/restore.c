@@ -224,7 +224,8 @@ int32_t pm_spill_restore(pm_client *client, uint32_t slot, const uint32_t id[4],
 				return r;
 		} else if (r == PLASMID_E_STORE_FULL || r == PLASMID_E_NO_SPACE) {
 			uint64_t bytes = pm_load_relaxed(&pm_entry_at(client, slot)->bytes);
-			int32_t evicted = pm_spill_evict_to_disk(client, bytes);
+			/* A store that only overflows makes no room, so the caller reads the object into its own memory. */
+			int32_t evicted = pm_spills(client) ? pm_spill_evict_to_disk(client, bytes) : PLASMID_E_SPILL;
 			if (evicted <= 0)
 				return no_space(evicted, bytes);
 		} else if (r == WAIT) {

@@ -300,7 +300,7 @@ static int32_t write_anywhere(pm_client *client, pm_victim *victims, uint32_t co
 	if (r != 0)
 		return r;
 	r = PLASMID_E_SPILL;
-	for (uint32_t i = 0; i < client->plan.spill_directories && r == PLASMID_E_SPILL; i++)
+	for (uint32_t i = 0; (i == 0 || i < client->plan.spill_directories) && r == PLASMID_E_SPILL; i++)
 		r = write_out(client, victims, count, bytes);
 	return r;
 }
@@ -359,7 +359,7 @@ static int32_t try_pass(pm_client *client, pm_victim *victims, uint64_t wanted, 
 	if (own < 0)
 		return own;
 	const uint64_t bytes = wanted > min_bytes ? wanted : min_bytes;
-	int32_t found = own > 0 ? PM_ANY_VICTIMS : pm_victims_for_shortage(client, bytes, victims);
+	int32_t found = own > 0 || !pm_spills(client) ? PM_ANY_VICTIMS : pm_victims_for_shortage(client, bytes, victims);
 	const bool has_region = found != PM_ANY_VICTIMS;
 	int32_t dropped = has_region ? 0 : drop_copies(client, own > 0, wanted);
 	if (dropped != 0)
@@ -384,7 +384,7 @@ static int32_t run_pass(pm_client *client, pm_victim *victims, uint64_t wanted) 
 }
 
 int32_t pm_spill_evict_to_disk(pm_client *client, uint64_t bytes) {
-	if (!pm_spills(client))
+	if (client->spill == NULL)
 		return 0;
 	int32_t r = begin_pass(client);
 	if (r != 0)

@@ -52,7 +52,8 @@ int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims) {
 			/* An unreferenced spilled object is kept while a client waits for its name. Free it if that wait has ended. */
 			if (pm_state_of(entry) == PLASMID_SPILLED)
 				pm_update_retention(client, slot);
-			if (pm_name_awaited(client, slot))
+			/* In a store that only overflows, nothing but the results of calls goes to disk. */
+			if (pm_name_awaited(client, slot) || !(pm_spills(client) || entry->promised))
 				continue;
 			if (!pm_can_spill(client, slot) || (own && !pm_charged_to(client, entry)))
 				continue;

@@ -12,6 +12,9 @@ import { statsOf } from "../admin/stats.ts";
 import { OVERFLOW_DELAY_MS } from "../timeouts.ts";
 
 const MIB = 2 ** 20;
+/** A store has few files, so a smaller object takes the space of earlier results, many of which share one. */
+const MIN_OWN_FILE_BYTES = MIB / 4;
+const FAILURES: readonly number[] = [Code.SPILL, Code.SPILL_LIMIT, Code.STORE_FULL, Code.TABLE_FULL, Code.NO_SPACE];
 const NO_DIRECTORY = new Uint8Array(1);
 
 /** Gives a call's arguments or result a file of their own if the store has no space for them. */
@@ -19,7 +22,6 @@ export class Overflow {
   readonly #segment: Segment;
   /** Receives the number of results that the store has promised. */
   readonly #promised = new Uint32Array(1);
-  #writtenAt = -Infinity;
   #refusedAt = -Infinity;
   /** Set from the time that this Store has created the directory until it has warned. */
   #created: string | undefined;
@@ -35,19 +37,26 @@ export class Overflow {
     if (time - this.#refusedAt < stalled) return false;
     if (this.#segment.spills) return time - since >= spilling;
     // Otherwise each write of a long stall would wait for a second of its own.
-    return time - this.#writtenAt < stalled || time - Math.max(since, movedAt) >= stalled;
+    return (
+      this.#segment.core.plasmid_overflow_age(this.#segment.at) < stalled || time - Math.max(since, movedAt) >= stalled
+    );
   }
 
-  /** Returns the code of `create`, which writes an item of `bytes` with `ItemFlag.ON_DISK`, or undefined if no file can. */
-  write(create: () => number, bytes: number): number | undefined {
-    const code = this.#prepare() ? create() : Code.SPILL;
+  /**
+   * Returns the code of `create`, which writes an item of `bytes`, with `ItemFlag.ON_DISK` or after earlier results have
+   * been moved to disk. Returns undefined if neither is possible.
+   */
+  write(create: (onDisk: boolean) => number, bytes: number): number | undefined {
+    const { core, at } = this.#segment;
+    const displace = (onDisk: boolean) =>
+      core.plasmid_overflow_results(at, onDisk ? 0 : bytes) > 0 ? create(onDisk) : Code.STORE_FULL;
+    let code: number = this.#prepare() ? Code.STORE_FULL : Code.SPILL;
+    if (code === Code.STORE_FULL && bytes < MIN_OWN_FILE_BYTES) code = displace(false);
+    if (code === Code.STORE_FULL) code = create(true);
+    // Even an object in a file needs a few bytes of the heap.
+    if (code === Code.STORE_FULL) code = displace(true);
     if (code === Code.SPILL || code === Code.SPILL_LIMIT) this.#refusedAt = now();
-    // Even such an object needs an entry, and a few bytes of the heap.
-    if ([Code.SPILL, Code.SPILL_LIMIT, Code.STORE_FULL, Code.TABLE_FULL, Code.NO_SPACE].some(one => one === code))
-      return undefined;
-    this.#writtenAt = now();
-    if (this.#created !== undefined) this.#warn(this.#created, bytes);
-    return code;
+    return FAILURES.includes(code) ? undefined : code;
   }
 
   #prepare(): boolean {
@@ -67,15 +76,18 @@ export class Overflow {
     return prepared === OverflowState.FIRST || prepared === OverflowState.READY;
   }
 
-  #warn(directory: string, bytes: number): void {
+  /** Call it after a write, in the context of its call, whose client gets the warning. Only the first has an effect. */
+  warn(bytes: number): void {
+    const directory = this.#created;
+    if (directory === undefined) return;
     this.#created = undefined;
     const { capacity = 0, used = 0 } = attempt(() => statsOf(this.#segment)) ?? {};
     // Each of the other calls may need as much, for its arguments and for its result.
     const needed = Math.max(capacity + bytes, used + 2 * bytes * this.#promised[0]!);
     process.emitWarning(
       `The store "${this.#segment.name}" (${formatBytes(capacity)}) has no space for ${formatBytes(bytes)} of a call's ` +
-        `arguments or result, so calls overflow to files in ${directory}, which is slower. A capacity of ` +
-        `${formatBytes(2 ** Math.ceil(Math.log2(needed)))} would avoid this for the calls made so far. Or make fewer ` +
+        `arguments or result, so calls overflow to files in ${directory}, which is slower. A capacity of at least ` +
+        `${formatBytes(2 ** Math.ceil(Math.log2(needed)))} would avoid this. Or make fewer ` +
         "calls at a time, and drop their results sooner.",
       "PlasmidWarning",
       "PLASMID_OVERFLOW",

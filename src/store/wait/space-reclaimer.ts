@@ -157,8 +157,11 @@ export class SpaceReclaimer {
   async #reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
     const { core, at } = this.#segment;
     const overflow = options[OVERFLOWS] ? this.overflow : undefined;
-    const written = overflow && this.#neverFits(bytes) ? overflow.write(() => attempt(true), bytes) : undefined;
-    if (written !== undefined) return written;
+    const written = overflow && this.#neverFits(bytes) ? overflow.write(attempt, bytes) : undefined;
+    if (written !== undefined) {
+      this.overflow.warn(bytes);
+      return written;
+    }
     const needed = this.#spaceNeeded(bytes, bytes);
     const since = now();
     const ticket = this.#queue.join(bytes);
@@ -173,7 +176,7 @@ export class SpaceReclaimer {
         return false;
       if (moved.progress !== this.progress) moved = { at: now(), progress: this.progress };
       if (!overflow.isDue(since, moved.at)) return false;
-      const written = overflow.write(() => this.#queue.attempt(ticket, () => attempt(true)), bytes);
+      const written = overflow.write(onDisk => this.#queue.attempt(ticket, () => attempt(onDisk)), bytes);
       code = this.#segment.checkLock(written ?? code);
       isOnDisk = written !== undefined;
       return isOnDisk;
@@ -214,7 +217,8 @@ export class SpaceReclaimer {
         [isRenewed, served] = [false, this.progress];
         await this.#waits.until(poll, options, onTimeout);
       } while (isRenewed);
-      if (!isOnDisk) this.#countServed(ticket);
+      if (isOnDisk) this.overflow.warn(bytes);
+      else this.#countServed(ticket);
       return code;
     } finally {
       if (this.#queue.leave(ticket)) this.#pollSoon();

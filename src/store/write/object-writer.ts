@@ -135,8 +135,12 @@ export class ObjectWriter {
     const { segment, reclaimer } = this.#deps;
     const write = (object: EncodedObject) => {
       const items = new Items([object]);
-      items.setOnDisk(true);
-      const code = reclaimer.overflow.write(() => putItems(segment, items.words, 1), payloadBytes(object));
+      const create = (onDisk: boolean) => {
+        items.setOnDisk(onDisk);
+        return putItems(segment, items.words, 1);
+      };
+      const code = reclaimer.overflow.write(create, payloadBytes(object));
+      if (code !== undefined) reclaimer.overflow.warn(payloadBytes(object));
       if (code !== undefined && code < 0) throw putFailure(segment, code);
       return code === undefined ? undefined : this.refOf(items);
     };

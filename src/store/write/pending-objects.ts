@@ -103,19 +103,24 @@ export class PendingObjects {
   }
 
   /**
-   * Stores the value of a pending object. Returns false if the object already exists or is no longer needed.
+   * Stores the value of a pending object. Returns false if the object already exists or is no longer needed. With
+   * `overflows`, it goes to disk at once if the store is full.
    *
    * @throws EncodeError, StoreFullError, and the errors of contained refs
    */
-  fulfil(ref: ObjectRef, value: unknown): boolean {
+  fulfil(ref: ObjectRef, value: unknown, overflows = false): boolean {
     const object = this.#beginFulfil(ref, value);
     if (typeof object === "boolean") return object;
     try {
       if (object.parts !== undefined) this.#objects.parts.write(object);
       const items = itemsOf(ref, object);
-      const attempt = () => this.#core.plasmid_create(this.#at, items.words);
-      const code = attempt();
+      const attempt = (onDisk = false) => {
+        items.setOnDisk(onDisk);
+        return this.#core.plasmid_create(this.#at, items.words);
+      };
       const bytes = payloadBytes(object);
+      let code = attempt();
+      if (overflows && SpaceReclaimer.isOutOfSpace(code)) code = this.#reclaimer.overflow.write(attempt, bytes) ?? code;
       return this.#sealPromised(
         ref,
         SpaceReclaimer.isOutOfSpace(code) ? this.#reclaimer.reclaim(attempt, bytes, bytes) : code,

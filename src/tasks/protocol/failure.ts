@@ -17,6 +17,7 @@ import { now, sleep } from "../../runtime/time/clock.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { type GatedStore, gateOf, pendingOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import { OVERFLOW_DELAY_MS } from "../../store/timeouts.ts";
 import { FAILURE_RETRY_MS, FAILURE_SPACE_TIMEOUT_MS } from "../timeouts.ts";
 import { withoutFingerprints } from "./definitions.ts";
 import {
@@ -225,9 +226,14 @@ function reject(store: Store, result: ObjectRef, failure: Failure): void {
   if (outcome === "full") void retryLater(store, result, stored, valuesOf(store).codec.snapshot(stored));
 }
 
-function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): "done" | "full" | "refused" {
+function attempt(
+  store: Store,
+  result: ObjectRef,
+  failure: Failure | Snapshot,
+  overflows = false,
+): "done" | "full" | "refused" {
   try {
-    if (!store.closed) pendingOf(store).fulfil(result, failure);
+    if (!store.closed) pendingOf(store).fulfil(result, failure, overflows);
     return "done";
   } catch (error) {
     // The gate repeats the attempt.
@@ -238,7 +244,9 @@ function attempt(store: Store, result: ObjectRef, failure: Failure | Snapshot): 
 
 async function retryLater(store: Store, result: ObjectRef, failure: Failure, snapshot: Snapshot): Promise<void> {
   using _ = snapshot;
-  const retry = (value: Failure | Snapshot) => gateOf(store).retry(store => attempt(store, result, value));
+  const overflowAt = now() + OVERFLOW_DELAY_MS.stalled;
+  const retry = (value: Failure | Snapshot) =>
+    gateOf(store).retry(store => attempt(store, result, value, now() >= overflowAt));
   let outcome = "full";
   for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {
     await sleep(FAILURE_RETRY_MS);
