@@ -3,7 +3,7 @@ import { budgetOf } from "../../src/gc/policy.ts";
 import { nextTurn } from "../../src/runtime/time/clock.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { type Body, startProcess } from "../store/process.ts";
-import { runText } from "../support/program.ts";
+import { runText, unbundled } from "../support/program.ts";
 
 cleanUpAfterEach();
 
@@ -65,8 +65,9 @@ test("reading one object again and again is no stream", async () => {
 // Canary for `delayEngine`.
 test("a buffer without memory delays the engine's collections", async () => {
   const path = (file: string) => JSON.stringify(Bun.resolveSync(`../../src/${file}`, import.meta.dir));
-  const collected = async (budget: number, frames: number) => {
-    const { stdout } = await runText(`
+  const collected = async (budget: number) => {
+    const { stdout, stderr } = await runText(
+      `
       import { releaseWeakRefs } from "bun:jsc";
       import { delayEngine } from ${path("gc/thread.ts")};
       import { placeholderBuffer } from ${path("runtime/core/ffi.ts")};
@@ -74,10 +75,13 @@ test("a buffer without memory delays the engine's collections", async () => {
       Bun.gc(true);
       const weak = Array.from({ length: 100 }, () => new WeakRef({}));
       releaseWeakRefs();
-      for (let i = 0; i < ${frames}; i++) placeholderBuffer(${8 * MIB}) && Bun.sleepSync(1);
-      console.log(weak.some(each => each.deref() === undefined));`);
+      for (let i = 0; i < 16; i++) placeholderBuffer(${8 * MIB}) && Bun.sleepSync(1);
+      console.log(weak.some(each => each.deref() === undefined));`,
+      undefined,
+      unbundled,
+    );
+    expect(stderr).toBe("");
     return stdout.includes("true");
   };
-  // On a busy machine, the engine's collection needs many more frames to finish.
-  expect([await collected(256 * MIB, 16), await collected(0, 500)]).toEqual([false, true]);
+  expect([await collected(256 * MIB), await collected(0)]).toEqual([false, true]);
 });
