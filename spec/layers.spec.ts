@@ -22,9 +22,6 @@ function plant(files: Record<string, string>): string {
   return folder;
 }
 
-/** Trees in which type imports count towards cycles. */
-const treesWithoutTypeCycles = new Set(["src/codec", "src/tasks", "src/cluster", "src/server"]);
-
 describe("this repository", () => {
   for (const [tree, sources] of [
     ["src", typeScriptSources],
@@ -43,7 +40,7 @@ describe("this repository", () => {
       expect(found.length).toBeGreaterThan(0);
       const entries = new Set(found.map(({ path }) => path.replace(/[/.].*/, "")));
       expect(layers.flat().filter(name => !entries.has(name))).toEqual([]);
-      expect(violations(found, layers, { typeCycles: treesWithoutTypeCycles.has(tree) })).toEqual([]);
+      expect(violations(found, layers)).toEqual([]);
     });
   }
 
@@ -88,13 +85,6 @@ describe("this repository", () => {
   test.each(["store", "codec", "tasks"])("other directories import only the entry files of src/%s", directory => {
     const entries = readEntries(readFileSync(join(root, "src", directory, "README.md"), "utf8"));
     expect(entryViolations(typeScriptSources(join(root, "src")), directory, entries)).toEqual([]);
-  });
-
-  test.each(["object", "cache"])("src/%s has no cycle of type imports", directory => {
-    const isInside = ({ path }: { path: string }) => path.startsWith(`${directory}/`);
-    const sources = typeScriptSources(join(root, "src")).filter(isInside);
-    const inside = sources.map(({ path, uses }) => ({ path, uses: uses.filter(isInside) }));
-    expect(violations(inside, [[directory]], { typeCycles: true })).toEqual([]);
   });
 
   test("only the system layer of the core includes system headers", () => {
@@ -162,21 +152,12 @@ describe("the TypeScript layer check", () => {
     expect(found).toEqual(["a cycle: codec/a.ts -> codec/b.ts -> codec/c.ts -> codec/a.ts"]);
   });
 
-  test("allows type imports in a cycle inside a directory", () => {
+  test("reports a cycle that passes through a type import", () => {
     const found = check({
-      "codec/a.ts": 'import type { B } from "./b.ts";\nexport interface A { b?: B }',
-      "codec/b.ts": 'import { type A, a } from "./a.ts";\nexport interface B { a?: A }',
+      "codec/a.ts": 'import type { B } from "./b.ts";',
+      "codec/b.ts": 'import { a } from "./a.ts";',
     });
-    expect(found).toEqual([]);
-  });
-
-  test("reports a cycle of type imports with typeCycles", () => {
-    const sources = typeScriptSources(
-      plant({ "codec/a.ts": 'import type { B } from "./b.ts";', "codec/b.ts": 'import { a } from "./a.ts";' }),
-    );
-    expect(violations(sources, layers, { typeCycles: true })).toEqual([
-      "a cycle: codec/a.ts -> codec/b.ts -> codec/a.ts",
-    ]);
+    expect(found).toEqual(["a cycle: codec/a.ts -> codec/b.ts -> codec/a.ts"]);
   });
 
   test("reports imports of values that bypass the entry files, and entries that nothing imports", () => {

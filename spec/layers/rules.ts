@@ -12,15 +12,10 @@ export function readLayers(readme: string): Layers {
   return [...lines].map(line => [...line[1]!.matchAll(/`([^`]+)`/g)].map(span => span[1]!));
 }
 
-export interface RuleOptions {
-  /** Also report cycles that pass through `import type`. Default: false, since such imports are erased at run time. */
-  typeCycles?: boolean;
-}
-
 /** Returns one sentence for each import or include that breaks the layers. */
-export function violations(sources: Source[], layers: Layers, { typeCycles = false }: RuleOptions = {}): string[] {
+export function violations(sources: Source[], layers: Layers): string[] {
   const layerOf = new Map(layers.flatMap((nouns, layer) => nouns.map(noun => [noun, layer] as const)));
-  return [...strays(sources, layerOf), ...climbs(sources, layerOf), ...cycles(sources, typeCycles)];
+  return [...strays(sources, layerOf), ...climbs(sources, layerOf), ...cycles(sources)];
 }
 
 /** An entry file of a directory, or a pattern of them, and the nouns that may import it. Without nouns, all may. */
@@ -101,13 +96,13 @@ function climbs(sources: Source[], layerOf: Map<string, number>): string[] {
   return found;
 }
 
-/** Reports import cycles. A C file and its header count as one unit. */
-function cycles(sources: Source[], typeCycles: boolean): string[] {
+/** Reports import cycles, type imports included. A C file and its header count as one unit. */
+function cycles(sources: Source[]): string[] {
   const unit = (path: string) => path.replace(/\.[ch]$/, "");
   const edges = new Map<string, Set<string>>();
   for (const { path, uses } of sources) {
     const to = edges.get(unit(path)) ?? new Set();
-    for (const used of uses) if ((typeCycles || !used.type) && unit(used.path) !== unit(path)) to.add(unit(used.path));
+    for (const used of uses) if (unit(used.path) !== unit(path)) to.add(unit(used.path));
     edges.set(unit(path), to);
   }
   const reported = new Set<string>();

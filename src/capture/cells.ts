@@ -1,6 +1,6 @@
 import type { AnyNode, Identifier, Node } from "acorn";
 import type { Scope, Variable } from "eslint-scope";
-import type { Closure } from "./closure.ts";
+import { type Closure, isShared } from "./closure.ts";
 import type { Module } from "./module.ts";
 import { startOfBody } from "./syntax.ts";
 
@@ -16,17 +16,6 @@ export interface Cell {
   readonly end: number;
   /** `statement` and `expression` are not inside a block of their own yet. */
   readonly place: "module" | "block" | "statement" | "expression";
-}
-
-/** Whether a function can change the variable. Only then could copies of it differ after decoding. */
-export function isShared({ defs, references, scope }: Variable): boolean {
-  if (defs.length === 0) return false;
-  const { type, parent } = defs[0] as unknown as { type: string; parent?: { kind?: string } };
-  const isConstant = type === "Variable" ? !/^(let|var)$/.test(parent!.kind!) : type === "ImportBinding";
-  if (isConstant || scope.type === "class" || scope.functionExpressionScope) return false;
-  // Once a function declaration is reassigned, its name no longer stands for the function itself.
-  const isFunction = defs.some(def => def.type === "FunctionName");
-  return references.some(use => use.isWrite() && (isFunction || use.from.variableScope !== scope.variableScope));
 }
 
 /**

@@ -2,7 +2,6 @@ import type { Class, Function as FunctionNode, Node, ObjectExpression } from "ac
 import type { Variable } from "eslint-scope";
 import { lexicalUses } from "../codec/functions/lexical.ts";
 import { childrenOf } from "../codec/functions/parser.ts";
-import { isShared } from "./cells.ts";
 import { type Module, usesJsx } from "./module.ts";
 
 /** A function or class, and what it closes over. */
@@ -34,6 +33,17 @@ export function closuresOf(module: Module): Closure[] {
       found.push(closure);
     for (const child of childrenOf(node)) visit(child);
   }
+}
+
+/** Whether a function can change the variable. Only then could copies of it differ after decoding. */
+export function isShared({ defs, references, scope }: Variable): boolean {
+  if (defs.length === 0) return false;
+  const { type, parent } = defs[0] as unknown as { type: string; parent?: { kind?: string } };
+  const isConstant = type === "Variable" ? !/^(let|var)$/.test(parent!.kind!) : type === "ImportBinding";
+  if (isConstant || scope.type === "class" || scope.functionExpressionScope) return false;
+  // Once a function declaration is reassigned, its name no longer stands for the function itself.
+  const isFunction = defs.some(def => def.type === "FunctionName");
+  return references.some(use => use.isWrite() && (isFunction || use.from.variableScope !== scope.variableScope));
 }
 
 function isCode(node: Node): node is FunctionNode | Class {

@@ -8,7 +8,7 @@ import { resolveFrom } from "../runtime/process/process.ts";
 import { sha256 } from "../runtime/values/hash.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { TransformCache } from "./cache.ts";
-import { isShared } from "./cells.ts";
+import { isShared } from "./closure.ts";
 import { parseModule } from "./module.ts";
 import { versionOf } from "./start.ts";
 

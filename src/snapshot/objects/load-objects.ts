@@ -17,8 +17,8 @@ import { isPinned } from "../format/pinned-records.ts";
 import type { RecordReader } from "../format/read-records.ts";
 import { deadRefIn, messageBytes, type ObjectHeader, type StructureHeader } from "../format/save-format.ts";
 import type { SmallRecord } from "../format/small-record.ts";
-import type { SharedRefs } from "../marks.ts";
 import type { Conflicts } from "./conflicts.ts";
+import type { SharedRefs } from "./shared-refs.ts";
 
 export interface ObjectSettings {
   /** Leaves out an object whose name is taken, instead of throwing NameTakenError. */

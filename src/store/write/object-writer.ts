@@ -1,21 +1,18 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
-import type { Governor } from "../../gc/governor.ts";
 import { Code } from "../../native/code.ts";
 import { lacksRoom } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
-import type { ObjectCodec } from "../../object/object-codec.ts";
 import { releaseParts } from "../../object/parts.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
 import { privateCopy } from "../../object/snapshot.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { nameOfBytes } from "../name.ts";
 import type { PutOptions } from "../options.ts";
-import type { Refs } from "../refs.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
-import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import { checkSignal, type WaitOptions } from "../wait/wait-options.ts";
+import type { WriteDeps } from "./deps.ts";
 import { versionBytes, withMergeAdvice } from "./merge-advice.ts";
 import type { PartWriter } from "./part-writer.ts";
 import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
@@ -28,15 +25,6 @@ const MIN_COLLECTING_BYTES = 4096;
 export interface MeasuredObject {
   readonly ref: ObjectRef;
   readonly bytes: number;
-}
-
-export interface WriteDeps {
-  readonly segment: Segment;
-  readonly codec: ObjectCodec;
-  readonly refs: Refs;
-  readonly reclaimer: SpaceReclaimer;
-  readonly gc: Governor;
-  readonly lock: LockGate;
 }
 
 /** Hands encoded objects to the core. In a full store, `write` blocks, `writeAsync` waits and `tryWrite` gives up. */

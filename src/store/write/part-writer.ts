@@ -19,14 +19,23 @@ import { objectInfoOf } from "../admin/object-info.ts";
 import { statsOf } from "../admin/stats.ts";
 import { FULL_TIMEOUT_MS } from "../timeouts.ts";
 import { checkSignal, OVERFLOWS, type SpaceOptions, timeoutOf } from "../wait/wait-options.ts";
+import type { WriteDeps } from "./deps.ts";
 import { warnPostponed } from "./merge-advice.ts";
-import type { ObjectWriter, WriteDeps } from "./object-writer.ts";
 import { CONDITION, holdPrevious, type PutCondition, putFailure, putItems } from "./put-condition.ts";
 import type { AsyncPut } from "./put-options.ts";
 
 const HOME = new Uint32Array(Home.size / 4);
 /** From this size on, an update takes the usual path, which first lets readers release old versions. */
 const FAST_UPDATE_BYTES = 2 ** 20;
+
+/** Stores each part as an object. These are methods of `ObjectWriter`, which creates the `PartWriter`. */
+interface ObjectSink {
+  own(value: EncodedValue): ObjectRef[];
+  write(objects: readonly EncodedObject[]): Items;
+  tryWrite(object: EncodedObject): ObjectRef | undefined;
+  writeAsync(object: EncodedObject, put: AsyncPut): Promise<{ readonly ref: ObjectRef }>;
+  refOf(items: Items): ObjectRef;
+}
 
 interface Request {
   readonly part: EncodedObject;
@@ -39,9 +48,9 @@ interface Request {
  */
 export class PartWriter {
   readonly #deps: WriteDeps;
-  readonly #objects: ObjectWriter;
+  readonly #objects: ObjectSink;
 
-  constructor(deps: WriteDeps, objects: ObjectWriter) {
+  constructor(deps: WriteDeps, objects: ObjectSink) {
     this.#deps = deps;
     this.#objects = objects;
   }

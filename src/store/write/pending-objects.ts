@@ -12,7 +12,8 @@ import { RemoteRows } from "../remote/remote-refs.ts";
 import type { LockGate } from "../wait/lock-gate.ts";
 import { SpaceReclaimer } from "../wait/space-reclaimer.ts";
 import type { SpaceOptions } from "../wait/wait-options.ts";
-import { type ObjectWriter, objectOf, type WriteDeps } from "./object-writer.ts";
+import type { WriteDeps } from "./deps.ts";
+import { type ObjectWriter, objectOf } from "./object-writer.ts";
 
 /** Maximum object size that `plasmid_fulfil` accepts. */
 const SMALL_BYTES = 4096;
