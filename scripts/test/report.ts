@@ -78,8 +78,8 @@ export class Report {
   }
 
   /**
-   * Formats each failure's output, what was left out, the table of steps, the notes and the totals. Failure names come
-   * last, to survive log truncation.
+   * Formats what was left out, each failure's output, the table of steps, the notes and the totals. Failures follow the
+   * long lists, and their names come last, to survive log truncation.
    */
   summary(notes: readonly string[] = []): string {
     const failures = this.#rows.flatMap(({ name: step, outcome }) =>
@@ -88,10 +88,10 @@ export class Report {
     const width = Math.max(...this.#rows.map(row => row.name.length));
     const { passed } = sumOf(this.#rows.map(row => row.outcome));
     return [
-      ...failures.map(({ name, output }) => `✗ ${name}\n${indented(output)}\n`),
       ...this.#rows.flatMap(({ name, outcome: { leftOut = [] } }) =>
         leftOut.length === 0 ? [] : `left out of "${name}":\n${indented(byDirectory(leftOut))}\n`,
       ),
+      ...failures.map(({ name, output }) => `✗ ${name}\n${indented(output)}\n`),
       `${"step".padEnd(width)}  ended at`,
       ...this.#rows.map(
         row => `${row.name.padEnd(width)}  ${row.endS.toFixed(1).padStart(6)} s  ${tally(row.outcome)}`,

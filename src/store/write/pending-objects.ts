@@ -59,18 +59,13 @@ export class PendingObjects {
     return this.#refs.adopt(rows.field(0, "token"), new Int32Array(rows.words.buffer));
   }
 
-  /** Like `promise` for a new object, but the caller must release the ref's token. */
-  promiseBare(): BareRef {
-    return this.#refs.bare(this.#newToken());
-  }
-
-  /** Like `promiseBare`, but returns undefined instead of blocking if the table is full. */
+  /** Like `tryPromise`, but the caller must release the ref's token. */
   tryPromiseBare(): BareRef | undefined {
     const code = this.#core.plasmid_promise_new(this.#at);
     return code === Code.TABLE_FULL ? undefined : this.#refs.bare(this.#segment.check(code));
   }
 
-  /** The same for `promise`. */
+  /** Like `promise` for a new object, but returns undefined instead of blocking if the table is full. */
   tryPromise(): ObjectRef | undefined {
     const code = this.#core.plasmid_promise_new(this.#at);
     return code === Code.TABLE_FULL ? undefined : this.#refs.adopt(this.#segment.check(code));
