@@ -1,8 +1,9 @@
 /** Stops other processes at a chosen moment. These functions block, so that a test's pending work does not run meanwhile. */
+
 import { readdirSync, readFileSync } from "node:fs";
 import type { Store } from "../../src/index.ts";
 import { Code } from "../../src/native/code.ts";
-import { gateOf } from "../../src/store/access.ts";
+import { withBriefLockWaits } from "../../src/native/lock-waits.ts";
 import { HANG_MS } from "./until.ts";
 
 function isRunning(pid: number, thread: string): boolean {
@@ -30,5 +31,5 @@ export function pauseWhen(pid: number, isRightMoment: () => boolean): void {
  */
 export function pauseOutsideLock(pid: number, store: Store): void {
   const { core, at } = store.internals.segment;
-  pauseWhen(pid, () => gateOf(store).briefly(() => core.plasmid_test_hold_lock(at, 0)) !== Code.LOCK_TIMEOUT);
+  pauseWhen(pid, () => withBriefLockWaits(() => core.plasmid_test_hold_lock(at, 0)) !== Code.LOCK_TIMEOUT);
 }

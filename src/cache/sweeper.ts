@@ -69,7 +69,7 @@ export class Sweeper {
     const shared = this.#shared;
     for (let left = MAX_BURST + this.#earn(); left > 0 && this.#isPending; left -= ROWS) {
       if (shared[Sweep.FILL]! < MIN_FILL || shared[Sweep.CREDIT]! <= 0) return;
-      gateOf(this.#entries.store).ifUnlocked(() => this.#step());
+      gateOf(this.#entries.store).tryNow(() => this.#step());
       this.#earn();
     }
   }

@@ -1,9 +1,10 @@
 import { warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError, StoreError } from "../base/errors.ts";
 import { ItemFlag, POSTPONED } from "../native/code.ts";
+import { withBriefLockWaits } from "../native/lock-waits.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { unixMs } from "../runtime/process/process.ts";
-import { gateOf, valuesOf } from "../store/access.ts";
+import { valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { bundleOf } from "./bundle.ts";
 import { ChannelCalls, ENDED, FULL } from "./calls.ts";
@@ -88,7 +89,7 @@ export class DeadLetters {
   // Stores a failure and opens its table, as far as that is possible without waiting for space or a stuck lock.
   #prepare(failure: Uint8Array): ObjectRef | undefined {
     try {
-      return gateOf(this.#store).briefly(() => {
+      return withBriefLockWaits(() => {
         this.#targetFailures!.open({ creates: true });
         return valuesOf(this.#store).writer.tryPut(
           { inband: bundleOf([failure]), buffers: [], references: [] },

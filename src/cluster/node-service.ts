@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { WaitGroup } from "../base/async/wait-group.ts";
-import { StoreDestroyedError } from "../base/errors.ts";
+import { LockTimeoutError, StoreDestroyedError } from "../base/errors.ts";
 import { timeouts } from "../base/timeouts.ts";
 import { now, startInterval, type Timeout } from "../runtime/time/clock.ts";
 import { attachmentOf, gateOf, nodeAccessOf } from "../store/access.ts";
@@ -264,13 +264,14 @@ export class NodeService {
       this.#updates.renewPins(this.messages);
       this.departures.update();
       if (lock.error !== undefined) return this.locked.announce();
-      await lock.tryOnce(store => {
+      const update = (store: Store) => {
         this.#directory.update({ used: store.stats().used });
         return this.#updates.run(store, () => (this.#directory.isAvailable ? this.peers.ids() : undefined));
-      });
+      };
+      await lock.retry(update, { timeoutMs: 0 });
     } catch (error) {
       if (error instanceof StoreDestroyedError) await this.#leaveWithoutStore();
-      else this.#log("updating remote references failed", error);
+      else if (!(error instanceof LockTimeoutError)) this.#log("updating remote references failed", error);
     } finally {
       this.#updating.done();
     }

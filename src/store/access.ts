@@ -46,7 +46,7 @@ export function gateOf(store: GatedStore): LockGate<Store> {
 
 export type LockFreeRefs = Pick<
   Refs,
-  "borrow" | "borrowAt" | "parse" | "adopt" | "bare" | "retain" | "forget" | "release"
+  "borrow" | "borrowAt" | "parse" | "adopt" | "bare" | "retain" | "forget" | "release" | "isNode"
 >;
 export type RefAccess = LockFreeRefs &
   Pick<Refs, "bind" | "tryBind" | "hold" | "tryHold" | "lookUp" | "localRef" | "originOf">;
@@ -60,7 +60,7 @@ export function refsOf(store: GatedStore): RefAccess {
 
 /** Creates objects in advance, and fulfils or fails them. */
 export function pendingOf(store: Store): PendingObjects;
-export function pendingOf(store: GatedStore): Pick<PendingObjects, "isPending" | "fail">;
+export function pendingOf(store: GatedStore): Pick<PendingObjects, "isPending" | "stateOf" | "fail">;
 export function pendingOf(store: GatedStore): PendingObjects {
   return partsOf(store).pending;
 }

@@ -163,6 +163,11 @@ export class Refs {
     return this.origins.originOf(ref);
   }
 
+  /** Whether the store is a node of a cluster. Lock-free, unlike `originOf`. */
+  get isNode(): boolean {
+    return this.origins.node !== undefined;
+  }
+
   /** Retains an object without creating a ref. Returns a token for `forget` or `adopt`, or a negative error code. */
   retain(ref: RefId): number {
     return this.#segment.byRef.retain(ref);

@@ -92,7 +92,7 @@ export class Lineage {
     const home = refsOf(store).originOf(ref)!.node;
     // The entry may be fulfilled, redirected or removed at any time, for example by a recomputation on this node.
     // None of that can happen while the lock is stuck.
-    const hasMoved = () => gateOf(store).unlessStuck(store => !isAt(store, ref, home));
+    const hasMoved = () => gateOf(store).tryNow(store => !isAt(store, ref, home));
     const isWanted = () => !this.#isStopped && isPending(store, ref) && !hasMoved();
     const find = async (loss: Loss) =>
       (await this.#recomputer?.recover(store, loss)) ?? this.#search.find(loss, isWanted);

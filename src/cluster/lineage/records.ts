@@ -148,7 +148,7 @@ export class Records implements CallObserver {
 
   #update(): void {
     try {
-      gateOf(this.#deps.store).unlessStuck(store => this.#sweep(store));
+      gateOf(this.#deps.store).tryNow(store => this.#sweep(store));
     } catch (error) {
       this.#deps.log("checking lineage failed", { reason: String(error) });
     }

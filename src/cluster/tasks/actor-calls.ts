@@ -78,12 +78,12 @@ export class ActorCalls {
       this.#sendCancel(call);
     }
     const poll = async ([node, parts]: [string, number[]]) => {
-      const unread = gateOf(this.#deps.store).ifUnlocked(store => parts.filter(call => this.#isUnread(store, call)));
+      const unread = gateOf(this.#deps.store).tryNow(store => parts.filter(call => this.#isUnread(store, call)));
       const request = { epoch: this.#epoch, parts, unread };
       const states = checkStates(await this.#deps.peers.send(node, TaskPath.STATES, request));
       for (const [i, state] of states.entries()) {
         if (state === "unknown") this.#lose(parts[i]!, "was restarted or cut off");
-        else if (state !== "running") gateOf(this.#deps.store).unlessStuck(store => this.#finish(store, node, state));
+        else if (state !== "running") gateOf(this.#deps.store).tryNow(store => this.#finish(store, node, state));
       }
     };
     // If a peer does not reply, or the lock is stuck, the next poll finds the same states.

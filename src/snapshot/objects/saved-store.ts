@@ -1,7 +1,6 @@
 import { SNIFF_BYTES } from "../../formats/file-formats.ts";
-import { gateOf } from "../../store/access.ts";
+import { withBriefLockWaits } from "../../native/lock-waits.ts";
 import type { Store } from "../../store/store.ts";
-import type { LockGate } from "../../store/wait/lock-gate.ts";
 import type { ByteReader } from "../format/bytes.ts";
 import { Pace } from "../format/pace.ts";
 import { isPinned, PinnedRecords } from "../format/pinned-records.ts";
@@ -129,7 +128,7 @@ export class SavedStore {
         count(header, isLoaded);
         return isLoaded !== undefined && finish(header, first + number);
       };
-      await this.#each(pace, visit, gateOf(store), async (header, number) => {
+      await this.#each(pace, visit, async (header, number) => {
         objects.isOptional = !isKept(header) || settings.converter !== undefined;
         if ("structure" in header) {
           const refs = objects.referencesOf(header);
@@ -145,12 +144,11 @@ export class SavedStore {
 
   /**
    * Calls `visit` for each record up to the last, and `read` for those that it declines. For an object, `read` must
-   * read the rest of the record. Runs of small records are visited without an `await`, and must not block on `gate`.
+   * read the rest of the record. Runs of small records are visited without an `await`, and must not block on a lock.
    */
   async #each(
     pace: Pace,
     visit: Visit,
-    gate?: Pick<LockGate, "briefly">,
     read?: (header: ObjectHeader | StructureHeader, number: number) => Promise<void>,
   ): Promise<void> {
     const records = this.#records;
@@ -165,7 +163,7 @@ export class SavedStore {
       return false;
     };
     for (this.#objects = 0; ; number++) {
-      while (gate?.briefly(visitRun) ?? visitRun()) await pace.pause();
+      while (read === undefined ? visitRun() : withBriefLockWaits(visitRun)) await pace.pause();
       const header = await records.header();
       if (!("inband" in header)) await records.end();
       if ("store" in header) throw new SaveFileError(`the record at byte ${records.at} is not an object`);

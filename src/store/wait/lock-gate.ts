@@ -1,6 +1,7 @@
 import { race } from "../../base/async/race.ts";
 import { LockTimeoutError, StoreClosedError, StoreDestroyedError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
+import { withBriefLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { MAX_TIMER_MS, now, startInterval, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { STUCK_LOCK_POLL_MS } from "../timeouts.ts";
@@ -31,7 +32,8 @@ const WARNS: LockListener = {
 
 /**
  * Postpones work while a stopped process holds the store's lock. It is for work that has no caller to report a
- * LockTimeoutError to: that of servers, pools and pending waits. The gate lends its store, of type `S`, to that work.
+ * LockTimeoutError to: that of servers, pools and pending waits. The gate lends its store, of type `S`, to that work,
+ * in one of three ways: `tryNow` gives up, `run` postpones, and `retry` lets its caller await the result.
  */
 export class LockGate<S = unknown> {
   readonly #segment: Segment;
@@ -63,26 +65,6 @@ export class LockGate<S = unknown> {
   /** The store's `lockTimeoutMs`. */
   get timeoutMs(): number {
     return this.#segment.core.plasmid_lock_timeout(this.#segment.at);
-  }
-
-  /** Runs `work` as a server would: its calls fail as soon as they find the lock stuck, instead of blocking. */
-  briefly<T>(work: () => T): T {
-    return this.#waiting(1, work);
-  }
-
-  /** Runs `work` with normal lock waits, even inside `briefly`. For work that isn't retried on a LockTimeoutError. */
-  patiently<T>(work: () => T): T {
-    return this.#waiting(0, work);
-  }
-
-  #waiting<T>(briefly: 0 | 1, work: () => T): T {
-    const { core } = this.#segment;
-    const before = core.plasmid_wait_briefly(briefly);
-    try {
-      return work();
-    } finally {
-      core.plasmid_wait_briefly(before);
-    }
   }
 
   /** The error that names the holder, while the lock is known to be stuck. */
@@ -131,42 +113,24 @@ export class LockGate<S = unknown> {
     if (this.#error !== undefined || !this.#attempt(job)) this.#postponed.add(job);
   }
 
-  /** Runs `work` once, and returns undefined if the lock is stuck. For polls, and for results that are optional. */
-  unlessStuck<R>(work: (store: S) => Synchronous<R>): R | undefined {
+  /**
+   * Runs `work` now, or returns undefined as soon as the lock is found stuck, without blocking the application. For
+   * polls, and for results that are optional.
+   */
+  tryNow<R>(work: (store: S) => Synchronous<R>): R | undefined {
     try {
-      return this.#error === undefined ? (work(this.#store) as R) : undefined;
+      return this.#error === undefined ? withBriefLockWaits(() => work(this.#store) as R) : undefined;
     } catch (error) {
       if (this.catches(error)) return undefined;
       throw error;
     }
   }
 
-  /** Like `unlessStuck`, but gives up as soon as it finds the lock stuck, instead of blocking the application. */
-  ifUnlocked<R>(work: (store: S) => Synchronous<R>): R | undefined {
-    return this.briefly(() => this.unlessStuck(work));
-  }
-
-  /** Runs `work` even if the lock is stuck, for work that rarely needs it. `onError` maps any error to a result. */
-  orElse<R>(work: (store: S) => Synchronous<R>, onError: (error: unknown) => R): R {
-    try {
-      return work(this.#store) as R;
-    } catch (error) {
-      return onError(error);
-    }
-  }
-
-  /** Runs asynchronous `work` that can't simply be repeated. Resolves to false if it runs into the stuck lock. */
-  async tryOnce(work: (store: S) => Promise<unknown>): Promise<boolean> {
-    try {
-      await work(this.#store);
-      return true;
-    } catch (error) {
-      if (this.catches(error)) return false;
-      throw error;
-    }
-  }
-
-  /** Like `run`, for work with a result. @throws (rejects) LockTimeoutError at the limit */
+  /**
+   * Like `run`, for work with a result. With a timeout of 0, `work` runs exactly once.
+   *
+   * @throws (rejects) LockTimeoutError at the limit
+   */
   async retry<T>(work: (store: S) => T | Promise<T>, limit: RetryLimit = {}): Promise<T> {
     const { timeoutMs = Infinity, stalledMs = Infinity, signal } = limit;
     const begin = now();
@@ -175,7 +139,7 @@ export class LockGate<S = unknown> {
       try {
         return await work(this.#store);
       } catch (error) {
-        if (!this.catches(error)) throw error;
+        if (!this.catches(error) || timeoutMs <= 0) throw error;
         const { promise, resolve } = Promise.withResolvers<void>();
         const giveUp = () => {
           this.#postponed.delete(resolve);
@@ -216,7 +180,7 @@ export class LockGate<S = unknown> {
   }
 
   #tryLock(): LockTimeoutError | undefined {
-    const code = this.briefly(() => this.#segment.core.plasmid_drain(this.#segment.at));
+    const code = withBriefLockWaits(() => this.#segment.core.plasmid_drain(this.#segment.at));
     return code === Code.LOCK_TIMEOUT ? (this.#segment.failure(code) as LockTimeoutError) : undefined;
   }
 

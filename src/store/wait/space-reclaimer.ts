@@ -2,6 +2,7 @@ import { type StoreError, StoreFullError, TableFullError } from "../../base/erro
 import { formatBytes } from "../../base/units/size-text.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, Shortage } from "../../native/code.ts";
+import { withNormalLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
@@ -150,8 +151,8 @@ export class SpaceReclaimer {
    * with `attempt(true)`, which creates the object on disk.
    */
   reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
-    // Restore normal lock waits, because the caller may be the poll of another wait, running inside `briefly`.
-    return this.#waits.lock.patiently(() => this.#reclaimAsync(attempt, bytes, options));
+    // Restore normal lock waits, because the caller may be the poll of another wait, whose waits are brief.
+    return withNormalLockWaits(() => this.#reclaimAsync(attempt, bytes, options));
   }
 
   async #reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {

@@ -1,5 +1,6 @@
 import { whenAborted } from "../../base/async/race.ts";
 import type { PlasmidError } from "../../base/errors.ts";
+import { withBriefLockWaits } from "../../native/lock-waits.ts";
 import type { Weak } from "../../runtime/collector/collector.ts";
 import { MAX_TIMER_MS, startUserTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import type { LockGate } from "./lock-gate.ts";
@@ -119,7 +120,7 @@ export class WaitQueue implements WakeHandler {
       if (this.#pending.add(pending).size === 1 && this.usesPoller && count() === 1) poller.expect(this.#wakeLoop);
       if (signal) forgetSignal = whenAborted(signal, () => pending.finish(aborted(signal, this.#store)));
       if (timeoutMs <= MAX_TIMER_MS)
-        timer = startUserTimeout(() => pending.finish(this.lock.briefly(() => outcome(onTimeout))), timeoutMs);
+        timer = startUserTimeout(() => pending.finish(withBriefLockWaits(() => outcome(onTimeout))), timeoutMs);
     });
   }
 
@@ -137,7 +138,7 @@ export class WaitQueue implements WakeHandler {
   }
 
   poll(groups = ALL_GROUPS): void {
-    this.lock.briefly(() => this.#poll(groups));
+    withBriefLockWaits(() => this.#poll(groups));
   }
 
   #poll(groups: number): void {

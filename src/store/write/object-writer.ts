@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import { lacksRoom } from "../../native/failure.ts";
+import { withBriefLockWaits, withNormalLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { type EncodedObject, type EncodedValue, Items, payloadBytes, SmallItem } from "../../object/item.ts";
 import { releaseParts } from "../../object/parts.ts";
@@ -154,17 +155,19 @@ export class ObjectWriter {
 
   /** Like `write`, but waits on the event loop. */
   async writeAsync(object: EncodedObject, put: AsyncPut): Promise<MeasuredObject> {
-    const { segment, reclaimer, lock } = this.#deps;
+    const { segment, reclaimer } = this.#deps;
     const bytes = versionBytes(object);
     try {
       if (object.parts !== undefined) {
-        const updated = lock.briefly(() => this.parts.tryUpdate(object, put.options.name, put.options[CONDITION]?.()));
+        const updated = withBriefLockWaits(() =>
+          this.parts.tryUpdate(object, put.options.name, put.options[CONDITION]?.()),
+        );
         if (updated !== undefined) return { ref: updated, bytes: 0 };
         await this.parts.writeAsync(object, put);
       }
       // Optional parts may have taken the space that the object needs, so don't wait long before dropping them.
       const limited = object.fallback && { ...put, deadline: Math.min(put.deadline, now() + FULL_TIMEOUT_MS.usual) };
-      lock.briefly(() => reclaimer.reuse.collect(payloadBytes(object)));
+      withBriefLockWaits(() => reclaimer.reuse.collect(payloadBytes(object)));
       return { ref: await this.retryAsync(object, limited ?? put), bytes: payloadBytes(object) };
     } catch (error) {
       if (!lacksRoom(error) || !object.fallback) throw withMergeAdvice(error, segment, bytes);
@@ -187,7 +190,7 @@ export class ObjectWriter {
       return putItems(segment, items.words, 1, options[CONDITION]?.());
     };
     // Don't overtake puts that are waiting for a stuck lock. A server's puts never wait for it; they fail at once.
-    let code = lock.error === undefined || lock.isServer ? lock.briefly(attempt) : Code.LOCK_TIMEOUT;
+    let code = lock.error === undefined || lock.isServer ? withBriefLockWaits(attempt) : Code.LOCK_TIMEOUT;
     const awaitsLock = code === Code.LOCK_TIMEOUT && !lock.isServer;
     if (awaitsLock || SpaceReclaimer.isOutOfSpace(code)) {
       // Copy before waiting, because the next call reuses this memory.
@@ -197,7 +200,7 @@ export class ObjectWriter {
     if (awaitsLock) code = await this.#awaitLock(attempt, options, deadline);
     if (SpaceReclaimer.isOutOfSpace(code)) {
       // While an update waits, other puts must not take the space of the version that it is based on.
-      using _ = lock.patiently(() => holdPrevious(refs, options[CONDITION]?.()));
+      using _ = withNormalLockWaits(() => holdPrevious(refs, options[CONDITION]?.()));
       using retained = new DisposableStack();
       if (!keepsBuffers) for (const ref of this.own(object)) retained.use(ref);
       const timeoutMs = Math.max(0, deadline - now());
@@ -213,7 +216,7 @@ export class ObjectWriter {
     const limit = { ...options, timeoutMs: deadline - now(), stalledMs: lock.timeoutMs };
     const attemptInTurn = () => {
       if (lock.error !== undefined) throw lock.error;
-      return segment.checkLock(lock.briefly(attempt));
+      return segment.checkLock(withBriefLockWaits(attempt));
     };
     try {
       return await lock.retry(attemptInTurn, limit);

@@ -85,6 +85,12 @@ export class PendingObjects {
     return code >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED;
   }
 
+  /** Returns 0 for a complete object, or else the error code of the object or the store. Lock-free. */
+  stateOf(ref: RefId): number {
+    const code = this.#query(ref);
+    return code < 0 ? code : QUERIED_STATE[0]!;
+  }
+
   #query(ref: RefId): number {
     writeRef(QUERIED_REF, 0, ref);
     return this.#core.plasmid_states(this.#at, QUERIED_REF, 1, QUERIED_STATE);

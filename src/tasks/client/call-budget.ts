@@ -46,7 +46,7 @@ export class CallBudget {
     const isSmall = this.#groupBytes + bytes < this.capacity / GROUPS.perCapacity;
     if (isSmall && this.calls < this.#maxCalls) return true;
     const isLone = this.prune() === 0;
-    const stats = gateOf(this.store).ifUnlocked(store => store.stats());
+    const stats = gateOf(this.store).tryNow(store => store.stats());
     if (stats === undefined) return isLone;
     this.#maxCalls = Math.max(this.concurrency, this.#callLimit(stats));
     return isLone || (this.calls < this.#maxCalls && (isSmall || this.#hasBytes(bytes, stats)));
@@ -82,7 +82,7 @@ export class CallBudget {
   /** Forgets the finished calls, and returns how many groups are left. */
   prune(): number {
     const { sent } = this;
-    this.sent = gateOf(this.store).ifUnlocked(store => sent.filter(({ result }) => isPending(store, result))) ?? sent;
+    this.sent = gateOf(this.store).tryNow(store => sent.filter(({ result }) => isPending(store, result))) ?? sent;
     if (this.sent.length === sent.length) return sent.length;
     this.calls = this.sent.reduce((sum, { calls }) => sum + calls, this.#groupCalls);
     this.#changedAt = now();

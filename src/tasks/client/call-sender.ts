@@ -318,7 +318,7 @@ export class CallSender {
     const fits = () => (this.#bySlot.size + budget.calls) * ENTRIES_PER_CALL < this.#maxObjects;
     if (fits()) return true;
     budget.prune();
-    const maxObjects = attempt(() => gateOf(budget.store).ifUnlocked(store => store.stats().maxObjects));
+    const maxObjects = attempt(() => gateOf(budget.store).tryNow(store => store.stats().maxObjects));
     this.#maxObjects = maxObjects ?? this.#maxObjects;
     return maxObjects === undefined || fits();
   }
@@ -451,7 +451,7 @@ export class CallSender {
     const { budget, held } = lane;
     const isReady = ({ isDone, retained = [] }: HeldCall) =>
       !isDone && pendingRefs(budget.store, retained).length === 0;
-    const ready = gateOf(budget.store).ifUnlocked(() => held.filter(isReady)) ?? [];
+    const ready = gateOf(budget.store).tryNow(() => held.filter(isReady)) ?? [];
     if (lane.readyBudget?.store !== budget.store) lane.readyBudget = this.#newBudget(lane.address, budget.concurrency);
     const waiting = ready.find(call => !this.#trySend(lane, call, false, lane.readyBudget));
     lane.held = held.filter(call => !call.isDone);

@@ -27,7 +27,7 @@ const weaken = (ref: ObjectRef) => weakCopyOf(ref, ref.home);
 /** Runs `work` on a ref's store, unless that fails or would block the application. A later check tries again. */
 function ifUnlocked(ref: ObjectRef, work: (store: Store) => boolean | undefined): boolean | undefined {
   const store = storeOfRef(ref);
-  return store && attempt(() => gateOf(store).ifUnlocked(work));
+  return store && attempt(() => gateOf(store).tryNow(work));
 }
 
 /** The results of one call. */

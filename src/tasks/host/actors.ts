@@ -289,7 +289,7 @@ export class Actors {
   #watch(): void {
     const poll = () => {
       try {
-        gateOf(this.#store).unlessStuck(store => this.#endDropped(store));
+        gateOf(this.#store).tryNow(store => this.#endDropped(store));
       } catch (error) {
         if (!(error instanceof StoreDestroyedError)) throw error;
       }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { race } from "../../base/async/race.ts";
+import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError, LockTimeoutError, NodeUnavailableError, ObjectLostError } from "../../base/errors.ts";
 import { isTerminal, STDERR } from "../../base/system/write-all.ts";
 import { type Duration, wholeMsOption } from "../../base/units/duration.ts";
@@ -245,10 +246,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#connection?.close();
     this.#connection = undefined;
     // Closing must succeed even if the store's lock is stuck.
-    const sent = gateOf(this.store).orElse<Request[]>(
-      store => this.#resubmissions.takeAll(store, false),
-      () => [],
-    );
+    const sent = attempt(() => this.#resubmissions.takeAll(this.store, false)) ?? [];
     // Other processes may be waiting for these results, for which no server is responsible.
     for (const request of [...unanswered, ...sent, ...this.#held.takeAll()])
       rejectRequest(request, "cancelled", what => `the pool of ${what} was closed`);

@@ -1,4 +1,6 @@
+import { attempt } from "../../base/attempt.ts";
 import { LockTimeoutError, StoreDestroyedError } from "../../base/errors.ts";
+import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import type { Snapshot } from "../../object/snapshot.ts";
@@ -50,45 +52,29 @@ export function isSpent(store: GatedStore, call: TaskCall): boolean {
 export function hasYielded(store: GatedStore, { stream, results }: Pick<TaskCall, "stream" | "results">): boolean {
   if (!stream) return false;
   if (!isPending(store, results[1]!)) return true;
+  if (!refsOf(store).isNode) return false;
   // If the store is locked, failing the call is safe, whereas running it again may not be.
-  return gateOf(store).orElse(
-    store => {
-      const origin = refsOf(store).originOf(results[1]!);
-      return origin !== undefined && origin.isHere !== true;
-    },
-    () => true,
-  );
+  return attempt(() => gateOf(store).tryNow(store => !refsOf(store).originOf(results[1]!)!.isHere)) ?? true;
 }
 
 /** Like `Store.contains`, but false if the store is closed or destroyed. */
 export function isStored(store: GatedStore, ref: ObjectRef): boolean {
-  return gateOf(store).orElse(
-    store => store.contains(ref),
-    () => false,
-  );
+  return !store.closed && pendingOf(store).stateOf(ref) === 0;
 }
 
 /** Whether the store that holds an object is closed or destroyed. */
 export function isUnusable(store: GatedStore, ref: ObjectRef): boolean {
-  return gateOf(store).orElse(
-    store => {
-      store.contains(ref);
-      return false;
-    },
-    error => store.closed || error instanceof StoreDestroyedError,
-  );
+  return store.closed || pendingOf(store).stateOf(ref) === Code.DESTROYED;
 }
 
-/** An object's size with its parts, or 0 if this node does not hold its data. */
+/** An object's size with its parts, or 0 if this node does not hold its data or cannot tell now. */
 export function bytesHere(store: GatedStore, ref: ObjectRef): number {
-  return gateOf(store).orElse(
-    store => {
-      const inspector = inspectorOf(store);
-      const info = inspector.objectInfo(ref);
-      return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + inspector.partBytesOf(info) : 0;
-    },
-    () => 0,
-  );
+  const measure = (store: Store) => {
+    const inspector = inspectorOf(store);
+    const info = inspector.objectInfo(ref);
+    return info?.state === "sealed" || info?.state === "spilled" ? info.bytes + inspector.partBytesOf(info) : 0;
+  };
+  return attempt(() => gateOf(store).tryNow(measure)) ?? 0;
 }
 
 /** Returns the arguments that are refs to pending results. */

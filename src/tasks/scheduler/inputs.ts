@@ -1,3 +1,4 @@
+import { attempt } from "../../base/attempt.ts";
 import type { ObjectRef } from "../../object/ref.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
@@ -93,10 +94,7 @@ export class Inputs {
     this.#waits.delete(job);
     job.queuedAt ??= now();
     // The job goes on unmeasured if the store's lock is stuck, or the store has been destroyed.
-    const measured = gateOf(this.#store).orElse(
-      store => this.#measure(store, job),
-      () => UNLIMITED,
-    );
+    const measured = attempt(() => gateOf(this.#store).tryNow(store => this.#measure(store, job))) ?? UNLIMITED;
     this.#host.emit({ type: "resolved", job, ...measured });
   }
 

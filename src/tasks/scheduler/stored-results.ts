@@ -105,6 +105,6 @@ export class StoredResults {
 
   // Planning is only an optimization, so don't wait or fail if the store's lock is stuck or the store is gone.
   #tryTo<T>(read: (store: Store) => Synchronous<T>): T | undefined {
-    return attempt(() => gateOf(this.#store).unlessStuck(read));
+    return attempt(() => gateOf(this.#store).tryNow(read));
   }
 }

@@ -3,6 +3,7 @@ import { WaitGroup } from "../../../base/async/wait-group.ts";
 import {
   AbortedError,
   FreedError,
+  LockTimeoutError,
   NodeUnavailableError,
   NoSpaceError,
   ObjectLostError,
@@ -188,9 +189,10 @@ export class Fetcher {
   // Runs the rest of a fetch. After a stuck lock it starts over, because the peer's answer may be outdated by then.
   async #settle(wanted: PendingFetch, work: (store: Store) => Promise<void>): Promise<void> {
     try {
-      if (!(await gateOf(this.#deps.store).tryOnce(work)) && !this.#stop.signal.aborted) this.#retryLater(wanted, 0);
+      await gateOf(this.#deps.store).retry(work, { timeoutMs: 0 });
     } catch (error) {
-      this.#fail(wanted, error);
+      if (!(error instanceof LockTimeoutError)) this.#fail(wanted, error);
+      else if (!this.#stop.signal.aborted) this.#retryLater(wanted, 0);
     } finally {
       this.#running.done();
     }

@@ -53,7 +53,7 @@ export class Orphans {
     this.#nextSearchAt = Number.POSITIVE_INFINITY;
     // A search that fails, as in a closed store, is not repeated: a get starts its own.
     void gateOf(this.#store)
-      .tryOnce(store => this.#searchPending(store))
+      .retry(store => this.#searchPending(store), { timeoutMs: 0 })
       .catch(() => undefined)
       .then(() => (this.#nextSearchAt = this.#pending.size === 0 ? 0 : now() + MIN_SEARCH_INTERVAL_MS));
   }
