@@ -1,7 +1,7 @@
 /**
  * What a first program gets: a new store with default options, and a new process for each measurement, against files in
  * the same memory file system. The argument is `read`, `write` or `stream`. Node.js cannot map a file, so Bun maps it
- * for both runtimes. A quick run leaves Node.js out.
+ * for both runtimes. A quick run leaves out Node.js, and the stores without huge pages.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { release } from "node:os";
@@ -29,6 +29,8 @@ const RUNTIMES: readonly Runtime[] = quick ? ["Bun"] : ["Bun", "Node.js"];
 interface Contestant {
   runtime: Runtime;
   medium: "store" | "file";
+  /** Whether its processes have `PLASMID_HUGE_PAGES=0`. */
+  hasSmallPages?: boolean;
 }
 
 /** A contestant in one round, with an empty directory. */
@@ -39,6 +41,7 @@ interface Turn extends Contestant {
 /** The results of each round, for Plasmid on one runtime and for its baseline. */
 interface Series<T> {
   runtime: Runtime;
+  hasSmallPages: boolean;
   own: T[];
   other: T[];
 }
@@ -49,17 +52,21 @@ const random = randomFrom(Date.now());
 await { read, write, stream }[process.argv[2] as "read"]();
 
 async function read(): Promise<void> {
-  const series = await measure(ROUNDS, ["Bun"], async turn => ({
+  const work = async (turn: Turn) => ({
     putMs: await run("put", turn),
     sample: await run("sample", turn),
     sum: await run("sum", turn),
-  }));
-  const results = series.flatMap(({ own, other }) => [...own, ...other]);
+  });
+  const all = await measure(ROUNDS, ["Bun"], work, quick ? [] : RUNTIMES);
+  const series = all.filter(({ hasSmallPages }) => !hasSmallPages);
+  const small = all.filter(({ hasSmallPages }) => hasSmallPages);
+  const results = all.flatMap(({ own, other }) => [...own, ...other]);
   if (new Set(results.map(({ sample, sum }) => `${sample.total} ${sum.total}`)).size > 1)
     throw new Error("the readers' sums differ");
   const isInconclusive = !hasHugePages();
   rows("the first put of 256 MiB", "writing a file", series, ({ putMs }) => putMs);
   rows("get and 100,000 random reads", MAPPED, series, ({ sample }) => sample.firstMs, { isInconclusive });
+  rows("without huge pages, get and 100,000 random reads", MAPPED, small, ({ sample }) => sample.firstMs);
   rows("5 million more random reads", MAPPED, series, ({ sample }) => sample.moreMs);
   rows("a reader's page tables", MAPPED, series, ({ sample }) => sample.tablesKiB, { unit: "KiB", isInconclusive });
   rows("get and sum 256 MiB", MAPPED, series, ({ sum }) => sum.ms);
@@ -87,10 +94,12 @@ async function measure<T>(
   rounds: number,
   baselineRuntimes: readonly Runtime[],
   work: (turn: Turn) => Promise<T>,
+  smallPageRuntimes: readonly Runtime[] = [],
 ): Promise<Series<T>[]> {
-  const contestants = (runtimes: readonly Runtime[], medium: Contestant["medium"]) =>
-    runtimes.map(runtime => ({ runtime, medium, results: [] as T[] }));
-  const [stores, files] = [contestants(RUNTIMES, "store"), contestants(baselineRuntimes, "file")];
+  const contestants = (runtimes: readonly Runtime[], medium: Contestant["medium"], hasSmallPages = false) =>
+    runtimes.map(runtime => ({ runtime, medium, hasSmallPages, results: [] as T[] }));
+  const stores = [...contestants(RUNTIMES, "store"), ...contestants(smallPageRuntimes, "store", true)];
+  const files = contestants(baselineRuntimes, "file");
   for (let round = 0; round < rounds; round++) {
     for (const { results, ...contestant } of shuffle([...stores, ...files], random)) {
       const path = mkdtempSync(join(directory, "first-use-"));
@@ -98,12 +107,18 @@ async function measure<T>(
       rmSync(path, { recursive: true });
     }
   }
-  return stores.map(({ runtime, results }, i) => ({ runtime, own: results, other: (files[i] ?? files[0]!).results }));
+  return stores.map(({ runtime, hasSmallPages, results }, i) => ({
+    runtime,
+    hasSmallPages,
+    own: results,
+    other: (files[i] ?? files[0]!).results,
+  }));
 }
 
-function start(job: Job, { runtime, medium, path }: Turn, frameBytes: number): Child {
+function start(job: Job, { runtime, medium, hasSmallPages, path }: Turn, frameBytes: number): Child {
   const args = [job, medium, path, String(frameBytes)];
-  return runtime === "Bun" ? new Child("node-first-use", args) : startNode!("node-first-use", args);
+  const options = hasSmallPages ? { env: { PLASMID_HUGE_PAGES: "0" } } : {};
+  return runtime === "Bun" ? new Child("node-first-use", args, options) : startNode!("node-first-use", args, options);
 }
 
 async function run<Name extends Job>(job: Name, turn: Turn, frameBytes = 0): Promise<Outcome<Name>> {

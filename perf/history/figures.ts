@@ -5,7 +5,7 @@ import { speedUp } from "../run/speed-up.ts";
 import { formatNumber, textOf } from "../stats/format.ts";
 import type { Sample } from "../stats/sample.ts";
 import type { Environment, RecordedRow, Recording } from "./recording.ts";
-import { CODEC_JSON, CODEC_SETS, findRow, headlineRows, SECTIONS, type Selection } from "./showcase.ts";
+import { CODEC_JSON, CODEC_SETS, findRow, readmeRows, SECTIONS, type Selection } from "./showcase.ts";
 
 /** Markers around the generated results in a page. */
 export const BEGIN = "<!-- figures: written by `bun perf --readme` -->";
@@ -22,11 +22,11 @@ const OPTIONAL_HEADS = ["Per call"];
 /** The competitors whose versions are listed with the results. */
 const WITH_VERSION = ["Node.js", "Redis", "ioredis", "lmdb", "piscina", "bullmq", "msgpackr"];
 
-/** Formats the README's table. @throws if the run lacks a headline */
+/** Formats the README's table. */
 export function headlinesOf(recording: Recording): string {
-  const cells = headlineRows(recording.rows).map(([selection, row]) => [
+  const cells = readmeRows(recording.rows).map(([selection, row]) => [
     labelOf(selection),
-    medianText(row.measured, row.unit),
+    medianText(selection, row.measured, row.unit),
     baselineText(selection, row),
   ]);
   return `${table(["Operation", "Plasmid", "Compared with"], cells)}\n\n${captionOf(recording)}`;
@@ -93,14 +93,17 @@ function resultTable(rows: readonly RecordedRow[], selections: readonly Selectio
     const row = findRow(rows, selection);
     if (row === undefined) return [];
     const comparison = selection.peer === undefined ? ["", ""] : [baselineText(selection, row), verdictText(row)];
-    const result = [labelOf(selection), textOf(...scaled(row.measured, row.unit)), ...comparison, `\`${row.bench}\``];
-    return [[...result, costsText(row.calls?.own)]];
+    const own = textOf(...inShownUnit(selection, row.measured, row.unit));
+    return [[labelOf(selection), own, ...comparison, `\`${row.bench}\``, costsText(row.calls?.own)]];
   });
+  // A further baseline of the same result shows only its comparison.
+  const isRepeat = (i: number) => cells[i - 1]?.[0] === cells[i]![0] && cells[i - 1]![1] === cells[i]![1];
+  const lines = cells.map((line, i) => (isRepeat(i) ? ["", "", line[2]!, line[3]!, "", ""] : line));
   const heads = [...RESULT_HEADS, ...OPTIONAL_HEADS];
   const isShown = (_: string, i: number) => i < RESULT_HEADS.length || cells.some(line => line[i] !== "");
   return table(
     heads.filter(isShown),
-    cells.map(line => line.filter(isShown)),
+    lines.map(line => line.filter(isShown)),
   );
 }
 
@@ -146,17 +149,23 @@ function revisionText({ revision, dirty, at }: Environment): string {
 }
 
 function baselineText(selection: Selection, row: Row): string {
-  return `${peerName(selection, row)}: ${medianText(row.limit!.measured, row.unit)}`;
+  return `${peerName(selection, row)}: ${medianText(selection, row.limit!.measured, row.unit)}`;
 }
 
-function medianText(sample: Sample, unit: string): string {
-  return textOf(...scaled({ ...sample, count: 1 }, unit));
+function medianText(selection: Selection, sample: Sample, unit: string): string {
+  return textOf(...inShownUnit(selection, { ...sample, count: 1 }, unit));
 }
 
-/** Converts thousands of microseconds to milliseconds. */
-function scaled(sample: Sample, unit: string): [Sample, string] {
-  if (unit !== "µs" || sample.median < 1000) return [sample, unit];
-  return [{ ...sample, median: sample.median / 1000, low: sample.low / 1000, high: sample.high / 1000 }, "ms"];
+/** Applies the selection's `inverse`. Times below a millisecond are shown in microseconds. */
+function inShownUnit({ inverse }: Selection, sample: Sample, unit: string): [Sample, string] {
+  const { median, low, high } = sample;
+  if (inverse !== undefined) {
+    const { product } = inverse;
+    return [{ ...sample, median: product / median, low: product / high, high: product / low }, inverse.unit];
+  }
+  const inThousands = { ...sample, median: median / 1000, low: low / 1000, high: high / 1000 };
+  if (unit === "ns") return [inThousands, "µs"];
+  return unit === "µs" && median >= 1000 ? [inThousands, "ms"] : [sample, unit];
 }
 
 /** A Markdown table, or an empty string if it has no rows. */

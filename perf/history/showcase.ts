@@ -14,9 +14,26 @@ export interface Selection {
   peerLabel?: string;
   /** Whether the memory was in use before, or this process touches it for the first time. */
   pages?: "warm" | "fresh";
-  /** Whether the README and the chart show it too. */
+  /** Whether the README's chart shows it too. */
   isHeadline?: boolean;
+  /** Whether the README's table shows it too. */
+  isInReadme?: boolean;
+  /** Shows a rate as a time, or the reverse, so that all rows of one kind of operation have the same unit. */
+  inverse?: Inverse;
 }
+
+/** The shown value is `product` divided by the measured one. */
+export interface Inverse {
+  unit: string;
+  product: number;
+}
+
+/** From calls per second. */
+const PER_CALL: Inverse = { unit: "µs", product: 1e6 };
+/** From GB/s. */
+const PER_256_MIB: Inverse = { unit: "ms", product: 2 ** 28 / 1e6 };
+/** From the milliseconds that 2 GiB take in frames of 64 KiB. */
+const FRAME_RATE: Inverse = { unit: "/s", product: 2 ** 15 * 1000 };
 
 const IPC = "Bun's IPC";
 const MAPPED = "a mapped file";
@@ -33,15 +50,18 @@ function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
     ...more,
   });
   const { pages: _, ...pageTables } = row("That reader's page tables", "read", "a reader's page tables");
+  const isInReadme = runtime === "Bun";
+  const reads = "get and 100,000 random reads";
   return [
-    row("Get 256 MiB, read 100,000 values", "read", "get and 100,000 random reads", { isHeadline: true }),
-    row("Read 5 million more", "read", "5 million more random reads", { pages: "warm" }),
+    row("Get 256 MiB in huge pages, read 100,000 values", "read", reads, { isHeadline: true, isInReadme }),
+    row("The same without huge pages", "read", `without huge pages, ${reads}`, { isInReadme }),
+    row("Read 5 million more in huge pages", "read", "5 million more random reads", { pages: "warm" }),
     pageTables,
     row("Get and sum 256 MiB", "read", "get and sum 256 MiB", { isHeadline: runtime === "Bun" }),
     row("Put 256 MiB", "read", "the first put of 256 MiB"),
     row("256 puts of 1 MiB", "write", "256 puts of 1 MiB", { isHeadline: true }),
     row("Allocate, fill and seal 256 MiB", "write", "allocate, fill and seal 256 MiB"),
-    row("2 GiB through a channel in frames of 64 KiB", "stream", "2 GiB in frames of 64 KiB"),
+    row("Frames of 64 KiB through a channel", "stream", "2 GiB in frames of 64 KiB", { inverse: FRAME_RATE }),
   ];
 }
 
@@ -58,6 +78,7 @@ function frames(runtime: "Bun" | "Node.js"): Selection[] {
       bench: `hand-off:${mib}MiB`,
       what: `${way}, ${mib} MiB, ${runtime}`,
       peer: "a ring",
+      isInReadme: runtime === "Bun" && mib === 6 && way === "get",
     })),
   );
   const large = { bench: "hand-off:6MiB-large-heap", what: `get, 6 MiB, large heap, ${runtime}` };
@@ -84,7 +105,11 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
   const isHeadline = runtime === "Bun";
   return [
     row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb"),
-    { ...row("Cache hit, one record", "everyday:read", "cache.get of one of 50,000 records", "lmdb"), isHeadline },
+    {
+      ...row("Cache hit, one record", "everyday:read", "cache.get of one of 50,000 records", "lmdb"),
+      isHeadline,
+      isInReadme: isHeadline,
+    },
     {
       ...row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
       isHeadline,
@@ -106,14 +131,21 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       peer: "read into a buffer",
       peerLabel: "reading a file in /dev/shm",
     },
-    { label: "Put 256 MiB", bench: "put-warm", what: "put of 256 MiB", peer: "TypedArray.set", pages: "warm" },
-    send("64 MiB", MAPPED, true),
+    {
+      label: "Put 256 MiB",
+      bench: "put-warm",
+      what: "put of 256 MiB",
+      peer: "TypedArray.set",
+      pages: "warm",
+      inverse: PER_256_MIB,
+    },
+    { ...send("64 MiB", MAPPED, true), isInReadme: true },
     ...[IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
     send("1 KiB", MAPPED, true),
     ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
     { label: "Send 1 KiB in quick succession", bench: "peers", what: "messages of 1 KiB", peer: IPC },
-    { label: "Peek at a small object", bench: "peek", what: "peek of 10 bytes: an object" },
-    { label: "Put a number", bench: "put-small", what: "put(0)" },
+    { label: "Peek at a small object", bench: "peek", what: "peek of 10 bytes: an object", inverse: PER_CALL },
+    { label: "Put a number", bench: "put-small", what: "put(0)", inverse: PER_CALL },
     { label: "YCSB A (50% updates), 4 processes", bench: "ycsb", what: "YCSB A, 4 clients", peer: "" },
     { label: "YCSB C (reads only), 4 processes", bench: "ycsb", what: "YCSB C, 4 clients", peer: "" },
     { label: "SharedMap: read one of 1,000,000 records", bench: "collections:products", what: "one record", peer: "" },
@@ -159,12 +191,25 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       what: "hit, fresh value",
       peer: "Redis",
       peerLabel: "Redis, not pipelined",
+      inverse: PER_CALL,
     },
-    { label: "Cache hit, shared value", bench: "patterns-cache", what: "hit, shared value", peer: "lru-cache" },
+    {
+      label: "Cache hit, shared value",
+      bench: "patterns-cache",
+      what: "hit, shared value",
+      peer: "lru-cache",
+      inverse: PER_CALL,
+    },
     { label: "Channel, 1 KiB messages", bench: "patterns-channel", what: "channel, 1 KiB, one at a time", peer: IPC },
     { label: "Channel, 1 MiB messages", bench: "patterns-channel", what: "channel, 1 MiB", peer: IPC },
-    { label: "Lock and unlock, uncontended", bench: "patterns-sync", what: "lock, uncontended", peer: "Redis" },
-    { label: "Rate limiter", bench: "patterns-sync", what: "rate limiter", peer: "Redis" },
+    {
+      label: "Lock and unlock, uncontended",
+      bench: "patterns-sync",
+      what: "lock, uncontended",
+      peer: "Redis",
+      inverse: PER_CALL,
+    },
+    { label: "Rate limiter", bench: "patterns-sync", what: "rate limiter", peer: "Redis", inverse: PER_CALL },
   ],
   "Tasks and actors": [
     {
@@ -186,6 +231,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       bench: "tasks-calls",
       what: "null task by pool.run, one",
       peer: "piscina",
+      isInReadme: true,
       isHeadline: true,
     },
     {
@@ -215,7 +261,14 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   ],
   [ON_NODE]: [
     ...firstUse("Node.js"),
-    { label: "Read one of 1,000,000 records", bench: "node", what: "one record", peer: "lmdb", isHeadline: true },
+    {
+      label: "Read one of 1,000,000 records",
+      bench: "node",
+      what: "one record",
+      peer: "lmdb",
+      isHeadline: true,
+      isInReadme: true,
+    },
     { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
     { label: "Private memory of an empty process", bench: "node", what: "to an empty process" },
     { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
@@ -232,13 +285,20 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     ...everyday("Node.js"),
   ],
   Cluster: [
-    { label: "Get 256 MiB from another node", bench: "cluster-pull", what: "pull of 256 MiB", peer: "raw TCP" },
+    {
+      label: "Get 256 MiB from another node",
+      bench: "cluster-pull",
+      what: "pull of 256 MiB",
+      peer: "raw TCP",
+      inverse: PER_256_MIB,
+    },
     {
       label: "Get 1 KiB from another node, one at a time",
       bench: "cluster-small",
       what: "pulls of 1 KiB from another node, one at a time",
       peer: "a WebSocket",
       peerLabel: "a WebSocket echo",
+      inverse: PER_CALL,
     },
     {
       label: "Empty tasks on another node, 5,000 at once",
@@ -298,14 +358,28 @@ export function memoryRows(rows: readonly RecordedRow[]): { reader: RecordedRow;
   };
 }
 
-/** The results of the README and the chart. @throws if the run lacks one */
+/** The results of the README's chart. @throws if the run lacks one */
 export function headlineRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
-  const headlines = Object.entries(SECTIONS).flatMap(([heading, section]) =>
-    section
-      .filter(({ isHeadline }) => isHeadline)
-      .map(selection => (heading === ON_NODE ? { ...selection, label: `Node.js: ${selection.label}` } : selection)),
+  return withoutHeadings()
+    .filter(({ isHeadline }) => isHeadline)
+    .map(selection => [selection, requireRow(rows, selection)]);
+}
+
+/** The results of the README's table. Those that the run lacks are left out. */
+export function readmeRows(rows: readonly RecordedRow[]): [Selection, RecordedRow][] {
+  return withoutHeadings().flatMap(selection => {
+    const row = selection.isInReadme ? findRow(rows, selection) : undefined;
+    return row === undefined ? [] : [[selection, row]];
+  });
+}
+
+/** All selections, with labels that name Node.js where the heading did. */
+function withoutHeadings(): Selection[] {
+  return Object.entries(SECTIONS).flatMap(([heading, section]) =>
+    section.map(selection =>
+      heading === ON_NODE ? { ...selection, label: `Node.js: ${selection.label}` } : selection,
+    ),
   );
-  return headlines.map(selection => [selection, requireRow(rows, selection)]);
 }
 
 function requireRow(rows: readonly RecordedRow[], selection: Selection): RecordedRow {

@@ -57,6 +57,20 @@ describe("the documented results", () => {
     expect(text).not.toContain("## Cluster");
   });
 
+  test("show a cache hit in microseconds, whether it was measured as a time or as a rate", () => {
+    const against = (what: string, value: number) => ({ what, measured: exactly(value) });
+    const rate = { median: 2e6, low: 1e6, high: 4e6, count: 9 };
+    const rows = [
+      row("patterns-cache", "hit, fresh value", { unit: "/s", measured: rate, limit: against("Redis", 2e4) }),
+      row("node", "cache hit", { unit: "ns", measured: exactly(650), limit: against("ioredis, one", 6500) }),
+      row("node", "cache hit", { unit: "ns", measured: exactly(650), limit: against("ioredis, pipelines", 1300) }),
+    ];
+    const text = figuresOf({ ...recording, rows });
+    expect(text).toContain("| 0.500 µs (0.250..1.00) | Redis, not pipelined: 50.0 µs | 100× faster |");
+    expect(text).toContain("| 0.650 µs | ioredis, one: 6.50 µs | 10× faster | `node` |");
+    expect(text).toContain("|  |  | ioredis, pipelines: 1.30 µs | 2.0× faster |  |");
+  });
+
   test("claim no difference if the rounds and the medians disagree on its direction", () => {
     expect(figuresOf({ ...recording, rows: [{ ...selected[0]!, ratio: exactly(0.8) }] })).toContain("| same speed |");
   });

@@ -53,7 +53,7 @@ describe("derived floors", () => {
   });
 });
 
-test("perf/floors.json names existing benchmarks, and covers the README's table", () => {
+test("perf/floors.json names existing benchmarks, and covers the README's chart", () => {
   const floors = readFloors();
   expect(allBenches()).toEqual(expect.arrayContaining(floors.map(({ bench }) => bench)));
   for (const [, headline] of headlineRows(publishedRun().rows))
