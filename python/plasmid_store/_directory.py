@@ -74,27 +74,29 @@ def default_capacity(directory: str) -> int:
     return max(_MIN_CAPACITY, min(_MAX_CAPACITY, half // _PAGE * _PAGE))
 
 
-def memory_limit() -> int:
+def memory_limit(system: str = "/") -> int:
     """Bytes that this process may use: the smallest of physical memory and its cgroup limits."""
     limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
     try:
-        groups = Path("/proc/self/cgroup").read_text()
+        groups = Path(system, "proc/self/cgroup").read_text()
     except OSError:
         return limits[0]
-    for pattern, root, name in (
-        (r"^0::(/.*)$", "/sys/fs/cgroup", "memory.max"),
+    for pattern, mount, names in (
+        (r"^0::(/.*)$", "sys/fs/cgroup", ("memory.max", "memory.high")),
         (
             r"^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(/.*)$",
-            "/sys/fs/cgroup/memory",
-            "memory.limit_in_bytes",
+            "sys/fs/cgroup/memory",
+            ("memory.limit_in_bytes",),
         ),
     ):
         match = re.search(pattern, groups, re.MULTILINE)
+        root = os.path.join(system, mount)
         # Check every ancestor up to the mount's root. In a container, /proc may show the host's
         # path, while this process's cgroup is mounted as the root.
         group = Path(root + match[1]) if match else Path(root)
         for ancestor in (group, *group.parents) if match else ():
-            limits += _limit_in(ancestor / name)
+            for name in names:
+                limits += _limit_in(ancestor / name)
             if str(ancestor) == root:
                 break
     return min(limits)

@@ -1,25 +1,16 @@
 import { expect, test } from "bun:test";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { availableMemoryGauge, memoryLimit } from "../../src/base/system/memory.ts";
 import { defaultCapacity } from "../../src/store/admin/directory.ts";
+import { fakeSystem, HIGH_LIMITS } from "../support/fake-system.ts";
 import { startProcess } from "./process.ts";
 
 const MIB = 2 ** 20;
 
 /** Returns the memory limit of a system with these files. */
 function limitOf(files: Record<string, string>, measure = memoryLimit): number {
-  const system = mkdtempSync(join(tmpdir(), "plasmid-spec-system-"));
-  try {
-    for (const [path, text] of Object.entries(files)) {
-      mkdirSync(dirname(join(system, path)), { recursive: true });
-      writeFileSync(join(system, path), text);
-    }
-    return measure(system);
-  } finally {
-    rmSync(system, { recursive: true });
-  }
+  using system = fakeSystem(files);
+  return measure(system.path);
 }
 
 test("with cgroup v2, the smallest limit of a group and its parents applies, and `max` means no limit", () => {
@@ -38,6 +29,11 @@ test("with cgroup v2, the smallest limit of a group and its parents applies, and
   // A container sees its own group at the root.
   const inside = { ...proc, "proc/self/cgroup": "0::/\n", [`${group}/memory.max`]: `${200 * MIB}\n` };
   expect(limitOf(inside)).toBe(200 * MIB);
+});
+
+test("with cgroup v2, memory.high is a limit too", () => {
+  const limits = HIGH_LIMITS.map(files => limitOf(files));
+  expect(limits).toEqual([20 * MIB, 20 * MIB, 20 * MIB, 20 * MIB]);
 });
 
 test("with cgroup v1, alone or beside v2, the smallest limit of a group and its parents applies", () => {
@@ -96,4 +92,5 @@ test("the available memory is the least that the machine or a cgroup has left, w
     "sys/fs/cgroup/memory/app/memory.stat": "rss 1\nshmem 1\ntotal_cache 900\ntotal_rss 100\ntotal_shmem 300\n",
   };
   expect([{}, machine, { ...machine, ...v2 }, { ...machine, ...v1 }].map(available)).toEqual([Infinity, MIB, 700, 600]);
+  expect(available({ ...machine, ...v2, "sys/fs/cgroup/memory.high": "800\n" })).toBe(500);
 });

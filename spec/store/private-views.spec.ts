@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { InvalidArgumentError, type Store, StoreFullError } from "../../src/index.ts";
-import { privateViewsOf } from "../../src/store/options.ts";
+import { defaultPrivateViews } from "../../src/store/options.ts";
 import { scaled } from "../support/long.ts";
 import { slowAddon } from "../support/slow-addon.ts";
 import { cleanUpAfterEach, directory, freshStore } from "./fresh.ts";
@@ -80,11 +80,9 @@ test("views move to private memory up to the limit, even while native code reads
   store.check();
 });
 
-test("a memory limit of 0 means no limit, and leaves room for private views", () => {
-  const { constrainedMemory } = process;
-  using _restore = { [Symbol.dispose]: () => void Object.assign(process, { constrainedMemory }) };
-  process.constrainedMemory = () => 0;
-  expect(privateViewsOf({})).toBe(freshStore().shared ? 2 ** 30 : 0);
+test("private views get an eighth of the memory limit, and at most 1 GiB", () => {
+  const limits = [2 ** 30, Number.POSITIVE_INFINITY].map(memory => defaultPrivateViews(memory));
+  expect(limits).toEqual(freshStore().shared ? [2 ** 27, 2 ** 30] : [0, 0]);
 });
 
 test("privateViews: 0 allows no private views, and an invalid size is refused", () => {

@@ -1,6 +1,7 @@
 /** The tarball's entry points load their code through this file: from the cache if possible, or else from the package. */
 import { rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { memoryLimit } from "../base/system/memory.ts";
 import { type ChunkLoader, chunkLoader } from "./chunk-loader.ts";
 import { isCompiled, isWorthCompiling } from "./compiled-chunk.ts";
 import { codeCacheDirectory } from "./directory.ts";
@@ -45,7 +46,7 @@ function compiledCopy(home: string, name: string): string | undefined {
 function startCompiler(home: string, cache: string): void {
   const marker = join(cache, "compiling");
   try {
-    if ((process.constrainedMemory() || Number.POSITIVE_INFINITY) < MIN_MEMORY_BYTES) return;
+    if (memoryLimit() < MIN_MEMORY_BYTES) return;
     const startedAt = statSync(marker, { throwIfNoEntry: false })?.mtimeMs;
     if (startedAt !== undefined && Math.abs(Date.now() - startedAt) > RETRY_MS) rmSync(marker);
     writeFileSync(marker, "", { flag: "wx" });

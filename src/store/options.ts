@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { checkChoice, checkInteger, showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
+import { memoryLimit } from "../base/system/memory.ts";
 import { type Duration, wholeMsOption } from "../base/units/duration.ts";
 import { parseSize, type Size } from "../base/units/size.ts";
 import type { Callable, Name } from "../codec/classes/callable.ts";
@@ -343,15 +344,14 @@ export function pollingOf({
   throw new InvalidArgumentError(`polling is ${showValue(polling)}`, {}, "use true or false");
 }
 
-/** Returns the `privateViews` limit in bytes. @throws InvalidArgumentError if it is not a size. */
-export function privateViewsOf(options: OpenOptions): number {
-  return options.privateViews === undefined ? defaultPrivateViews() : parseSize(options.privateViews, "privateViews");
+/** Returns the `privateViews` limit in bytes, if it is set. @throws InvalidArgumentError if it is not a size. */
+export function privateViewsOf({ privateViews }: OpenOptions): number | undefined {
+  return privateViews === undefined ? undefined : parseSize(privateViews, "privateViews");
 }
 
-function defaultPrivateViews(): number {
+export function defaultPrivateViews(memory = memoryLimit()): number {
   if (isInProcess()) return 0; // in-process views cannot be moved
-  // Without a limit, Node.js reports 0 or 2^64.
-  return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor((process.constrainedMemory() || Number.POSITIVE_INFINITY) / 8));
+  return Math.min(MAX_DEFAULT_PRIVATE_BYTES, Math.floor(memory / 8));
 }
 
 /** Only warns about an invalid `format`, because earlier releases ignored a property with this name. */

@@ -19,10 +19,12 @@ export function availableMemoryGauge(system = "/"): () => number {
 
 function limitedGroups(system: string): { directory: string; version: number; limit: number }[] {
   return cgroupsOf("memory", system).flatMap(({ directory, version }) => {
-    const text = readOrEmpty(join(directory, version === 2 ? "memory.max" : "memory.limit_in_bytes"));
+    // Beyond memory.high, the kernel throttles a group until it has freed memory, which it cannot do with a store's.
+    const files = version === 2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
+    const limits = files.map(file => Number.parseInt(readOrEmpty(join(directory, file)), 10));
     // "max" and an empty file mean no limit; cgroup v1 writes a huge number instead.
-    const limit = Number.parseInt(text, 10);
-    return Number.isSafeInteger(limit) ? [{ directory, version, limit }] : [];
+    const limit = Math.min(...limits.filter(Number.isSafeInteger));
+    return Number.isFinite(limit) ? [{ directory, version, limit }] : [];
   });
 }
 

@@ -124,7 +124,7 @@ export function warnIfBeyondMemory(name: string, capacity: number, memory = memo
     "memory",
     () =>
       `the store "${name}" can grow to ${formatBytes(capacity)}, but this process is limited to ${formatBytes(memory)} of memory ` +
-      "and will be killed if it uses more. Use a smaller capacity, or raise the limit",
+      "and will be killed or throttled if it uses more. Use a smaller capacity, or raise the limit",
   );
 }
 

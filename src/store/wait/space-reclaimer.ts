@@ -7,6 +7,7 @@ import type { Segment } from "../../native/segment.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
+import { defaultPrivateViews } from "../options.ts";
 import { FULL_TIMEOUT_MS, SPACE_POLL_MS } from "../timeouts.ts";
 import { Overflow } from "./overflow.ts";
 import { RefHolders } from "./ref-holders.ts";
@@ -20,8 +21,8 @@ const RECENT_MS = 1000;
 
 export interface SpaceSettings {
   readonly fullTimeoutMs: number | undefined;
-  /** The maximum number of bytes that may be moved to private memory. */
-  readonly privateViews: number;
+  /** The maximum number of bytes that may be moved to private memory. Default: `defaultPrivateViews()`. */
+  readonly privateViews: number | undefined;
 }
 
 interface Steps {
@@ -54,7 +55,7 @@ export class SpaceReclaimer {
   readonly #waits: WaitQueue;
   readonly #gc: Governor;
   readonly #fullTimeoutMs: number | undefined;
-  readonly #privateViews: number;
+  #privateViews: number | undefined;
   // For error messages: the limit that stopped views from being moved to private memory, or "" if none did.
   #privateLimit = "";
   readonly #queue: SpaceQueue;
@@ -297,6 +298,8 @@ export class SpaceReclaimer {
     let last = code;
     this.#privateLimit = "";
     while (last === Code.STORE_FULL || last === Code.NO_SPACE) {
+      // Computed only now, because it reads several files.
+      this.#privateViews ??= defaultPrivateViews();
       const freed = core.plasmid_privatize(at, this.#privateViews);
       if (freed === Code.NO_MEMORY) this.#privateLimit = String(core.plasmid_detail());
       if (freed <= 0) return last;
