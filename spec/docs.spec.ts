@@ -48,7 +48,7 @@ test("every program type-checks", async () => {
     }
   }
   const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
-  const flags = `--noEmit --strict --skipLibCheck --target esnext --lib esnext --module preserve --types bun
+  const flags = `--noEmit --declaration --strict --skipLibCheck --target esnext --lib esnext --module preserve --types bun
     --moduleDetection force --allowImportingTsExtensions`;
   const { output } = await run([process.execPath, tsc, ...flags.split(/\s+/), ...paths], { cwd: project.path });
   expect(output).toBe("");

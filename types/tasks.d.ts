@@ -12,6 +12,7 @@ import type {
   PlasmidError,
   Size,
   Store,
+  ValueOf,
   WaitOptions,
 } from "./index.js";
 
@@ -469,12 +470,19 @@ export declare abstract class PoolClient {
    */
   abstract cancel(result: ObjectRef): void;
   /**
-   * Waits for and returns a task's result, or any other object in the store.
+   * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
+   * of values.
    *
    * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; the errors of `Store.get`.
-   * @example `const value = await pool.get(double.submit(21));`
+   * @example
+   * ```ts
+   * const value = await pool.get(double.submit(21));
+   * const [two, four] = await pool.get([double.submit(1), double.submit(2)]);
+   * ```
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
+  get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
+  get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
   /**
    * Runs a task in this pool and returns its value. Waits like `submitAsync` if the queue or the store is full. The
    * result does not stay in the store, except for the bytes of large arrays while you use them.
@@ -828,12 +836,13 @@ export interface WorkerRange {
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
  * ```ts
- * const Clock = actor(import.meta, "Clock", class {
+ * class Stopwatch {
  *   #since = Date.now();
  *   age() {
  *     return Date.now() - this.#since;
  *   }
- * });
+ * }
+ * const Clock = actor(import.meta, "Clock", Stopwatch);
  * ```
  */
 export declare function actor<C extends ActorType>(

@@ -34,6 +34,13 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     for (const ref of tasks.wrongCount.submit()) await expect(pool.get(ref)).rejects.toThrow(/an array of 2 values/);
   });
 
+  test("gets an array of refs, in order, and fails if one task does", async () => {
+    const [first, rest] = tasks.split.submit("abc");
+    expect(await pool.get([rest, pool.store.put(1), first])).toEqual(["bc", 1, "a"]);
+    expect(await pool.get([])).toEqual([]);
+    await expect(pool.get([first, ...tasks.wrongCount.submit()])).rejects.toThrow(TaskError);
+  });
+
   test("unwraps the returned list if the task has `returns: 1`", async () => {
     const sent = task(
       import.meta,

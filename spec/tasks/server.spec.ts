@@ -69,6 +69,11 @@ async function startGated(on = server, via = pool) {
   return { ...files, finish };
 }
 
+test("a connected pool gets an array of refs", async () => {
+  const [first, rest] = tasks.split.with({ pool }).submit("abc");
+  expect(await pool.get([rest, pool.store.put(1), first])).toEqual(["bc", 1, "a"]);
+});
+
 test("a program runs tasks in the workers of a server", async () => {
   expect(pool.workers).toBe(2);
   expect(await pool.get(tasks.add.submit(tasks.add.submit(1, 2), 3))).toBe(6);

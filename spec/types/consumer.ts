@@ -124,7 +124,9 @@ export async function useTasks(ref: ObjectRef<Features>) {
   const length = lengthOf.submit(ref);
   expectType<ObjectRef<number>>()(length);
   expectType<number>()(await pool.get(length));
+  expectType<number[]>()(await pool.get([length, length]));
   await using connected = await Pool.connect("models");
+  expectType<[number, Features]>()(await connected.get([length, ref], { timeout: 10 }));
   expectType<[ObjectRef<string>, ObjectRef<number>]>()(parts.with({ pool: connected }).submit("a"));
   for await (const item of count.with({ pool, near: ref }).submit(3)) expectType<ObjectRef<number>>()(item);
   await using visits = await Visits.create({ args: ["/"] });

@@ -284,12 +284,13 @@ export const definedActors: Definitions<Actor<ActorType>> = keptAcrossReloads("a
  * @throws InvalidArgumentError if an argument is invalid.
  * @example
  * ```ts
- * const Clock = actor(import.meta, "Clock", class {
+ * class Stopwatch {
  *   #since = Date.now();
  *   age() {
  *     return Date.now() - this.#since;
  *   }
- * });
+ * }
+ * const Clock = actor(import.meta, "Clock", Stopwatch);
  * ```
  */
 export function actor<C extends ActorType>(

@@ -7,6 +7,7 @@ import { isRef, type ObjectRef, weakCopyOf } from "../../object/ref.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
+import type { ValueOf } from "../../store/target.ts";
 import { countAsWait } from "../../store/wait/thread-waits.ts";
 import type { WaitOptions } from "../../store/wait/wait-options.ts";
 import { discard, isPending, type ListSource } from "../protocol/arguments.ts";
@@ -319,13 +320,21 @@ export abstract class PoolClient implements TaskPool {
   abstract cancel(result: ObjectRef): void;
 
   /**
-   * Waits for and returns a task's result, or any other object in the store.
+   * Waits for and returns a task's result, or any other object in the store. Given an array of refs, returns an array
+   * of values.
    *
    * @throws (rejects) TaskError, WorkerDiedError, TaskCancelledError, TaskUnknownError; the errors of `Store.get`.
-   * @example `const value = await pool.get(double.submit(21));`
+   * @example
+   * ```ts
+   * const value = await pool.get(double.submit(21));
+   * const [two, four] = await pool.get([double.submit(1), double.submit(2)]);
+   * ```
    */
-  get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T> {
-    return this.store.get(ref, options);
+  get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
+  get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
+  get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
+  get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions): Promise<unknown> {
+    return this.store.get(refs, options);
   }
 
   /**
