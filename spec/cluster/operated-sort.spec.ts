@@ -34,7 +34,6 @@ interface Plan {
    */
   readonly permits: readonly number[];
   readonly timeouts: Timeouts;
-  readonly victimLifeMs: number;
 }
 
 /** A log line that means more than the expected absence of a node or of Redis. */
@@ -150,8 +149,9 @@ class Site implements AsyncDisposable {
     // Tasks that wait for a permit would use up any timeout.
     const tasks = ["--workers", "2", "--modules", root, "--shutdown-timeout", "0.5"];
     const launcher = ["env", `TEST_SITE=${this.disk.path}`, `TEST_NODE=${name}`];
-    // Only the node that will be killed needs a short timeout.
-    const timeouts = name === "n2" ? { nodeLifeMs: this.#plan.victimLifeMs } : {};
+    // The job has to wait out the timeout of the node that is killed. With less than the default, a busy machine would
+    // make that node count as dead while it starts its workers and scans their code.
+    const timeouts = name === "n2" ? { nodeLifeMs: DEFAULT_TIMEOUTS.nodeLifeMs } : {};
     const node = await this.cluster.add([...store, ...tasks, "--node-name", name], { launcher, timeouts });
     this.#nodes.set(name, node);
     this.#watch(name, node);
@@ -246,7 +246,6 @@ const plans = fc.record({
   seed: fc.nat(1000),
   permits: fc.tuple(fc.integer({ min: 1, max: 6 }), ...STEPS.map(() => fc.constantFrom(0, 4, 8, 11))),
   timeouts: fc.constant(DEFAULT_TIMEOUTS),
-  victimLifeMs: fc.constant(DEFAULT_TIMEOUTS.nodeLifeMs),
 });
 
 describe.skipIf(withoutDirectory)("a sort of more than the cluster's memory finishes and leaves nothing behind", () => {
@@ -258,7 +257,6 @@ describe.skipIf(withoutDirectory)("a sort of more than the cluster's memory fini
       seed: 0,
       permits: [4, 4, 4, 14, 2, 2, 2],
       timeouts,
-      victimLifeMs: 4000,
     });
     expect(log).toMatch(/drained movedObjects=[1-9]/);
     expect(log).toContain("recomputing a lost result");
