@@ -180,7 +180,7 @@ export class TestCluster implements AsyncDisposable {
       await until(async () => (await connection.nodes()).length === this.nodes.length);
   }
 
-  /** Runs `work`, which must end before `nodes` have all renewed their leases as often as they do in `ms` plus a margin. */
+  /** Runs `work`, which must end before `nodes` have all renewed their heartbeats as often as they do in `ms` plus a margin. */
   async withinRenewals<T>(nodes: readonly TestNode[], ms: number, work: () => Promise<T>): Promise<T> {
     const { renewalMs } = this.#options.timeouts ?? PATIENT;
     const ids = await Promise.all(nodes.map(async ({ connection }) => (await connection.nodes())[0]!.id));

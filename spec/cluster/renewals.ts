@@ -1,7 +1,7 @@
 import type { DirectoryServer } from "../support/directory.ts";
 
 /**
- * Runs `work`, and counts the rounds in which each of the nodes has renewed its lease meanwhile. Unlike elapsed time,
+ * Runs `work`, and counts the rounds in which each of the nodes has renewed its heartbeat meanwhile. Unlike elapsed time,
  * the count stands still while one of them, the directory or this process does not run.
  */
 export async function countRenewals<T>(
@@ -11,7 +11,7 @@ export async function countRenewals<T>(
 ): Promise<{ result: T; rounds: number }> {
   const ttlOf = async (id: string) => (await server.command("PTTL", `plasmid:${cluster}:lease:${id}`)) as number;
   let ttls = await Promise.all(ids.map(ttlOf));
-  if (ttls.some(ttl => ttl < 0)) throw new Error(`not all of these nodes have a lease: ${ids}`);
+  if (ttls.some(ttl => ttl < 0)) throw new Error(`not all of these nodes have a heartbeat: ${ids}`);
   const start = performance.now();
   const working = work();
   const ended = Promise.allSettled([working]);

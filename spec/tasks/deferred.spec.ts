@@ -185,7 +185,7 @@ test("a deferred put releases its refs once it is stored", async () => {
   let stored: Promise<unknown>;
   {
     using _ = fill(store);
-    stored = Promise.all([channel.sendMany([parcel, parcel]), writer.putWhenFits(codec.snapshot(parcel), {})]);
+    stored = Promise.all([channel.sendMany([parcel, parcel]), writer.putWhenFits(codec.encodeCopy(parcel), {})]);
     ref[Symbol.dispose]();
     expect(isHeld(store, ref)).toBe(true);
   }
@@ -197,8 +197,8 @@ test("deferred puts of one collection share one part", async () => {
   const store = freshStore();
   const { codec, writer } = valuesOf(store);
   const { parcel } = leased(store, ones());
-  const snapshots = [codec.snapshot(parcel.map), codec.snapshot(parcel.map)];
-  const refs = [...snapshots, parcel.map].map(value => writer.putWhenFits(value, {}));
+  const copies = [codec.encodeCopy(parcel.map), codec.encodeCopy(parcel.map)];
+  const refs = [...copies, parcel.map].map(value => writer.putWhenFits(value, {}));
   // Besides those: the leased object, and the part.
   expect([...store.objects()].length).toBe(refs.length + 2);
 });

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { capture } from "../../src/codec/index.ts";
 import type { ObjectRef } from "../../src/index.ts";
-import { privateCopy } from "../../src/object/snapshot.ts";
+import { privateCopy } from "../../src/object/encoded.ts";
 import { Pool, task } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory } from "../store/fresh.ts";
 import * as tasks from "./scratch-tasks.ts";

@@ -4,9 +4,9 @@ import { withPath } from "../codec/wire/errors.ts";
 import { DATA_BYTES, Message } from "../native/layout.ts";
 import { NO_PIN, packRefs } from "../native/ref-id.ts";
 import type { BareRef } from "../object/bare-ref.ts";
+import { Encoded, EncodedCopy } from "../object/encoded.ts";
 import { type EncodedValue, payloadBytes } from "../object/item.ts";
 import type { ObjectRef } from "../object/ref.ts";
-import { Encoded, Snapshot } from "../object/snapshot.ts";
 import { refsOf, valuesOf } from "../store/access.ts";
 import type { Store } from "../store/store.ts";
 import { SpaceReclaimer } from "../store/wait/space-reclaimer.ts";
@@ -138,18 +138,18 @@ class SendBatch implements Pending {
     return this.#values.length > 1 ? withPath(error, "$", `$[${index}]`) : error;
   }
 
-  /** Snapshots all unsent values before waiting, so that the caller may modify the array and its values. */
+  /** Copies all unsent values before waiting, so that the caller may modify the array and its values. */
   capture(): void {
     this.#saveEncoded();
-    const snapshots: unknown[] = [];
+    const copies: unknown[] = [];
     try {
-      for (const value of this.#values.slice(this.#next)) snapshots.push(this.#outbox.codec.snapshot(value));
+      for (const value of this.#values.slice(this.#next)) copies.push(this.#outbox.codec.encodeCopy(value));
     } catch (error) {
-      const index = this.#next + snapshots.length;
+      const index = this.#next + copies.length;
       if (index === 0) throw this.#withIndex(error, index);
       this.#unencodable = { error: this.#withIndex(error, index) };
     }
-    this.#values = snapshots;
+    this.#values = copies;
     this.#next = 0;
   }
 
@@ -212,7 +212,7 @@ class SendBatch implements Pending {
 }
 
 function release(value: unknown): void {
-  if (value instanceof Snapshot) value[Symbol.dispose]();
+  if (value instanceof EncodedCopy) value[Symbol.dispose]();
 }
 
 /** This thread's sending side of a channel. Sends that find the channel full are queued here in order. */

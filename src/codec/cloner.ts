@@ -22,7 +22,7 @@ export interface CloneOptions
 }
 
 /**
- * Snapshots values that will be encoded later. A clone is only good for encoding: class instances become OpaqueValues,
+ * Copies values that will be encoded later. A clone is only good for encoding: class instances become OpaqueValues,
  * so that no application code runs to rebuild them.
  */
 export class Cloner {

@@ -16,11 +16,11 @@ export interface EncodedValue {
   references: readonly ObjectRef[];
   /** Set if the value has parts: the refs that a put has acquired for them, and releases once the object is stored. */
   parts?: readonly ObjectRef[];
-  /** The store that it was encoded for. A snapshot needs it if the value has refs or parts. */
+  /** The store that it was encoded for. An `EncodedCopy` needs it if the value has refs or parts. */
   home?: ValueHome | undefined;
 }
 
-/** The functions of a store that its snapshots call. */
+/** The functions of a store that an `EncodedCopy` calls. */
 export interface ValueHome extends RefHome {
   /** See `ObjectWriter.own`. */
   own(value: EncodedValue): ObjectRef[];

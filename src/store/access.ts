@@ -68,7 +68,7 @@ export function pendingOf(store: GatedStore): PendingObjects {
 export interface ValueAccess {
   readonly codec: Pick<
     ObjectCodec,
-    | "snapshot"
+    | "encodeCopy"
     | "preserve"
     | "recording"
     | "withEncoded"

@@ -170,16 +170,16 @@ static int32_t request(pm_client *client, uint32_t slot, uint32_t priority) {
 
 /* Returns true if a local process will create the object, so there is nothing to fetch. This needs no lock: a process
  * that records a failure after this check also wakes the waiters. */
-static bool is_local_promise(const pm_client *client, const pm_snapshot *snapshot) {
-	const pm_promise *promise = &client->promises[snapshot->slot];
-	return pm_promise_intact(client, snapshot->slot) && pm_load_relaxed(&promise->node) == 0 &&
-	       pm_load_relaxed(&promise->failure) == 0 && pm_snapshot_valid(client, snapshot);
+static bool is_local_promise(const pm_client *client, const pm_entry_copy *object) {
+	const pm_promise *promise = &client->promises[object->slot];
+	return pm_promise_intact(client, object->slot) && pm_load_relaxed(&promise->node) == 0 &&
+	       pm_load_relaxed(&promise->failure) == 0 && pm_entry_copy_valid(client, object);
 }
 
-int32_t pm_promise_await(pm_client *client, const pm_snapshot *snapshot, const uint32_t id[4], uint64_t timeout_ns) {
-	if (is_local_promise(client, snapshot))
+int32_t pm_promise_await(pm_client *client, const pm_entry_copy *object, const uint32_t id[4], uint64_t timeout_ns) {
+	if (is_local_promise(client, object))
 		return 1;
-	uint32_t slot = snapshot->slot;
+	uint32_t slot = object->slot;
 	int32_t r = pm_lock_within(client, timeout_ns);
 	if (r != 0)
 		return r;

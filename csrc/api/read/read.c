@@ -1,5 +1,5 @@
 /* read.c - looks up objects, and copies small ones out without the lock. As with a seqlock, a reader takes a
- * snapshot of the entry, copies the payload, and retries if the entry's word has changed. See lease.c for large
+ * copy of the entry, copies the payload, and retries if the entry's word has changed. See lease.c for large
  * objects. */
 #include <string.h>
 
@@ -13,90 +13,89 @@
 #include "object/table/object_table.h"
 #include "api/store.h"
 
-static bool needs_lease(const pm_snapshot *snapshot) {
-	return snapshot->references != 0 || snapshot->bytes > PLASMID_DATA_BYTES ||
-	       (snapshot->buffers != 0 && snapshot->bytes >= PM_LARGE_BYTES);
+static bool needs_lease(const pm_entry_copy *object) {
+	return object->references != 0 || object->bytes > PLASMID_DATA_BYTES ||
+	       (object->buffers != 0 && object->bytes >= PM_LARGE_BYTES);
 }
 
-/* Returns true if the snapshot's location and sizes are within bounds. If they are not, either the entry was reused
+/* Returns true if the copy's location and sizes are within bounds. If they are not, either the entry was reused
  * while it was being read without the lock, or the store is corrupt. */
-static bool inside(const pm_client *client, const pm_snapshot *snapshot) {
-	return pm_to_bytes(client, snapshot->start) + snapshot->bytes <= client->size.heap_mapped &&
-	       snapshot->inband + (uint64_t)snapshot->buffers * sizeof(pm_buffer) <= snapshot->bytes;
+static bool inside(const pm_client *client, const pm_entry_copy *object) {
+	return pm_to_bytes(client, object->start) + object->bytes <= client->size.heap_mapped &&
+	       object->inband + (uint64_t)object->buffers * sizeof(pm_buffer) <= object->bytes;
 }
 
 #define CHANGED INT32_MAX        /* the object changed since the lookup; retry */
 #define NO_SPACE (INT32_MAX - 1) /* the object does not fit in the rest of the caller's buffer */
 
-static __attribute__((noinline, cold)) int32_t outside(const pm_client *client, const pm_snapshot *snapshot) {
-	if (!pm_snapshot_valid(client, snapshot))
+static __attribute__((noinline, cold)) int32_t outside(const pm_client *client, const pm_entry_copy *object) {
+	if (!pm_entry_copy_valid(client, object))
 		return CHANGED;
 	pm_store(&client->super->damaged, 1); /* the next call that takes the lock quarantines the object */
-	return pm_fail(PLASMID_E_CORRUPT, "the object in slot %u has a corrupt location or size, and is lost",
-	               snapshot->slot);
+	return pm_fail(PLASMID_E_CORRUPT, "the object in slot %u has a corrupt location or size, and is lost", object->slot);
 }
 
 /* Copies an object under the lock, through the writable mapping. Used once the fault handler has mapped zero pages into
  * the read-only mapping, which may then hide an object's bytes (see "hole" in recovery/truncation.h). */
-static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, const pm_snapshot *snapshot,
+static __attribute__((noinline, cold)) int32_t copy_locked(pm_client *client, const pm_entry_copy *object,
                                                            uint8_t *to) {
 	int32_t r = pm_lock(client);
 	if (r != 0)
 		return r;
 	if (pm_load(&client->refused) != 0)
 		r = pm_refusal(client);
-	else if (!pm_snapshot_valid(client, snapshot))
+	else if (!pm_entry_copy_valid(client, object))
 		r = CHANGED;
 	else
-		memcpy(to, client->heap_writable + pm_to_bytes(client, snapshot->start), snapshot->bytes);
+		memcpy(to, client->heap_writable + pm_to_bytes(client, object->start), object->bytes);
 	pm_unlock(client);
-	return r != 0 ? r : (int32_t)snapshot->bytes;
+	return r != 0 ? r : (int32_t)object->bytes;
 }
 
-static inline __attribute__((always_inline)) int32_t copy_bytes(pm_client *client, const pm_snapshot *snapshot,
+static inline __attribute__((always_inline)) int32_t copy_bytes(pm_client *client, const pm_entry_copy *object,
                                                                 uint8_t *to) {
-	pm_racy_copy(to, client->heap_peek + pm_to_bytes(client, snapshot->start), snapshot->bytes);
-	if (!pm_snapshot_valid(client, snapshot))
+	pm_racy_copy(to, client->heap_peek + pm_to_bytes(client, object->start), object->bytes);
+	if (!pm_entry_copy_valid(client, object))
 		return CHANGED;
 	if (__builtin_expect(pm_load_relaxed(&client->truncation.hole_seen) != 0, 0))
-		return copy_locked(client, snapshot, to);
-	return (int32_t)snapshot->bytes;
+		return copy_locked(client, object, to);
+	return (int32_t)object->bytes;
 }
 
-/* Copies the object that `snapshot` describes to `to`. Returns its length, LARGE, CORRUPT or CHANGED. Always inlined,
+/* Copies the object that `object` describes to `to`. Returns its length, LARGE, CORRUPT or CHANGED. Always inlined,
  * because a function call would make reading a small object 10% slower. */
-static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client, const pm_snapshot *snapshot,
+static inline __attribute__((always_inline)) int32_t copy_out(pm_client *client, const pm_entry_copy *object,
                                                               uint8_t *to) {
-	if (needs_lease(snapshot))
+	if (needs_lease(object))
 		return PLASMID_E_LARGE;
-	if (!inside(client, snapshot))
-		return outside(client, snapshot);
-	return copy_bytes(client, snapshot, to);
+	if (!inside(client, object))
+		return outside(client, object);
+	return copy_bytes(client, object, to);
 }
 
 /* Returns the error for peeking at an object on disk: LARGE if it is too large for the heap, so that the caller leases
- * it from its file, or else SPILLED. Returns CHANGED if the snapshot is stale. */
-static __attribute__((noinline, cold)) int32_t spilled_code(const pm_client *client, const pm_snapshot *snapshot) {
-	bool oversize = pm_oversize(client, pm_entry_at(client, snapshot->slot));
-	return !pm_snapshot_valid(client, snapshot) ? CHANGED : oversize ? PLASMID_E_LARGE : PLASMID_E_SPILLED;
+ * it from its file, or else SPILLED. Returns CHANGED if the copy is stale. */
+static __attribute__((noinline, cold)) int32_t spilled_code(const pm_client *client, const pm_entry_copy *object) {
+	bool oversize = pm_oversize(client, pm_entry_at(client, object->slot));
+	return !pm_entry_copy_valid(client, object) ? CHANGED : oversize ? PLASMID_E_LARGE : PLASMID_E_SPILLED;
 }
 
 static inline __attribute__((always_inline)) int32_t peek(plasmid_store *store, uint32_t slot, const uint32_t id[4],
-                                                          uint8_t *to, uint64_t space, pm_snapshot *snapshot) {
+                                                          uint8_t *to, uint64_t space, pm_entry_copy *object) {
 	pm_client *client = store->client;
 	int32_t r;
 	/* The loop repeats only if the object was removed, spilled or restored meanwhile. */
 	do {
-		r = pm_lookup_inline(client, slot, id, snapshot);
+		r = pm_lookup_inline(client, slot, id, object);
 		/* copy_out uses the length that is checked here, so a concurrent change of the object cannot overflow `to`. */
-		if (r == 0 && space < PLASMID_DATA_BYTES && !needs_lease(snapshot) && snapshot->bytes > space)
+		if (r == 0 && space < PLASMID_DATA_BYTES && !needs_lease(object) && object->bytes > space)
 			return NO_SPACE;
 		if (r == 0)
-			r = copy_out(client, snapshot, to);
-		else if (r != PLASMID_E_SPILLED || (r = spilled_code(client, snapshot)) != CHANGED)
+			r = copy_out(client, object, to);
+		else if (r != PLASMID_E_SPILLED || (r = spilled_code(client, object)) != CHANGED)
 			return r;
 	} while (r == CHANGED);
-	pm_touch(store, snapshot->slot, snapshot->word);
+	pm_touch(store, object->slot, object->word);
 	return r;
 }
 
@@ -105,19 +104,19 @@ PLASMID_API int32_t plasmid_peek(plasmid_store *store, uint32_t slot, uint32_t a
 	if (r != 0)
 		return r;
 	const uint32_t id[4] = {a, b, c, d};
-	pm_snapshot snapshot;
-	r = peek(store, slot, id, store->exchange->data, PLASMID_DATA_BYTES, &snapshot);
+	pm_entry_copy object;
+	r = peek(store, slot, id, store->exchange->data, PLASMID_DATA_BYTES, &object);
 	if (r >= 0 || r == PLASMID_E_LARGE) {
-		store->exchange->inband = snapshot.inband;
-		store->exchange->buffers = snapshot.buffers;
-		store->exchange->ref = (plasmid_ref){.slot = snapshot.slot, .id = {a, b, c, d}};
+		store->exchange->inband = object.inband;
+		store->exchange->buffers = object.buffers;
+		store->exchange->ref = (plasmid_ref){.slot = object.slot, .id = {a, b, c, d}};
 	}
 	return r;
 }
 
 PLASMID_API int32_t plasmid_copy_inband(plasmid_store *store, const plasmid_ref *ref, uint8_t *to, uint32_t capacity) {
 	pm_client *client = store->client;
-	pm_snapshot snapshot;
+	pm_entry_copy object;
 	int32_t r = pm_usable(store);
 	if (r != 0)
 		return r;
@@ -126,17 +125,17 @@ PLASMID_API int32_t plasmid_copy_inband(plasmid_store *store, const plasmid_ref 
 		capacity = PLASMID_DATA_BYTES;
 	}
 	do {
-		r = pm_lookup_inline(client, ref->slot, ref->id, &snapshot);
+		r = pm_lookup_inline(client, ref->slot, ref->id, &object);
 		if (r != 0)
 			return r;
-		if (!inside(client, &snapshot)) {
-			r = outside(client, &snapshot);
+		if (!inside(client, &object)) {
+			r = outside(client, &object);
 			continue;
 		}
-		if (snapshot.inband > capacity || snapshot.inband >= NO_SPACE)
-			return snapshot.inband < NO_SPACE ? (int32_t)snapshot.inband : PLASMID_E_LARGE;
-		snapshot.bytes = snapshot.inband;
-		r = copy_bytes(client, &snapshot, to);
+		if (object.inband > capacity || object.inband >= NO_SPACE)
+			return object.inband < NO_SPACE ? (int32_t)object.inband : PLASMID_E_LARGE;
+		object.bytes = object.inband;
+		r = copy_bytes(client, &object, to);
 	} while (r == CHANGED);
 	return r;
 }
@@ -144,7 +143,7 @@ PLASMID_API int32_t plasmid_copy_inband(plasmid_store *store, const plasmid_ref 
 PLASMID_API int32_t plasmid_peek_name(plasmid_store *store, uint32_t name_bytes) {
 	pm_client *client = store->client;
 	plasmid_exchange *exchange = store->exchange;
-	pm_snapshot snapshot;
+	pm_entry_copy object;
 	int32_t r = pm_usable(store);
 	if (r == 0 && name_bytes > PLASMID_NAME_BYTES)
 		r = pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
@@ -152,23 +151,23 @@ PLASMID_API int32_t plasmid_peek_name(plasmid_store *store, uint32_t name_bytes)
 		return r;
 	/* Repeat the lookup if the name is rebound before the object has been copied. */
 	do {
-		r = pm_lookup_name(client, exchange->name, name_bytes, &snapshot);
+		r = pm_lookup_name(client, exchange->name, name_bytes, &object);
 		if (r != 0 && r != PLASMID_E_SPILLED)
 			return r;
-		pm_ref_of(store->client, snapshot.slot, &store->exchange->ref);
+		pm_ref_of(store->client, object.slot, &store->exchange->ref);
 		if (r == PLASMID_E_SPILLED) {
-			r = spilled_code(client, &snapshot);
+			r = spilled_code(client, &object);
 			if (r == PLASMID_E_SPILLED)
 				return r;
 			continue;
 		}
-		r = copy_out(client, &snapshot, exchange->data);
-		if (r == PLASMID_E_LARGE && !pm_snapshot_valid(client, &snapshot))
+		r = copy_out(client, &object, exchange->data);
+		if (r == PLASMID_E_LARGE && !pm_entry_copy_valid(client, &object))
 			r = CHANGED;
 	} while (r == CHANGED);
-	pm_touch(store, snapshot.slot, snapshot.word);
-	exchange->inband = snapshot.inband;
-	exchange->buffers = snapshot.buffers;
+	pm_touch(store, object.slot, object.word);
+	exchange->inband = object.inband;
+	exchange->buffers = object.buffers;
 	return r;
 }
 
@@ -179,16 +178,16 @@ PLASMID_API int32_t plasmid_peek_many(plasmid_store *store, const plasmid_ref *r
 		return r;
 	uint64_t used = 0;
 	for (uint32_t i = 0; i < count; i++) {
-		pm_snapshot snapshot;
+		pm_entry_copy object;
 		int32_t length =
-				peek(store, refs[i].slot, refs[i].id, store->exchange->data + used, PLASMID_DATA_BYTES - used, &snapshot);
+				peek(store, refs[i].slot, refs[i].id, store->exchange->data + used, PLASMID_DATA_BYTES - used, &object);
 		if (length == NO_SPACE)
 			return (int32_t)i;
 		lengths[i] = length;
 		if (length < 0)
 			continue;
-		shapes[2 * i] = snapshot.inband;
-		shapes[2 * i + 1] = snapshot.buffers;
+		shapes[2 * i] = object.inband;
+		shapes[2 * i + 1] = object.buffers;
 		used = pm_align(used + (uint64_t)length, 8);
 	}
 	return (int32_t)count;
@@ -197,9 +196,9 @@ PLASMID_API int32_t plasmid_peek_many(plasmid_store *store, const plasmid_ref *r
 PLASMID_API int32_t plasmid_state(plasmid_store *store, uint32_t slot, uint32_t a, uint32_t b, uint32_t c, uint32_t d) {
 	int32_t r = pm_usable(store);
 	const uint32_t id[4] = {a, b, c, d};
-	pm_snapshot snapshot;
+	pm_entry_copy object;
 	if (r == 0)
-		r = pm_lookup(store->client, slot, id, &snapshot);
+		r = pm_lookup(store->client, slot, id, &object);
 	return r == PLASMID_E_SPILLED ? 0 : r;
 }
 
@@ -209,8 +208,8 @@ PLASMID_API int32_t plasmid_states(plasmid_store *store, const plasmid_ref *refs
 		return r;
 	int32_t ready = 0;
 	for (uint32_t i = 0; i < count; i++) {
-		pm_snapshot snapshot;
-		states[i] = pm_lookup_inline(store->client, refs[i].slot, refs[i].id, &snapshot);
+		pm_entry_copy object;
+		states[i] = pm_lookup_inline(store->client, refs[i].slot, refs[i].id, &object);
 		if (states[i] == PLASMID_E_SPILLED)
 			states[i] = 0;
 		ready += states[i] != PLASMID_E_NOT_SEALED;
@@ -219,18 +218,18 @@ PLASMID_API int32_t plasmid_states(plasmid_store *store, const plasmid_ref *refs
 }
 
 PLASMID_API int32_t plasmid_find(plasmid_store *store, uint32_t name_bytes) {
-	pm_snapshot snapshot;
+	pm_entry_copy object;
 	int32_t r = pm_usable(store);
 	if (r == 0 && name_bytes > PLASMID_NAME_BYTES)
 		r = pm_fail(PLASMID_E_BAD_NAME, "a name can be at most %u bytes long", PLASMID_NAME_BYTES);
 	if (r != 0)
 		return r;
 	do {
-		r = pm_lookup_name(store->client, store->exchange->name, name_bytes, &snapshot);
+		r = pm_lookup_name(store->client, store->exchange->name, name_bytes, &object);
 		if (r != 0 && r != PLASMID_E_SPILLED)
 			return r;
-		pm_ref_of(store->client, snapshot.slot, &store->exchange->ref);
-	} while (!pm_snapshot_valid(store->client, &snapshot));
+		pm_ref_of(store->client, object.slot, &store->exchange->ref);
+	} while (!pm_entry_copy_valid(store->client, &object));
 	return 0;
 }
 

@@ -43,8 +43,8 @@ typedef struct target {
 } target;
 
 static int32_t lookup_name(pm_client *client, const target *what, uint64_t timeout_ns) {
-	pm_snapshot snapshot;
-	int32_t r = pm_lookup_name_within(client, what->name, what->name_bytes, timeout_ns, &snapshot);
+	pm_entry_copy object;
+	int32_t r = pm_lookup_name_within(client, what->name, what->name_bytes, timeout_ns, &object);
 	return r == PLASMID_E_SPILLED ? 0 : r == PLASMID_E_NOT_FOUND ? 1 : r;
 }
 
@@ -60,10 +60,10 @@ static __attribute__((noinline)) int32_t keep_awaited(pm_client *client, const t
 	return lookup_name(client, what, timeout_ns);
 }
 
-/* Returns 0 if the object is ready or gone for good, and 1 if it is not. Sets *snapshot only for a ref. */
-static int32_t find_target(pm_client *client, const target *what, uint64_t timeout_ns, pm_snapshot *snapshot) {
+/* Returns 0 if the object is ready or gone for good, and 1 if it is not. Sets *object only for a ref. */
+static int32_t find_target(pm_client *client, const target *what, uint64_t timeout_ns, pm_entry_copy *object) {
 	if (what->name == NULL)
-		return pm_lookup(client, what->slot, what->id, snapshot) == PLASMID_E_NOT_SEALED;
+		return pm_lookup(client, what->slot, what->id, object) == PLASMID_E_NOT_SEALED;
 	int32_t r = lookup_name(client, what, timeout_ns);
 	bool recorded = ((uint32_t)pm_load(&client->records[client->slot].awaited_groups) & pm_name_group(what->hash)) != 0;
 	return r != 0 || recorded ? r : keep_awaited(client, what, timeout_ns);
@@ -72,16 +72,16 @@ static int32_t find_target(pm_client *client, const target *what, uint64_t timeo
 /* Checks whether the wait is over. Returns 0 if the object is ready or gone for good, and 1 if the caller should keep
  * waiting. Errors: LOCK_TIMEOUT, or the reason why a promised object cannot arrive. */
 static int32_t check_target(pm_client *client, const target *what, uint64_t timeout_ns) {
-	pm_snapshot snapshot;
+	pm_entry_copy object;
 	/* A registration that outlasts its wait would make the object's next change wake this process for nothing. */
-	int32_t r = find_target(client, what, timeout_ns, &snapshot);
+	int32_t r = find_target(client, what, timeout_ns, &object);
 	if (r != 1)
 		return r;
 	pm_wait_register(client, what->hash); /* before the lookup that counts, so that no change is missed */
-	r = find_target(client, what, timeout_ns, &snapshot);
-	if (r != 1 || what->name != NULL || pm_word_state(snapshot.word) != PLASMID_PROMISED)
+	r = find_target(client, what, timeout_ns, &object);
+	if (r != 1 || what->name != NULL || pm_word_state(object.word) != PLASMID_PROMISED)
 		return r;
-	return pm_promise_await(client, &snapshot, what->id, timeout_ns);
+	return pm_promise_await(client, &object, what->id, timeout_ns);
 }
 
 static bool is_open(const plasmid_store *store) {

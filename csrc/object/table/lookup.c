@@ -74,24 +74,24 @@ static __attribute__((noinline, cold)) int32_t find_missing(pm_client *client, c
 
 /* Returns true for a draft that the lock's next holder seals, is sealing, or has just sealed. Its put has already
  * succeeded, so the reader must take the lock instead of reporting a draft. The order of the checks follows that. */
-static bool is_abandoned_draft(const pm_client *client, const pm_snapshot *snapshot) {
-	return pm_word_batched(snapshot->word) &&
+static bool is_abandoned_draft(const pm_client *client, const pm_entry_copy *object) {
+	return pm_word_batched(object->word) &&
 	       ((pm_load(&client->super->batch_paused) & PM_BATCH_ABANDONED) != 0 || pm_load(&client->super->damaged) != 0 ||
-	        pm_load(&pm_entry_at(client, snapshot->slot)->word) != snapshot->word);
+	        pm_load(&pm_entry_at(client, object->slot)->word) != object->word);
 }
 
-int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot) {
+int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_entry_copy *object) {
 	for (;;) {
 		/* Each retry means that the object changed state during the read, which happens only a few times in its life. */
-		while (slot == 0 || !pm_snapshot_take(client, slot, id, snapshot)) {
+		while (slot == 0 || !pm_entry_copy_take(client, slot, id, object)) {
 			if (slot != 0 && is_in_slot(client, slot, id))
 				continue;
 			int32_t missing = find_missing(client, id, &slot);
 			if (missing != 0)
 				return missing;
 		}
-		uint32_t state = pm_word_state(snapshot->word);
-		if (!is_abandoned_draft(client, snapshot) && (snapshot->good || state != PLASMID_SEALED))
+		uint32_t state = pm_word_state(object->word);
+		if (!is_abandoned_draft(client, object) && (object->good || state != PLASMID_SEALED))
 			return pm_state_code(state);
 		int32_t r = handle_damage(client, slot);
 		if (r != 0)
@@ -99,49 +99,49 @@ int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], p
 	}
 }
 
-int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot) {
-	return pm_lookup_inline(client, slot, id, snapshot);
+int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_entry_copy *object) {
+	return pm_lookup_inline(client, slot, id, object);
 }
 
-int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_snapshot *snapshot) {
-	return pm_lookup_name_within(client, name, bytes, PM_NO_TIME_LIMIT, snapshot);
+int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_entry_copy *object) {
+	return pm_lookup_name_within(client, name, bytes, PM_NO_TIME_LIMIT, object);
 }
 
 /* Looks a name up under the lock, after an inconclusive lock-free search. Not inlined, so that a lock-free hit does not
  * pay for the setjmp that taking the lock involves. */
 static __attribute__((noinline)) int32_t lookup_name_locked(pm_client *client, const uint8_t *name, uint32_t bytes,
-                                                            uint32_t hash, uint64_t timeout_ns, pm_snapshot *snapshot) {
+                                                            uint32_t hash, uint64_t timeout_ns, pm_entry_copy *object) {
 	int32_t r = pm_lock_within(client, timeout_ns);
 	if (r != 0)
 		return r;
 	uint32_t slot = pm_index_find_name(client, name, bytes, hash);
 	r = PLASMID_E_NOT_FOUND;
-	if (slot != 0 && pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word))) {
-		PM_VERIFY(snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
-		r = pm_state_code(pm_word_state(snapshot->word));
+	if (slot != 0 && pm_entry_copy_take(client, slot, NULL, object) && pm_state_sealed(pm_word_state(object->word))) {
+		PM_VERIFY(object->good || pm_word_state(object->word) == PLASMID_SPILLED);
+		r = pm_state_code(pm_word_state(object->word));
 	}
 	pm_unlock(client);
 	return r;
 }
 
 int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t bytes, uint64_t timeout_ns,
-                              pm_snapshot *snapshot) {
+                              pm_entry_copy *object) {
 	uint32_t hash = pm_name_hash(client, name, bytes);
 	uint32_t slot = pm_index_guess_name(client, bytes, hash);
-	/* A match is valid only if the entry did not change while its name was compared, so take the snapshot first and
+	/* A match is valid only if the entry did not change while its name was compared, so take the copy first and
 	 * validate it afterwards. The second attempt is needed if the first slot held another name with the same hash. */
 	for (int attempt = 0; attempt < 2 && slot != 0; attempt++) {
-		bool readable = pm_snapshot_take(client, slot, NULL, snapshot) && pm_state_sealed(pm_word_state(snapshot->word)) &&
-		                (snapshot->good || pm_word_state(snapshot->word) == PLASMID_SPILLED);
+		bool readable = pm_entry_copy_take(client, slot, NULL, object) && pm_state_sealed(pm_word_state(object->word)) &&
+		                (object->good || pm_word_state(object->word) == PLASMID_SPILLED);
 		/* During a rebuild, the index may hold an object that a batch has replaced. Checking between the two searches means
 		 * that at most one of them was during a rebuild. */
 		readable = readable && pm_load(&client->super->damaged) == 0;
 		uint32_t found = pm_index_find_name_optimistic(client, name, bytes, hash);
-		if (readable && found == slot && pm_snapshot_valid(client, snapshot))
-			return pm_state_code(pm_word_state(snapshot->word));
+		if (readable && found == slot && pm_entry_copy_valid(client, object))
+			return pm_state_code(pm_word_state(object->word));
 		slot = found;
 	}
-	return lookup_name_locked(client, name, bytes, hash, timeout_ns, snapshot);
+	return lookup_name_locked(client, name, bytes, hash, timeout_ns, object);
 }
 
 /* Slow path of pm_locate: searches the promised objects by id. Not inlined, so that the fast path needs no stack

@@ -11,65 +11,65 @@
 #include "segment/client/client.h"
 #include "segment/layout/entry.h"
 
-/* A snapshot of an object's entry. */
-typedef struct pm_snapshot {
+/* A copy of an object's entry. */
+typedef struct pm_entry_copy {
 	uint32_t slot;
 	uint64_t word;
 	uint64_t bytes;
 	uint32_t start, inband, buffers, references;
 	bool good; /* the size and location fields match the entry's checksum */
-} pm_snapshot;
+} pm_entry_copy;
 
 /* Reads the entry in `slot`. Returns false if it holds another object or changed during the read. */
-static inline __attribute__((always_inline)) bool pm_snapshot_take(const pm_client *client, uint32_t slot,
-                                                                   const uint32_t *id, pm_snapshot *snapshot) {
+static inline __attribute__((always_inline)) bool pm_entry_copy_take(const pm_client *client, uint32_t slot,
+                                                                     const uint32_t *id, pm_entry_copy *object) {
 	const pm_entry *entry = pm_entry_at(client, slot);
 	uint64_t word = pm_load(&entry->word);
 	if (id != NULL && !pm_id_equal(entry->id, id))
 		return false;
-	snapshot->slot = slot;
-	snapshot->word = word;
-	snapshot->bytes = pm_load_relaxed(&entry->bytes);
+	object->slot = slot;
+	object->word = word;
+	object->bytes = pm_load_relaxed(&entry->bytes);
 	uint64_t extent = pm_load_relaxed(&entry->extent), parts = pm_load_relaxed(&entry->parts);
-	snapshot->start = (uint32_t)extent;
-	snapshot->inband = (uint32_t)parts;
-	snapshot->buffers = (uint32_t)(parts >> 32);
-	snapshot->references = pm_load_relaxed(&entry->references);
-	snapshot->good = (uint16_t)pm_load_relaxed(&entry->check) ==
-	                 pm_entry_location_checksum(snapshot->bytes, extent, parts, snapshot->references);
+	object->start = (uint32_t)extent;
+	object->inband = (uint32_t)parts;
+	object->buffers = (uint32_t)(parts >> 32);
+	object->references = pm_load_relaxed(&entry->references);
+	object->good = (uint16_t)pm_load_relaxed(&entry->check) ==
+	               pm_entry_location_checksum(object->bytes, extent, parts, object->references);
 	pm_fence_acquire();
 	return pm_load_relaxed(&entry->word) == word && pm_word_state(word) != PLASMID_ABSENT;
 }
 
-/* Looks up a ref. Takes no lock if the object is in the slot that the ref names. Returns 0 and fills *snapshot if the
- * object is SEALED. Otherwise returns FREED, LOST, NOT_SEALED or SPILLED; the last two also set snapshot->slot. */
-int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
+/* Looks up a ref. Takes no lock if the object is in the slot that the ref names. Returns 0 and fills *object if the
+ * object is SEALED. Otherwise returns FREED, LOST, NOT_SEALED or SPILLED; the last two also set object->slot. */
+int32_t pm_lookup(pm_client *client, uint32_t slot, const uint32_t id[4], pm_entry_copy *object);
 
 /* Slow path of pm_lookup, for an object that is missing, unsealed or corrupt, or that changed during the read. Pass 0
  * for `slot` if the ref's slot is out of range. */
-int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_snapshot *snapshot);
+int32_t pm_lookup_slow(pm_client *client, uint32_t slot, const uint32_t id[4], pm_entry_copy *object);
 
 /* Inline form of pm_lookup, for hot paths. */
 static inline __attribute__((always_inline)) int32_t pm_lookup_inline(pm_client *client, uint32_t slot,
-                                                                      const uint32_t id[4], pm_snapshot *snapshot) {
+                                                                      const uint32_t id[4], pm_entry_copy *object) {
 	if (slot == 0 || slot > pm_load_relaxed(&client->super->entries_reserved) || slot > client->plan.max_objects)
-		return pm_lookup_slow(client, 0, id, snapshot);
-	if (pm_snapshot_take(client, slot, id, snapshot) && snapshot->good && pm_word_state(snapshot->word) == PLASMID_SEALED)
+		return pm_lookup_slow(client, 0, id, object);
+	if (pm_entry_copy_take(client, slot, id, object) && object->good && pm_word_state(object->word) == PLASMID_SEALED)
 		return 0;
-	return pm_lookup_slow(client, slot, id, snapshot);
+	return pm_lookup_slow(client, slot, id, object);
 }
 
 /* Like pm_lookup, for a name. Returns NOT_FOUND if no sealed object has it, or LOCK_TIMEOUT. */
-int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_snapshot *snapshot);
+int32_t pm_lookup_name(pm_client *client, const uint8_t *name, uint32_t bytes, pm_entry_copy *object);
 
 /* Like pm_lookup_name, but waits at most `timeout_ns` for the lock, if it needs it. */
 int32_t pm_lookup_name_within(pm_client *client, const uint8_t *name, uint32_t bytes, uint64_t timeout_ns,
-                              pm_snapshot *snapshot);
+                              pm_entry_copy *object);
 
-/* Returns true if the snapshot is still valid. Call it after reading the bytes that it describes. */
-static inline bool pm_snapshot_valid(const pm_client *client, const pm_snapshot *snapshot) {
+/* Returns true if the copy is still valid. Call it after reading the bytes that it describes. */
+static inline bool pm_entry_copy_valid(const pm_client *client, const pm_entry_copy *object) {
 	pm_fence_acquire();
-	return pm_load_relaxed(&pm_entry_at(client, snapshot->slot)->word) == snapshot->word;
+	return pm_load_relaxed(&pm_entry_at(client, object->slot)->word) == object->word;
 }
 
 /* Returns the slot of a ref's object in any state, or 0 with the reason in *code. Requires the lock. */

@@ -20,7 +20,7 @@ typedef struct pm_victim {
  * needed. Returns the count, or LOCK_TIMEOUT. */
 int32_t pm_victims_find(pm_client *client, bool own, pm_victim *victims);
 
-/* Returns a snapshot of the object in `slot`, with the fields needed to spill it. Requires the lock. */
+/* Returns a description of the object in `slot`, with the fields needed to spill it. Requires the lock. */
 pm_victim pm_victim_at(const pm_client *client, uint32_t slot);
 
 #define PM_ANY_VICTIMS INT32_MAX

@@ -73,7 +73,7 @@ export async function joinAndWatch(url: string, options: JoinOptions = {}) {
   return Object.assign(directory, { events });
 }
 
-/** Waits until a condition holds, and returns how often `node` has renewed its lease meanwhile. */
+/** Waits until a condition holds, and returns how often `node` has renewed its heartbeat meanwhile. */
 export async function renewalsUntil(
   server: DirectoryServer,
   { id }: ClusterNode,

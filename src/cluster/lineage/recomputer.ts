@@ -1,6 +1,6 @@
 import { FreedError } from "../../base/errors.ts";
+import { Encoded } from "../../object/encoded.ts";
 import { idText, ObjectRef, type Origin, parsedOriginOf, refOfId } from "../../object/ref.ts";
-import { Encoded } from "../../object/snapshot.ts";
 import { inNextTurn, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
 import { gateOf, nodeAccessOf, pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";

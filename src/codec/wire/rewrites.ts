@@ -93,7 +93,7 @@ export class Rewrites {
   }
 }
 
-/** A snapshot of the output's tail, which is copied back in order during a rewrite. */
+/** A copy of the output's tail, which is copied back in order during a rewrite. */
 class OldOutput {
   private readonly bytes: Uint8Array;
   private readonly chunks: Chunk[];

@@ -162,7 +162,7 @@ class MergedPart extends Part {
   }
 
   *#merge(start: number): Generator<void, Table> {
-    // Another occurrence of the collection, or an earlier put of the same snapshot, may have merged it.
+    // Another occurrence of the collection, or an earlier put of the same `EncodedCopy`, may have merged it.
     const { tables } = this.#entries.stack;
     if (tables.length !== start + 1 || tables[start - 1] !== this.#stack.tables[start - 1]) {
       if (this.#stack.tables[start]!.byteLength >= LONG_WORK_BYTES) yield;

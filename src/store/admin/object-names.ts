@@ -30,8 +30,8 @@ export function* namePagesOf(segment: Segment, scan?: Scan): Generator<ListedNam
  * caller adds while iterating are not included.
  */
 export function* objectNamesOf(segment: Segment, patterns: readonly string[]): Generator<string, void> {
-  const snapshot = snapshotOf(segment, patterns);
-  if (snapshot !== undefined) return yield* inSlotOrder(snapshot);
+  const listed = listAtOnce(segment, patterns);
+  if (listed !== undefined) return yield* inSlotOrder(listed);
   const batch: ListedName[] = [];
   for (const page of namePagesOf(segment, { patterns, flags: ScanFlag.BY_NAME }))
     if (batch.push(...page) > BATCH) yield* inSlotOrder(batch.splice(0));
@@ -42,7 +42,7 @@ export function* objectNamesOf(segment: Segment, patterns: readonly string[]): G
  * Scans by slot, which reads memory sequentially and is several times faster than by name. Returns undefined if over
  * `BATCH` names match, or after a concurrent put, which may have moved a name to a slot that was already scanned.
  */
-function snapshotOf(segment: Segment, patterns: readonly string[]): ListedName[] | undefined {
+function listAtOnce(segment: Segment, patterns: readonly string[]): ListedName[] | undefined {
   const stamp = () => segment.check(segment.core.plasmid_scan_stamp(segment.at));
   const before = stamp();
   const names: ListedName[] = [];

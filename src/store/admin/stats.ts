@@ -1,7 +1,7 @@
 import { Stats, u64 } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 
-/** A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes. */
+/** A store's statistics at one moment. The fields from `capacity` to `file` are in bytes. */
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;

@@ -8,11 +8,11 @@ import { lacksRoom } from "../../native/failure.ts";
 import { Home } from "../../native/layout.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
+import { privateCopy } from "../../object/encoded.ts";
 import { type EncodedObject, type EncodedValue, Items } from "../../object/item.ts";
 import { BUFFER_THRESHOLD } from "../../object/object-codec.ts";
 import { addLocation, lastingLocationOf, locationsOf, releaseParts, shareLocations } from "../../object/parts.ts";
 import { type ObjectRef, weakCopyOf } from "../../object/ref.ts";
-import { privateCopy } from "../../object/snapshot.ts";
 import { now } from "../../runtime/time/clock.ts";
 import { holderRows } from "../admin/holders.ts";
 import { objectInfoOf } from "../admin/object-info.ts";
@@ -184,7 +184,7 @@ export class PartWriter {
   }
 
   *#steps(object: EncodedObject): Steps<void> {
-    // The lists may be those of a snapshot, which can be put again.
+    // The lists may be those of an `EncodedCopy`, which can be put again.
     const table: object[] = [...object.references];
     const original = { ...object, fallback: null };
     const parts = [...object.parts!];

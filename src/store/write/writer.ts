@@ -6,11 +6,11 @@ import { ItemFlag } from "../../native/code.ts";
 import { isFull } from "../../native/failure.ts";
 import type { Segment } from "../../native/segment.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
+import { EncodedCopy } from "../../object/encoded.ts";
 import { type EncodedObject, type EncodedValue, payloadBytes, SmallItem } from "../../object/item.ts";
 import { MessageMemory } from "../../object/message-memory.ts";
 import type { Keep, ObjectCodec } from "../../object/object-codec.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { Snapshot } from "../../object/snapshot.ts";
 import { now } from "../../runtime/time/clock.ts";
 import type { PutOptions } from "../options.ts";
 import type { Refs } from "../refs.ts";
@@ -26,8 +26,8 @@ export type { MeasuredObject };
 /** A smaller `putAsync` never waits for other processes to release old versions. */
 const MIN_AWAITED_BYTES = 2 ** 20;
 
-/** A value on its way into the store: a private snapshot, then a promise while it waits for space, and finally its ref. */
-export type DeferredPut = Snapshot | Promise<ObjectRef> | ObjectRef;
+/** A value on its way into the store: a private copy, then a promise while it waits for space, and finally its ref. */
+export type DeferredPut = EncodedCopy | Promise<ObjectRef> | ObjectRef;
 
 export interface PutWhenFitsOptions extends SpaceOptions {
   /** Allows a `BareRef` to be returned for a small object. */
@@ -171,8 +171,8 @@ export class Writer {
 
   /**
    * Like `put`, but returns a promise and waits for space if the store is full. The caller may modify the value as soon
-   * as the call returns. If `admits` refuses the encoded size, returns a snapshot instead of storing the value. Disposes
-   * of a value that is a snapshot.
+   * as the call returns. If `admits` refuses the encoded size, returns an `EncodedCopy` instead of storing the
+   * value. Disposes of a value that is one.
    */
   putWhenFits(value: unknown, options: PutWhenFitsOptions): ObjectRef | Promise<ObjectRef>;
   putWhenFits(value: unknown, options: PutWhenFitsOptions, admits?: (bytes: number) => boolean): DeferredPut;
@@ -182,7 +182,7 @@ export class Writer {
     try {
       return this.#putWhenFits(codec.encodeSmall(value), options, admits);
     } finally {
-      if (value instanceof Snapshot) value[Symbol.dispose]();
+      if (value instanceof EncodedCopy) value[Symbol.dispose]();
     }
   }
 
@@ -192,7 +192,7 @@ export class Writer {
     admits?: (bytes: number) => boolean,
   ): DeferredPut {
     if (admits?.(typeof encoded === "number" ? encoded : payloadBytes(encoded)) === false)
-      return new Snapshot(objectOf(this.#segment, encoded, 0));
+      return new EncodedCopy(objectOf(this.#segment, encoded, 0));
     if (typeof encoded === "number") {
       const token = this.#core.plasmid_put_small(this.#at, encoded);
       if (token > 0) return options.isBare ? this.#refs.bare(token) : this.#refs.adopt(token);

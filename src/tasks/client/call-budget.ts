@@ -13,7 +13,7 @@ const GROUPS = { perCapacity: 1024, perCallLimit: 64 };
 /** Reading the size of the table takes the store's lock, which a task that makes a few calls should not need. */
 const UNCHECKED_CALLS = 16;
 
-/** The bytes and table entries that the unfinished calls of one lane take. */
+/** The bytes and table entries that the unfinished calls of one outbox take. */
 export class CallBudget {
   /** The last call of each group stands for all. */
   sent: { readonly result: ObjectRef; readonly bytes: number; readonly calls: number }[] = [];

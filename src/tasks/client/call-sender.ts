@@ -4,8 +4,8 @@ import { pause, race, whenAborted } from "../../base/async/race.ts";
 import { attempt } from "../../base/attempt.ts";
 import { InvalidArgumentError } from "../../base/errors.ts";
 import { BareRef } from "../../object/bare-ref.ts";
+import { EncodedCopy } from "../../object/encoded.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
-import { Snapshot } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { nextTurn, now, sleep } from "../../runtime/time/clock.ts";
 import { attachmentOf, gateOf, pendingOf, refsOf, storeOfRef, valuesOf } from "../../store/access.ts";
@@ -23,7 +23,7 @@ import { CallBudget } from "./call-budget.ts";
 import { beforeReturn, currentCaller, currentContext } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
 
-/** Minimum number of lanes before the idle ones are dropped. */
+/** Minimum number of outboxes before the idle ones are dropped. */
 const MIN_SWEEP = 64;
 
 const TASKS = -1;
@@ -71,13 +71,13 @@ interface HeldCall extends Arguments, Pick<MethodCall, "actorCall"> {
   retained?: readonly ObjectRef[];
   /** Whether it was sent, or has failed. */
   isDone?: true;
-  /** Whether to send the call even if its lane is at its limit. */
+  /** Whether to send the call even if its outbox is at its limit. */
   isReleased?: true;
 }
 
 type StoredCall = Pick<MethodCall, "method" | "args" | "needs" | "actorCall"> & Pick<Arguments, "bytes">;
 
-/** The options of a lane's puts. They are shared, because creating them would slow down every small call. */
+/** The options of an outbox's puts. They are shared, because creating them would slow down every small call. */
 class SpaceWait {
   readonly controller = new AbortController();
   readonly signal = this.controller.signal;
@@ -89,7 +89,7 @@ class SpaceWait {
 }
 
 /** The calls from one caller to one actor, or its tasks with one key. */
-interface Lane {
+interface Outbox {
   /** For tasks, the number is `TASKS` and the node is their key. */
   readonly address: ActorAddress;
   readonly caller: number;
@@ -129,11 +129,11 @@ export interface SenderPool {
 export class CallSender {
   heldTaskCount = 0;
   readonly #pool: SenderPool;
-  readonly #lanes = new Map<string, Lane>();
-  #lastLane: Lane | undefined;
+  readonly #outboxes = new Map<string, Outbox>();
+  #lastOutbox: Outbox | undefined;
   #sweepAt = MIN_SWEEP;
   /** The held calls whose caller got a ref, by that ref's slot. */
-  readonly #bySlot = new Map<number, { readonly lane: Lane; readonly call: HeldCall }>();
+  readonly #bySlot = new Map<number, { readonly outbox: Outbox; readonly call: HeldCall }>();
   /** The size of the object table when it was last read. It can grow. */
   #maxObjects = 0;
   readonly #watched = new WeakSet<Store>();
@@ -145,32 +145,32 @@ export class CallSender {
   /** Returns a ref to the call's result, or without `needsRef` a promise for its value. @throws TaskQueueFullError */
   call(actor: ActorId, method: string, values: readonly unknown[], needsRef: boolean): ObjectRef | Promise<unknown> {
     const store = this.#pool.store();
-    const lane = this.#laneOf(actor.number, actor.node, actor.concurrency ?? 1);
+    const outbox = this.#outboxOf(actor.number, actor.node, actor.concurrency ?? 1);
     const list = withContext(values, captureContext());
     const pending = values.length === 0 ? values : pendingRefs(store, values);
     const needs = pending.length === 0 ? undefined : (pending as ObjectRef[]).map(ref => refsOf(store).borrow(ref));
-    if (needsRef && lane.held.length > 0 && !this.#hasRoomForRefs(lane))
+    if (needsRef && outbox.held.length > 0 && !this.#hasRoomForRefs(outbox))
       throw new TaskQueueFullError(this.#maxObjects / ENTRIES_PER_CALL, "actor refs");
-    const { args, bytes } = this.#put(lane, list);
-    const actorCall = lane.caller === 0 ? undefined : currentContext()!.call;
+    const { args, bytes } = this.#put(outbox, list);
+    const actorCall = outbox.caller === 0 ? undefined : currentContext()!.call;
     if (isRef(args)) {
       const call = { method, args, needs, bytes, actorCall };
-      if (needsRef) return this.#submit(lane, call, pendingOf(store).promise());
+      if (needsRef) return this.#submit(outbox, call, pendingOf(store).promise());
       const entry = pendingOf(store).tryPromiseBare();
-      if (entry !== undefined) return this.#run(store, lane, call, entry);
+      if (entry !== undefined) return this.#run(store, outbox, call, entry);
     }
     const result = needsRef ? pendingOf(store).promise() : Promise.withResolvers<unknown>();
-    this.#hold(store, lane, { method, actor, args, needs, result, bytes, actorCall });
+    this.#hold(store, outbox, { method, actor, args, needs, result, bytes, actorCall });
     return "promise" in result ? result.promise : result;
   }
 
   /** Sends or holds a task call. Returns a promise if its refs are only created once it is sent. */
   submit<T>(request: TaskRequest<T>, list: unknown, workers: number): T | Promise<T> {
-    const lane = this.#laneOf(TASKS, request.key, 1);
-    lane.budget.concurrency = workers || 1;
-    const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(lane, list, request.kind);
-    const started = isRef(args) ? request.start(args, this.#adder(lane.budget, bytes)) : undefined;
-    return started ?? this.#holdTask(lane, request, { args, bytes });
+    const outbox = this.#outboxOf(TASKS, request.key, 1);
+    outbox.budget.concurrency = workers || 1;
+    const { args, bytes } = isRef(list) ? { args: list, bytes: 0 } : this.#put(outbox, list, request.kind);
+    const started = isRef(args) ? request.start(args, this.#adder(outbox.budget, bytes)) : undefined;
+    return started ?? this.#holdTask(outbox, request, { args, bytes });
   }
 
   #adder(budget: CallBudget, bytes: number): (call: TaskCall) => void {
@@ -181,9 +181,9 @@ export class CallSender {
     };
   }
 
-  #holdTask<T>(lane: Lane, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
+  #holdTask<T>(outbox: Outbox, request: TaskRequest<T>, list: Arguments): T | Promise<T> {
     const { name: method, kind, signal, priority } = request;
-    const { store, capacity } = lane.budget;
+    const { store, capacity } = outbox.budget;
     const { bytes } = list;
     const hold = (result: HeldCall["result"], results: readonly ObjectRef[], start: TaskRequest<unknown>["start"]) => {
       // The context names the parent task.
@@ -192,10 +192,11 @@ export class CallSender {
         return start(args, this.#adder(budget, bytes)) !== undefined;
       });
       this.heldTaskCount++;
-      return this.#hold(store, lane, { ...list, method, priority, result, task: { results, send } });
+      return this.#hold(store, outbox, { ...list, method, priority, result, task: { results, send } });
     };
     // `submitAsync` waits only beyond what the store could take, because the sent tasks may be waiting for its caller.
-    const hasRoom = () => list.args instanceof Snapshot && lane.heldBytes < capacity && this.#hasRoomForRefs(lane);
+    const hasRoom = () =>
+      list.args instanceof EncodedCopy && outbox.heldBytes < capacity && this.#hasRoomForRefs(outbox);
     if (kind === "submit" || (kind === "submitAsync" && hasRoom())) {
       const refs = request.start(undefined, call =>
         hold(call.results[0]!, call.results, (args, add) => {
@@ -211,13 +212,13 @@ export class CallSender {
       if (refs !== undefined) result.resolve(refs);
       return refs;
     });
-    const cancel = () => this.#cancel(lane, call, cancelled(method));
+    const cancel = () => this.#cancel(outbox, call, cancelled(method));
     if (signal?.aborted) cancel();
     return result.promise.finally(signal && whenAborted(signal, cancel)) as Promise<T>;
   }
 
   // Stores the arguments of a new call if the budget admits them, and otherwise copies them to private memory.
-  #put({ budget, spaceWait, held }: Lane, list: unknown, kind?: TaskRequest<0>["kind"]): Arguments {
+  #put({ budget, spaceWait, held }: Outbox, list: unknown, kind?: TaskRequest<0>["kind"]): Arguments {
     let bytes = 0;
     const args = valuesOf(budget.store).writer.putWhenFits(list, spaceWait, size => {
       // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
@@ -232,21 +233,21 @@ export class CallSender {
   /** Cancels the held call with this result. Returns false if there is none. */
   cancel(result: ObjectRef): boolean {
     const found = this.#find(result);
-    if (found !== undefined) this.#cancel(found.lane, found.call, cancelled(found.call.method));
+    if (found !== undefined) this.#cancel(found.outbox, found.call, cancelled(found.call.method));
     return found !== undefined;
   }
 
-  #cancel(lane: Lane, call: HeldCall, error: Error): void {
-    this.#fail(lane, call, error);
-    if (lane.held[0] !== call) return;
-    lane.wake?.abort();
-    lane.spaceWait.controller.abort();
-    lane.spaceWait = new SpaceWait(lane.spaceWait.isBare);
+  #cancel(outbox: Outbox, call: HeldCall, error: Error): void {
+    this.#fail(outbox, call, error);
+    if (outbox.held[0] !== call) return;
+    outbox.wake?.abort();
+    outbox.spaceWait.controller.abort();
+    outbox.spaceWait = new SpaceWait(outbox.spaceWait.isBare);
   }
 
   failTasks(errorOf: (task: string) => Error): void {
-    for (const lane of this.#lanes.values())
-      for (const call of lane.held) if (call.task && !call.isDone) this.#cancel(lane, call, errorOf(call.method));
+    for (const outbox of this.#outboxes.values())
+      for (const call of outbox.held) if (call.task && !call.isDone) this.#cancel(outbox, call, errorOf(call.method));
   }
 
   /** Cancels the held tasks, as a closing pool cancels the sent ones, and flushes the held actor calls. */
@@ -260,11 +261,11 @@ export class CallSender {
    * resolves to the number that are left, once none has been sent for `CLOSE_SPACE_TIMEOUT_MS`.
    */
   flush(actor?: ActorAddress): Promise<number> | undefined {
-    const applies = ({ address: { number, node }, held }: Lane) =>
+    const applies = ({ address: { number, node }, held }: Outbox) =>
       held.length > 0 && (actor === undefined ? number !== TASKS : number === actor.number && node === actor.node);
-    const lanes = [...this.#lanes.values().filter(applies)];
-    const calls = lanes.flatMap(({ held }) => held);
-    for (const lane of lanes) void this.#hurry(lane);
+    const outboxes = [...this.#outboxes.values().filter(applies)];
+    const calls = outboxes.flatMap(({ held }) => held);
+    for (const outbox of outboxes) void this.#hurry(outbox);
     return calls.length === 0 ? undefined : this.#whenSent(calls);
   }
 
@@ -279,28 +280,29 @@ export class CallSender {
 
   /** Forgets the calls that were sent to a store that the server has since replaced. */
   onNewStore(): void {
-    for (const lane of this.#lanes.values()) lane.budget = this.#newBudget(lane.address, lane.budget.concurrency);
+    for (const outbox of this.#outboxes.values())
+      outbox.budget = this.#newBudget(outbox.address, outbox.budget.concurrency);
   }
 
-  #find(result: ObjectRef): { lane: Lane; call: HeldCall } | undefined {
+  #find(result: ObjectRef): { outbox: Outbox; call: HeldCall } | undefined {
     const found = this.#bySlot.get(result.slot);
     return found && resultsOf(found.call).some(ref => result.equals(ref)) ? found : undefined;
   }
 
-  #laneOf(number: number, node: string | undefined, concurrency: number): Lane {
+  #outboxOf(number: number, node: string | undefined, concurrency: number): Outbox {
     const caller = currentCaller();
-    const last = this.#lastLane;
+    const last = this.#lastOutbox;
     if (last?.caller === caller && last.address.number === number && last.address.node === node) return last;
     const key = `${number} ${node} ${caller}`;
-    if (!this.#lanes.has(key)) {
-      if (this.#lanes.size >= this.#sweepAt) this.#sweep();
+    if (!this.#outboxes.has(key)) {
+      if (this.#outboxes.size >= this.#sweepAt) this.#sweep();
       const address = { number, ...(node !== undefined && { node }) };
       const budget = this.#newBudget(address, concurrency);
       const spaceWait = new SpaceWait(number === TASKS && this.#pool.isHost());
-      this.#lanes.set(key, { address, caller, held: [], heldBytes: 0, budget, spaceWait });
+      this.#outboxes.set(key, { address, caller, held: [], heldBytes: 0, budget, spaceWait });
     }
-    this.#lastLane = this.#lanes.get(key)!;
-    return this.#lastLane;
+    this.#lastOutbox = this.#outboxes.get(key)!;
+    return this.#lastOutbox;
   }
 
   #newBudget({ number }: ActorAddress, concurrency: number): CallBudget {
@@ -309,12 +311,13 @@ export class CallSender {
   }
 
   #sweep(): void {
-    for (const [key, { held, budget }] of this.#lanes) if (held.length + budget.prune() === 0) this.#lanes.delete(key);
-    this.#sweepAt = Math.max(MIN_SWEEP, 2 * this.#lanes.size);
+    for (const [key, { held, budget }] of this.#outboxes)
+      if (held.length + budget.prune() === 0) this.#outboxes.delete(key);
+    this.#sweepAt = Math.max(MIN_SWEEP, 2 * this.#outboxes.size);
   }
 
   // A held call's ref also takes a table entry, so accept no more calls than the table could hold once they are sent.
-  #hasRoomForRefs({ budget }: Lane): boolean {
+  #hasRoomForRefs({ budget }: Outbox): boolean {
     const fits = () => (this.#bySlot.size + budget.calls) * ENTRIES_PER_CALL < this.#maxObjects;
     if (fits()) return true;
     budget.prune();
@@ -323,7 +326,7 @@ export class CallSender {
     return maxObjects === undefined || fits();
   }
 
-  #submit({ address, caller, budget }: Lane, call: StoredCall, result: ObjectRef): ObjectRef {
+  #submit({ address, caller, budget }: Outbox, call: StoredCall, result: ObjectRef): ObjectRef {
     const { method, args, needs, bytes, actorCall } = call;
     this.#pool.send(address, { method, args, needs, result, actorCall, caller });
     budget.add(result, bytes);
@@ -331,35 +334,35 @@ export class CallSender {
   }
 
   // Like `pool.run`, frees the result's entry at once. A garbage collection may come too late for a small table.
-  async #run(store: Store, lane: Lane, call: StoredCall, result: BareRef): Promise<unknown> {
+  async #run(store: Store, outbox: Outbox, call: StoredCall, result: BareRef): Promise<unknown> {
     try {
-      return await store.get(this.#submit(lane, call, result));
+      return await store.get(this.#submit(outbox, call, result));
     } finally {
       discard(result);
     }
   }
 
-  #hold(store: Store, lane: Lane, call: HeldCall): HeldCall {
-    for (const { slot } of resultsOf(call)) this.#bySlot.set(slot, { lane, call });
-    lane.heldBytes += call.bytes;
-    if (call.args instanceof Snapshot) call.retained = call.args.retained;
+  #hold(store: Store, outbox: Outbox, call: HeldCall): HeldCall {
+    for (const { slot } of resultsOf(call)) this.#bySlot.set(slot, { outbox, call });
+    outbox.heldBytes += call.bytes;
+    if (call.args instanceof EncodedCopy) call.retained = call.args.retained;
     // Release held calls before the pool's own listener runs, because that one forwards them to the actor.
     if (!this.#watched.has(store)) attachmentOf(store).pendingReads.beforeBlocking.unshift(this.#beforeBlocking);
     this.#watched.add(store);
     // Send held calls before the task returns: its worker may then stop, and its caller may assume that they were made.
-    beforeReturn(lane, () => this.#hurry(lane));
+    beforeReturn(outbox, () => this.#hurry(outbox));
     // The first call may already be waiting for space, so it keeps its place.
-    const { held } = lane;
+    const { held } = outbox;
     const isBehind = (at: number) => at > 0 && held[at]!.priority! < call.priority!;
     held.splice(call.priority ? partitionPoint(held.length, isBehind) : held.length, 0, call);
-    lane.pumped ??= this.#pool.track(this.#pump(lane));
+    outbox.pumped ??= this.#pool.track(this.#pump(outbox));
     return call;
   }
 
-  #unhold(lane: Lane, call: HeldCall): void {
+  #unhold(outbox: Outbox, call: HeldCall): void {
     call.isDone = true;
     for (const { slot } of resultsOf(call)) this.#bySlot.delete(slot);
-    lane.heldBytes -= call.bytes;
+    outbox.heldBytes -= call.bytes;
     for (const ref of call.retained ?? []) ref[Symbol.dispose]();
     if (call.task === undefined) return;
     this.heldTaskCount--;
@@ -367,22 +370,22 @@ export class CallSender {
   }
 
   // Returns a promise if some calls still have to wait.
-  #hurry(lane: Lane): Promise<void> | undefined {
-    if (lane.held.length === 0) return undefined;
-    lane.budget.isDue = true;
-    lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
-    this.#advance(lane);
-    lane.wake?.abort();
-    return lane.held.length === 0 ? undefined : lane.pumped;
+  #hurry(outbox: Outbox): Promise<void> | undefined {
+    if (outbox.held.length === 0) return undefined;
+    outbox.budget.isDue = true;
+    outbox.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
+    this.#advance(outbox);
+    outbox.wake?.abort();
+    return outbox.held.length === 0 ? undefined : outbox.pumped;
   }
 
   readonly #beforeBlocking = (refs: readonly ObjectRef[]): void => {
     for (const ref of refs) {
-      const lane = this.#find(ref)?.lane;
-      // The awaited call may depend on calls that other lanes hold.
-      for (const other of this.#lanes.values())
-        if (other !== lane && !other.budget.sent.some(({ result }) => result.equals(ref))) this.#advance(other, true);
-      if (lane !== undefined) this.#release(lane, ref);
+      const outbox = this.#find(ref)?.outbox;
+      // The awaited call may depend on calls that other outboxes hold.
+      for (const other of this.#outboxes.values())
+        if (other !== outbox && !other.budget.sent.some(({ result }) => result.equals(ref))) this.#advance(other, true);
+      if (outbox !== undefined) this.#release(outbox, ref);
       if (this.#find(ref) === undefined) continue;
       const what = "getSync would deadlock: the call waits for store space, and cannot be sent meanwhile";
       throw new InvalidArgumentError(what, { store: this.#pool.store().name }, "write await pool.get(ref)");
@@ -390,37 +393,37 @@ export class CallSender {
   };
 
   // Sends the held calls up to the one with the result `last`.
-  #release(lane: Lane, last: ObjectRef): void {
-    for (const call of lane.held) {
+  #release(outbox: Outbox, last: ObjectRef): void {
+    for (const call of outbox.held) {
       call.isReleased = true;
       if (call === this.#find(last)?.call) break;
     }
-    this.#advance(lane);
-    lane.wake?.abort();
+    this.#advance(outbox);
+    outbox.wake?.abort();
   }
 
-  async #pump(lane: Lane): Promise<void> {
-    while (lane.held.length > 0) {
-      lane.wake = new AbortController();
-      const { signal } = lane.wake;
-      const call = lane.held[0]!;
+  async #pump(outbox: Outbox): Promise<void> {
+    while (outbox.held.length > 0) {
+      outbox.wake = new AbortController();
+      const { signal } = outbox.wake;
+      const call = outbox.held[0]!;
       try {
         if (call.args instanceof Promise) call.args = await race(call.args, { signal });
-        else await this.#awaitRoom(lane, signal);
+        else await this.#awaitRoom(outbox, signal);
       } catch (error) {
-        if (!signal.aborted) this.#fail(lane, call, error);
+        if (!signal.aborted) this.#fail(outbox, call, error);
       }
-      this.#advance(lane);
+      this.#advance(outbox);
     }
-    lane.wake = undefined;
-    lane.pumped = undefined;
-    lane.deadline = undefined;
-    lane.budget.isDue = false;
+    outbox.wake = undefined;
+    outbox.pumped = undefined;
+    outbox.deadline = undefined;
+    outbox.budget.isDue = false;
   }
 
-  async #awaitRoom(lane: Lane, signal: AbortSignal): Promise<void> {
+  async #awaitRoom(outbox: Outbox, signal: AbortSignal): Promise<void> {
     await nextTurn();
-    const { budget, held } = lane;
+    const { budget, held } = outbox;
     const [next] = held;
     if (next === undefined || budget.admits(next.bytes)) return;
     const results = budget.sent.map(({ result }) => result);
@@ -429,11 +432,11 @@ export class CallSender {
     await waiting.catch(() => pause(HELD_CALL_POLL_MS, signal));
     if (budget.prune() < results.length) return;
     // The deadline breaks a deadlock: the actor may be awaiting a task that cannot return until these calls are sent.
-    if (next.task === undefined && now() >= (lane.deadline ?? Infinity)) {
+    if (next.task === undefined && now() >= (outbox.deadline ?? Infinity)) {
       const error = new TaskQueueFullError(budget.calls, "stalled actor");
-      for (const call of held.splice(0)) this.#fail(lane, call, error);
+      for (const call of held.splice(0)) this.#fail(outbox, call, error);
     }
-    if (next.task !== undefined && lane.address.node!.endsWith(DEPENDENT)) await this.#sendReady(lane, signal);
+    if (next.task !== undefined && outbox.address.node!.endsWith(DEPENDENT)) await this.#sendReady(outbox, signal);
     await this.#widenIfStalled(budget, next, signal);
   }
 
@@ -447,67 +450,68 @@ export class CallSender {
   }
 
   // The sent calls may wait indefinitely for their arguments, so held calls whose own are ready don't wait for them.
-  async #sendReady(lane: Lane, signal: AbortSignal): Promise<void> {
-    const { budget, held } = lane;
+  async #sendReady(outbox: Outbox, signal: AbortSignal): Promise<void> {
+    const { budget, held } = outbox;
     const isReady = ({ isDone, retained = [] }: HeldCall) =>
       !isDone && pendingRefs(budget.store, retained).length === 0;
     const ready = gateOf(budget.store).tryNow(() => held.filter(isReady)) ?? [];
-    if (lane.readyBudget?.store !== budget.store) lane.readyBudget = this.#newBudget(lane.address, budget.concurrency);
-    const waiting = ready.find(call => !this.#trySend(lane, call, false, lane.readyBudget));
-    lane.held = held.filter(call => !call.isDone);
+    if (outbox.readyBudget?.store !== budget.store)
+      outbox.readyBudget = this.#newBudget(outbox.address, budget.concurrency);
+    const waiting = ready.find(call => !this.#trySend(outbox, call, false, outbox.readyBudget));
+    outbox.held = held.filter(call => !call.isDone);
     // Only the first call's wait for space is awaited.
-    if (waiting?.args instanceof Promise) lane.held = [...new Set([waiting, ...lane.held])];
-    else if (waiting !== undefined) await this.#widenIfStalled(lane.readyBudget, waiting, signal);
+    if (waiting?.args instanceof Promise) outbox.held = [...new Set([waiting, ...outbox.held])];
+    else if (waiting !== undefined) await this.#widenIfStalled(outbox.readyBudget, waiting, signal);
   }
 
   // Sends held calls until one has to wait.
-  #advance(lane: Lane, ignoresBudget = false): void {
+  #advance(outbox: Outbox, ignoresBudget = false): void {
     let at = 0;
-    for (const call of lane.held) {
-      if (!call.isDone && !this.#trySend(lane, call, ignoresBudget)) break;
+    for (const call of outbox.held) {
+      if (!call.isDone && !this.#trySend(outbox, call, ignoresBudget)) break;
       // JavaScriptCore retains the old variables of `#pump`, and through them the call's result.
       Object.assign(call, { result: undefined, task: undefined });
       at++;
     }
-    lane.held.splice(0, at);
-    if (at > 0 && lane.deadline !== undefined) lane.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
+    outbox.held.splice(0, at);
+    if (at > 0 && outbox.deadline !== undefined) outbox.deadline = now() + ARGUMENT_SPACE_TIMEOUT_MS;
   }
 
   // Returns false if the call must wait.
-  #trySend(lane: Lane, call: HeldCall, ignoresBudget: boolean, budget = lane.budget): boolean {
+  #trySend(outbox: Outbox, call: HeldCall, ignoresBudget: boolean, budget = outbox.budget): boolean {
     const store = this.#pool.store();
     try {
       if (!(isRef(call.args) || call.args instanceof Promise)) {
         if (!(call.isReleased || ignoresBudget || budget.admits(call.bytes))) return false;
-        call.args = putArguments(store, call.args, lane.spaceWait);
+        call.args = putArguments(store, call.args, outbox.spaceWait);
       }
       if (!isRef(call.args)) return false;
       const { method, args, needs, bytes, actorCall, result, task } = call;
       const sent = { method, args, needs, bytes, actorCall };
-      if (task !== undefined ? !task.send(args, budget) : !this.#trySendMethod(store, lane, sent, result)) {
-        call.args = awaitFreeEntry(store, lane.spaceWait).then(() => args);
+      if (task !== undefined ? !task.send(args, budget) : !this.#trySendMethod(store, outbox, sent, result)) {
+        call.args = awaitFreeEntry(store, outbox.spaceWait).then(() => args);
         return false;
       }
-      this.#unhold(lane, call);
+      this.#unhold(outbox, call);
     } catch (error) {
-      this.#fail(lane, call, error);
+      this.#fail(outbox, call, error);
     }
     return true;
   }
 
   // Returns false if the object table is full.
-  #trySendMethod(store: Store, lane: Lane, call: StoredCall, result: HeldCall["result"]): boolean {
-    if (!("promise" in result)) return Boolean(this.#submit(lane, call, result));
+  #trySendMethod(store: Store, outbox: Outbox, call: StoredCall, result: HeldCall["result"]): boolean {
+    if (!("promise" in result)) return Boolean(this.#submit(outbox, call, result));
     const entry = pendingOf(store).tryPromiseBare();
     // Release the ref explicitly, or the freed arguments would occupy a table entry until the next GC.
     const release = () => store.closed || refsOf(store).release([call.args]);
-    if (entry !== undefined) result.resolve(this.#run(store, lane, call, entry).finally(release));
+    if (entry !== undefined) result.resolve(this.#run(store, outbox, call, entry).finally(release));
     return entry !== undefined;
   }
 
-  #fail(lane: Lane, call: HeldCall, error: unknown): void {
+  #fail(outbox: Outbox, call: HeldCall, error: unknown): void {
     if (call.isDone) return;
-    this.#unhold(lane, call);
+    this.#unhold(outbox, call);
     const { method, args, result } = call;
     const store = this.#pool.store();
     const failure = () => (call.task ? requestFailure : failureOf)(error, { task: method, pid: process.pid });

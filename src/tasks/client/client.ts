@@ -164,10 +164,10 @@ export abstract class PoolClient implements TaskPool {
     call.stopped?.throwIfAborted();
     if (this.#isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
-      const snapshot = isRef(list) ? undefined : valuesOf(this.store).codec.snapshot(list);
-      const [waiting, copy] = [{ ...call, options: { ...call.options } }, snapshot ?? list];
-      const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(waiting, copy));
-      submitted.catch(() => snapshot?.[Symbol.dispose]());
+      const copy = isRef(list) ? undefined : valuesOf(this.store).codec.encodeCopy(list);
+      const [waiting, source] = [{ ...call, options: { ...call.options } }, copy ?? list];
+      const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(waiting, source));
+      submitted.catch(() => copy?.[Symbol.dispose]());
       return this.shutdown.track(submitted);
     }
     this.#checkSpace();

@@ -1,17 +1,17 @@
 import { isTypedArray } from "node:util/types";
 import { isThenable, whenAborted } from "../../base/async/race.ts";
+import { EncodedCopy, isImmutable, type Preserved } from "../../object/encoded.ts";
 import { payloadBytes } from "../../object/item.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { isImmutable, type Preserved, Snapshot } from "../../object/snapshot.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { BUDGET_SHARE } from "../protocol/budget.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
-const MAX_SNAPSHOT_BYTES = 32 * 2 ** 20;
-/** Approximate memory per snapshot, on top of its payload. */
-const SNAPSHOT_OVERHEAD_BYTES = 200;
+const MAX_COPIED_BYTES = 32 * 2 ** 20;
+/** Approximate memory per copy, on top of its payload. */
+const COPY_OVERHEAD_BYTES = 200;
 
 export type Items = Iterable<unknown> | AsyncIterable<unknown>;
 
@@ -42,9 +42,9 @@ export function sendChunks(items: Items, size: number, sink: ChunkSink): Promise
 function preserveAll(items: readonly unknown[], sink: ChunkSink): Iterable<unknown> {
   let bytes = 0;
   const preserved = items.map(item => {
-    if (bytes >= MAX_SNAPSHOT_BYTES || isImmutable(item) || isThenable(item)) return undefined;
+    if (bytes >= MAX_COPIED_BYTES || isImmutable(item) || isThenable(item)) return undefined;
     const one = sink.preserve(item);
-    bytes += one.bytes + SNAPSHOT_OVERHEAD_BYTES;
+    bytes += one.bytes + COPY_OVERHEAD_BYTES;
     return one;
   });
   return items.values().map((item, i) => preserved[i]?.restore() ?? item);
@@ -66,13 +66,13 @@ async function sendCollected(items: readonly unknown[], size: number, sink: Chun
 function copiesFrom(items: readonly unknown[], first: number, size: number, sink: ChunkSink): Map<number, ChunkCopy> {
   sink.flush();
   const copies = new Map<number, ChunkCopy>();
-  for (let start = first, bytes = 0; start < items.length && bytes < MAX_SNAPSHOT_BYTES; start += size) {
+  for (let start = first, bytes = 0; start < items.length && bytes < MAX_COPIED_BYTES; start += size) {
     const chunk = items.slice(start, start + size);
     if (chunk.every(isImmutable)) continue;
     try {
       const copy = sink.copy(chunk);
       copies.set(start, copy);
-      bytes += copy.bytes + SNAPSHOT_OVERHEAD_BYTES;
+      bytes += copy.bytes + COPY_OVERHEAD_BYTES;
     } catch {
       // Ignore the error for now. It recurs when this chunk is sent, after any errors of earlier items.
       break;
@@ -114,16 +114,16 @@ function closedOnAbort(items: AsyncIterable<unknown>, signal: AbortSignal): Asyn
 /** Smaller chunks are cheap to copy twice, and many of them would fill the object table. */
 const MIN_STORED_BYTES = 16_384;
 
-/** The argument list of a chunk that waits to be sent: stored already, or a snapshot. */
+/** The argument list of a chunk that waits to be sent: stored already, or a copy. */
 export interface ChunkCopy {
-  readonly list: ObjectRef | Snapshot;
+  readonly list: ObjectRef | EncodedCopy;
   readonly bytes: number;
 }
 
 /** Copies the waiting chunks of a `map`. While the store has ample space they go there, which saves a second copy. */
 export class ChunkCopies {
   readonly #store: Store;
-  readonly #unsent = new Set<ObjectRef | Snapshot>();
+  readonly #unsent = new Set<ObjectRef | EncodedCopy>();
   #bytesLeft: number;
 
   constructor(store: Store, freeBytes: number) {
@@ -138,7 +138,7 @@ export class ChunkCopies {
     return codec.withEncoded(list, encoded => {
       const bytes = payloadBytes(encoded);
       const ref = bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft ? writer.tryPut(encoded) : undefined;
-      const copy = ref ?? new Snapshot(encoded);
+      const copy = ref ?? new EncodedCopy(encoded);
       if (ref !== undefined) this.#bytesLeft -= bytes;
       this.#unsent.add(copy);
       return { list: copy, bytes };
@@ -153,7 +153,7 @@ export class ChunkCopies {
   /** Releases the chunks that were never sent. */
   close(): void {
     for (const list of this.#unsent)
-      if (list instanceof Snapshot) list[Symbol.dispose]();
+      if (list instanceof EncodedCopy) list[Symbol.dispose]();
       else freeArguments(this.#store, list);
     this.#unsent.clear();
   }

@@ -22,7 +22,7 @@ export interface TaskReport {
   readonly waitsFor?: string | undefined;
 }
 
-/** A snapshot of a host's tasks, workers and actors. */
+/** The current state of a host's tasks, workers and actors. */
 export interface HostReport extends Progress {
   /** This node's name, in a cluster. */
   readonly node?: string | undefined;

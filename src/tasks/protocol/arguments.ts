@@ -2,14 +2,14 @@ import { attempt } from "../../base/attempt.ts";
 import { LockTimeoutError, StoreDestroyedError } from "../../base/errors.ts";
 import { Code } from "../../native/code.ts";
 import type { BareRef } from "../../object/bare-ref.ts";
+import type { EncodedCopy } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import type { Snapshot } from "../../object/snapshot.ts";
 import { type GatedStore, gateOf, inspectorOf, pendingOf, refsOf, storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import type { TaskCall } from "./task-call.ts";
 
-/** An argument list for a call: the list itself, a snapshot of it, or its object if it is stored already. */
-export type ListSource = readonly unknown[] | Snapshot | ObjectRef;
+/** An argument list for a call: the list itself, a copy of it, or its object if it is stored already. */
+export type ListSource = readonly unknown[] | EncodedCopy | ObjectRef;
 
 /** Replaces the arguments that are refs with their values. Nested refs stay refs. The signal aborts the wait. */
 export async function resolveArguments(

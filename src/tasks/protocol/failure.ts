@@ -11,8 +11,8 @@ import { REDUCE } from "../../codec/classes/serializers.ts";
 import { encodableError } from "../../codec/encodable-error.ts";
 import { storedError } from "../../codec/wire/errors.ts";
 import { Code } from "../../native/code.ts";
+import type { EncodedCopy } from "../../object/encoded.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import type { Snapshot } from "../../object/snapshot.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { type GatedStore, gateOf, pendingOf, valuesOf } from "../../store/access.ts";
@@ -222,14 +222,14 @@ function reject(store: Store, result: ObjectRef, failure: Failure): void {
     stored = failure.withoutRefs;
     outcome = attempt(store, result, stored);
   }
-  // Snapshot the error, because the next task may reuse one of its buffers.
-  if (outcome === "full") void retryLater(store, result, stored, valuesOf(store).codec.snapshot(stored));
+  // Copy the error, because the next task may reuse one of its buffers.
+  if (outcome === "full") void retryLater(store, result, stored, valuesOf(store).codec.encodeCopy(stored));
 }
 
 function attempt(
   store: Store,
   result: ObjectRef,
-  failure: Failure | Snapshot,
+  failure: Failure | EncodedCopy,
   overflows = false,
 ): "done" | "full" | "refused" {
   try {
@@ -242,15 +242,15 @@ function attempt(
   }
 }
 
-async function retryLater(store: Store, result: ObjectRef, failure: Failure, snapshot: Snapshot): Promise<void> {
-  using _ = snapshot;
+async function retryLater(store: Store, result: ObjectRef, failure: Failure, copy: EncodedCopy): Promise<void> {
+  using _ = copy;
   const overflowAt = now() + OVERFLOW_DELAY_MS.stalled;
-  const retry = (value: Failure | Snapshot) =>
+  const retry = (value: Failure | EncodedCopy) =>
     gateOf(store).retry(store => attempt(store, result, value, now() >= overflowAt));
   let outcome = "full";
   for (const end = now() + FAILURE_SPACE_TIMEOUT_MS; outcome === "full" && now() < end; ) {
     await sleep(FAILURE_RETRY_MS);
-    outcome = await retry(snapshot);
+    outcome = await retry(copy);
   }
   if (outcome !== "done" && (await retry(failure.short)) === "full") pendingOf(store).fail(result, Code.LOST);
 }

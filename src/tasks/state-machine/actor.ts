@@ -29,7 +29,7 @@ export interface ActorLimits {
 }
 
 /** The unfinished calls of one caller. */
-class Lane<Call> {
+class Inbox<Call> {
   /** The queued calls in order, mixed with some that have ended. */
   readonly queue: Call[] = [];
   queued = 0;
@@ -44,9 +44,9 @@ export class ActorState<Call extends QueuedCall> {
   target: Target | undefined;
   restarts: number;
   readonly #limits: ActorLimits;
-  readonly #lanes = new Map<Caller, Lane<Call>>();
-  /** The lanes that may have calls to send. */
-  readonly #changed = new Set<Lane<Call>>();
+  readonly #inboxes = new Map<Caller, Inbox<Call>>();
+  /** The inboxes that may have calls to send. */
+  readonly #changed = new Set<Inbox<Call>>();
   /** The waiting calls whose arguments have become ready. */
   #resolved: Call[] = [];
   /** Calls on another node fail if that node dies, so only enough go in advance to cover a round trip. */
@@ -67,22 +67,22 @@ export class ActorState<Call extends QueuedCall> {
 
   /** Whether the instance has any call. */
   get isBusy(): boolean {
-    return this.#lanes.values().some(({ sent }) => sent > 0);
+    return this.#inboxes.values().some(({ sent }) => sent > 0);
   }
 
   add(call: Call): void {
-    const lane = this.#lanes.get(call.caller) ?? getOrInsert(this.#lanes, call.caller, new Lane());
+    const inbox = this.#inboxes.get(call.caller) ?? getOrInsert(this.#inboxes, call.caller, new Inbox());
     call.state = "queued";
     this.calls.set(call.number, call);
-    lane.queue.push(call);
-    lane.queued++;
-    this.#changed.add(lane);
+    inbox.queue.push(call);
+    inbox.queued++;
+    this.#changed.add(inbox);
   }
 
   /** The arguments of a call are ready. */
   resolve(call: Call): void {
     if (call.state === "waiting") this.#resolved.push(call);
-    else if (call.state === "queued") this.#changed.add(this.#lanes.get(call.caller)!);
+    else if (call.state === "queued") this.#changed.add(this.#inboxes.get(call.caller)!);
   }
 
   /** Removes a call that the instance has finished. */
@@ -90,19 +90,19 @@ export class ActorState<Call extends QueuedCall> {
     this.#failures = 0;
     if (this.target === "node") {
       if (now - call.sentAt > ACTOR_WINDOW_MS) this.#ahead >>= 1;
-      else if (this.#lanes.get(call.caller)!.queued > 0) this.#ahead = Math.min(MAX_AHEAD, this.#ahead + 1);
+      else if (this.#inboxes.get(call.caller)!.queued > 0) this.#ahead = Math.min(MAX_AHEAD, this.#ahead + 1);
     }
     this.remove(call);
   }
 
   remove(call: Call): void {
     if (call.state === "ended") return;
-    const lane = this.#lanes.get(call.caller)!;
-    lane[call.state]--;
+    const inbox = this.#inboxes.get(call.caller)!;
+    inbox[call.state]--;
     call.state = "ended";
     this.calls.delete(call.number);
-    if (lane.queued > 0) this.#changed.add(lane);
-    else if (lane.waiting + lane.sent === 0) this.#lanes.delete(call.caller);
+    if (inbox.queued > 0) this.#changed.add(inbox);
+    else if (inbox.waiting + inbox.sent === 0) this.#inboxes.delete(call.caller);
   }
 
   /** A sent call is known not to have reached its instance, which is about to be closed. */
@@ -127,30 +127,30 @@ export class ActorState<Call extends QueuedCall> {
     const { concurrency } = this.#limits;
     const isLocal = this.target === "process";
     const maxSent = isLocal ? Number.POSITIVE_INFINITY : concurrency + this.#ahead;
-    const move = (call: Call, lane: Lane<Call>, to: "waiting" | "sent") => {
-      lane[call.state as "queued" | "waiting"]--;
-      lane[to]++;
+    const move = (call: Call, inbox: Inbox<Call>, to: "waiting" | "sent") => {
+      inbox[call.state as "queued" | "waiting"]--;
+      inbox[to]++;
       call.state = to;
       (to === "sent" ? send : wait).push(call);
     };
     for (const call of this.#resolved.splice(0)) {
       if (call.state !== "waiting") continue;
-      const lane = this.#lanes.get(call.caller)!;
-      move(call, lane, "sent");
-      this.#changed.add(lane);
+      const inbox = this.#inboxes.get(call.caller)!;
+      move(call, inbox, "sent");
+      this.#changed.add(inbox);
     }
     const isMixed = this.#changed.size > 1 || send.length > 1;
-    for (const lane of this.#changed) {
+    for (const inbox of this.#changed) {
       let at = 0;
-      for (; at < lane.queue.length && lane.waiting < concurrency && lane.sent < maxSent; at++) {
-        const call = lane.queue[at]!;
+      for (; at < inbox.queue.length && inbox.waiting < concurrency && inbox.sent < maxSent; at++) {
+        const call = inbox.queue[at]!;
         if (call.state === "ended") continue;
         const mustWait = isLocal && hasPendingArguments(call);
         // Don't start waiting too early: it fetches remote arguments, and those of a long queue may not fit the store.
-        if (mustWait && lane.sent > concurrency) break;
-        move(call, lane, mustWait ? "waiting" : "sent");
+        if (mustWait && inbox.sent > concurrency) break;
+        move(call, inbox, mustWait ? "waiting" : "sent");
       }
-      lane.queue.splice(0, at);
+      inbox.queue.splice(0, at);
     }
     this.#changed.clear();
     if (isMixed) send.sort((a, b) => a.number - b.number);
@@ -181,7 +181,7 @@ export class ActorState<Call extends QueuedCall> {
     this.target = undefined;
     this.#ahead = 0;
     this.#resolved = [];
-    for (const collection of [this.calls, this.#lanes, this.#changed]) collection.clear();
+    for (const collection of [this.calls, this.#inboxes, this.#changed]) collection.clear();
     for (const call of calls) if (call.state !== "ended") this.add(call);
     return started;
   }

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { pause } from "../../base/async/race.ts";
+import type { Preserved } from "../../object/encoded.ts";
 import { ObjectRef } from "../../object/ref.ts";
-import type { Preserved } from "../../object/snapshot.ts";
 import { ignore } from "../../rpc/dispatch.ts";
 import { random } from "../../runtime/values/random.ts";
 import { valuesOf } from "../../store/access.ts";
@@ -245,12 +245,12 @@ async function fulfilAll(
   values: readonly unknown[],
   used: UsedArguments,
 ): Promise<void> {
-  using snapshots = new DisposableStack();
+  using copies = new DisposableStack();
   for (let rest = [...values]; rest.length > 0; ) {
     const waiting = fulfilWhenFits(store, results[rest.length - 1]!, rest.pop(), used);
     if (waiting === undefined) continue;
     try {
-      rest = rest.map(value => snapshots.use(valuesOf(store).codec.snapshot(value)));
+      rest = rest.map(value => copies.use(valuesOf(store).codec.encodeCopy(value)));
     } finally {
       await waiting;
     }

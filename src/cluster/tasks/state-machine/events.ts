@@ -34,7 +34,7 @@ export type Offer = is.Shape<typeof isOffer>;
 export const isOffer = is.object({
   owner: is.string,
   id: is.count,
-  /** The name of the `Group`. */
+  /** The name of the `Group`. Released nodes know the field by this name. */
   lane: is.string,
   /** The highest priority in the group. */
   priority: is.number,

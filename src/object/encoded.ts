@@ -26,7 +26,7 @@ export class Encoded implements EncodedValue {
  * An encoded value that owns its bytes, refs and parts, so the caller may mutate the original, dispose of its refs and
  * end its leases. It copies large buffers, so it is used only when a put is deferred.
  */
-export class Snapshot extends Encoded implements Disposable {
+export class EncodedCopy extends Encoded implements Disposable {
   /** Keeps the objects that the value refers to alive. */
   readonly retained: readonly ObjectRef[];
 
@@ -66,7 +66,7 @@ export interface Preserved {
   restore(): unknown;
 }
 
-/** Whether a value can neither change nor be released, so that it needs no snapshot. */
+/** Whether a value can neither change nor be released, so that it needs no copy. */
 export function isImmutable(value: unknown): boolean {
   return typeof value === "object" ? value === null : typeof value !== "function";
 }
