@@ -64,6 +64,7 @@ async function open(fs, serverDistDir) {
 
 function idOfDirectory(directory) {
   // With imports, the bundler would warn about edge code, and deploy the whole project because of the unknown path.
+  /** @type {any[]} */
   const [fs, crypto] = ["fs", "crypto"].map(name => globalThis.process.getBuiltinModule(name));
   return crypto.createHash("sha256").update(fs.realpathSync(directory)).digest("hex").slice(0, 16);
 }
@@ -76,10 +77,10 @@ function shareTags(store, prefix, empty) {
   // If the record becomes unusable, everything cached expires, and this server starts its own.
   const own = new Map();
   let lost;
-  const shared = work => {
-    if (lost !== undefined) return undefined;
-    return attempt(work, () => void (lost = { expired: Math.floor(now()) }));
+  const giveUp = () => {
+    lost = { expired: Math.floor(now()) };
   };
+  const shared = work => (lost === undefined ? attempt(work, giveUp) : undefined);
   tagsManifest.get = tag => {
     const { byTag, others } = shared(() => tags.value) ?? { byTag: own, others: lost };
     return byTag.get(prefix + tag) ?? others;
@@ -98,7 +99,7 @@ function shareTags(store, prefix, empty) {
 let hasWarned = false;
 
 /** Keeps the site working if a store fails, as it does after `plasmid destroy`. */
-function attempt(work, otherwise = () => undefined) {
+function attempt(work, otherwise = () => {}) {
   try {
     return work();
   } catch (error) {

@@ -5,6 +5,7 @@ import { installPackages } from "../build/setup.ts";
 import { type CommandResult, run } from "../command.ts";
 import { root } from "../paths.ts";
 import { lintSystems } from "./linux-only.ts";
+import { lintLua } from "./lua.ts";
 import { checkPythonTypes } from "./pyright.ts";
 import { lintPython } from "./ruff.ts";
 import { lintRegexes } from "./slow-regexes.ts";
@@ -21,10 +22,12 @@ export const linters: Linter[] = [
   // "types" comes first, because it generates the declarations that the type checks below read.
   { name: "types", inputs: /^(src|types|scripts|docs\/reference)\/|^package\.json$/, lint: lintTypes },
   { name: "tsc", inputs: /\.(ts|json)$/, lint: () => tsc(".") },
-  { name: "biome", inputs: /\.(ts|json|grit)$/, lint: biome },
+  { name: "biome", inputs: /\.(ts|c?js|json|grit)$/, lint: biome },
   // Browser code has different globals, so it has its own tsconfig.
   { name: "tsc, dashboard", inputs: /^perf\/|\.json$/, lint: () => tsc("perf/dashboard/client") },
   { name: "tsc, page", inputs: /^src\/|\.json$/, lint: () => tsc("src/server/page/client") },
+  { name: "tsc, JavaScript", inputs: /^types\/|\.(js|json)$/, lint: () => tsc("scripts/lint/javascript") },
+  { name: "luacheck", inputs: /^src\/cluster\/directory\//, lint: lintLua },
   { name: "clang-format", inputs: /\.([ch]|clang-format)$/, lint: clangFormat },
   { name: "ruff", inputs: /\.(py|toml)$/, lint: lintPython },
   { name: "pyright", inputs: /\.py$|^pyrightconfig\.json$/, lint: () => checkPythonTypes() },

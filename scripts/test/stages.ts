@@ -131,7 +131,7 @@ async function compareCounts(): Promise<Outcome> {
 
 /** Jobs start in this order, so the stages with the longest ones come early. */
 export const STAGES: readonly Stage[] = [
-  { name: "lint", about: "the linters and type checkers", programs: [], required: lintSteps },
+  { name: "lint", about: "the linters and type checkers", programs: ["luacheck"], required: lintSteps },
   {
     name: "stepper",
     about: "kills a process after every instruction of every operation",

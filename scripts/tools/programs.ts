@@ -33,6 +33,7 @@ const PROGRAMS = {
     purpose: "Arrow tables in Python",
     isAvailable: () => findArrowPython() !== undefined,
   },
+  luacheck: { debian: "lua-check", purpose: "the style of Lua scripts", isAvailable: isOnPath("luacheck") },
   promtool: { debian: "prometheus", purpose: "metrics", isAvailable: isOnPath("promtool") },
   zsh: { debian: "zsh", purpose: "completion", isAvailable: isOnPath("zsh") },
   fish: { debian: "fish", purpose: "completion", isAvailable: isOnPath("fish") },

@@ -16,7 +16,8 @@ const script = new Script(`(function (module, require, __dirname, __filename) {$
 script.runInThisContext()(module, createRequire(filename), directory, filename);
 
 if (require.main === module) {
-  for (const source of ["src/index.ts", "src/tasks/index.ts", "src/tasks/worker/run-worker.ts"]) module.exports[source]();
+  for (const source of ["src/index.ts", "src/tasks/index.ts", "src/tasks/worker/run-worker.ts"])
+    module.exports[source]();
   writeFileSync(`${bytecode}.${process.pid}`, script.createCachedData());
   renameSync(`${bytecode}.${process.pid}`, bytecode);
 }

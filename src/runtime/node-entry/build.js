@@ -18,13 +18,16 @@ export function updateBundle(root) {
     // Only the sources of a checkout change. In an installed copy, modification times are arbitrary.
     if (!fs.existsSync(join(root, ".git"))) return undefined;
     const sources = fs.readdirSync(join(root, "src"), { recursive: true }).map(file => join("src", file));
-    if (![SCRIPT, ...sources].some(file => modifiedAt(file) > builtAt)) return undefined;
+    if (![SCRIPT, ...sources].some(file => (modifiedAt(file) ?? 0) > builtAt)) return undefined;
   }
 
   const { spawnSync } = process.getBuiltinModule("node:child_process");
   const { status, error, stderr } = spawnSync("bun", [SCRIPT], { cwd: root, timeout: TIMEOUT_MS });
   if (status === 0) return undefined;
   const state = builtAt === undefined ? "is not built" : "is older than its sources";
-  const cause = error?.code === "ENOENT" ? "" : ` Bun failed to build it:\n${error ?? stderr}\n`;
+  const cause =
+    /** @type {NodeJS.ErrnoException} */ (error)?.code === "ENOENT"
+      ? ""
+      : ` Bun failed to build it:\n${error ?? stderr}\n`;
   return `This copy of plasmid-store is from git, and its code for Node.js ${state}.${cause} Install the package from npm, or build that code with: npx -y bun@1.4.5 "${join(root, SCRIPT)}"`;
 }

@@ -28,7 +28,7 @@ function startBun(bun) {
   child.on("exit", (code, signal) => process.exit(code ?? 128 + require("node:os").constants.signals[signal]));
 }
 
-const command = args.find((word, i) => !word.startsWith("-") && !/^--(store|directory)$/.test(args[i - 1]));
+const command = args.find((word, i) => !word.startsWith("-") && !/^--(store|directory)$/.test(args[i - 1] ?? ""));
 // On other systems Bun would not help, and the command itself says what to do.
 const isServe = command === "serve" && process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
 // Bun cannot load the dependencies from the archives of Yarn's Plug'n'Play.
@@ -41,7 +41,7 @@ if (bun) {
   process.exitCode = 1;
   console.error(
     isPnp
-      ? 'plasmid serve runs on Bun, which does not support Yarn\'s Plug\'n\'Play. Set "nodeLinker: node-modules" in .yarnrc.yml.'
+      ? "plasmid serve runs on Bun, which does not support Yarn's Plug'n'Play. Set \"nodeLinker: node-modules\" in .yarnrc.yml."
       : `plasmid serve needs Bun 1.4.5 or newer, which is neither on the PATH nor in node_modules.
 Install it with: npm install bun
 Its install script must run, which pnpm and --ignore-scripts prevent.

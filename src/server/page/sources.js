@@ -1,7 +1,8 @@
 /** The page's source files, imported as text so that the compiled executable embeds them. */
-import * as sizes from "../../base/units/size-text.ts";
+
 import uplot from "uplot/dist/uPlot.iife.min.js" with { type: "text" };
 import uplotStyle from "uplot/dist/uPlot.min.css" with { type: "text" };
+import * as sizes from "../../base/units/size-text.ts";
 import api from "./client/api.ts" with { type: "text" };
 import caches from "./client/caches.ts" with { type: "text" };
 import channels from "./client/channels.ts" with { type: "text" };
@@ -34,7 +35,9 @@ export default {
   // This build of uPlot is a plain script that declares a variable, so add an export.
   "uplot.js": `${uplot}\nexport default uPlot;\n`,
   // Rebuild size-text.ts from its functions. The server imports it as a module, so it can't also be imported as text.
-  "size-text.ts": Object.entries(sizes).map(([name, fn]) => `export const ${name} = ${fn};\n`).join(""),
+  "size-text.ts": Object.entries(sizes)
+    .map(([name, fn]) => `export const ${name} = ${fn};\n`)
+    .join(""),
   "api.ts": api,
   "caches.ts": caches,
   "channels.ts": channels,
