@@ -25,10 +25,10 @@ export async function commandLinePage(): Promise<string> {
   const common = [...Map.groupBy(commands.flatMap(optionsOf), keyOf).values()]
     .filter(uses => uses.length >= MIN_COMMON)
     .map(uses => uses[0]!);
-  const index = commands.map(command => [`[${code(command.name())}](#plasmid-${command.name()})`, command.summary()]);
+  const index = commands.map(command => `[${code(command.name())}](#plasmid-${command.name()})`);
   return page("the help of the commands", [
     INTRODUCTION,
-    table(["command", "purpose"], index),
+    wrap(`The commands: ${index.join(", ")}.`),
     "## Common options",
     table(
       ["option", "effect", "commands"],
