@@ -49,7 +49,7 @@ test("an error from the installed package shows the application's source code", 
     `import { Store } from "plasmid-store";
     using store = Store.open("stack", { capacity: "1MiB", lifetime: "last-close" });
     function ask() { store.lease("nobody"); }
-    const late = await store.get("never", { timeoutMs: 1 }).catch(error => error);
+    const late = await store.get("never", { timeout: 1 }).catch(error => error);
     console.log(late.stack.includes(" at "));
     ask();`,
   );

@@ -76,7 +76,7 @@ test("Pool.connect waits for a server, which makes an existing store adopt its o
   const directory = folder.path;
   using reader = Store.open("main", { directory });
   const stop = new AbortController();
-  const connecting = Pool.connect("main", { directory, timeoutMs: "2m", signal: stop.signal });
+  const connecting = Pool.connect("main", { directory, timeout: "2m", signal: stop.signal });
   const modules = join(import.meta.dir, "tasks");
   const args = ["--capacity", "8MiB", "--spill", spill.path, "--workers", "1", "--modules", modules];
   await using server = await ServeProcess.start(directory, args);
@@ -91,7 +91,7 @@ test("Pool.connect stops waiting at its timeout or signal, and does not wait wit
   using folder = new TestFolder();
   const directory = folder.path;
   await expect(Pool.connect("main", { directory })).rejects.toThrow(NodeUnavailableError);
-  await expect(Pool.connect("main", { directory, timeoutMs: 50 })).rejects.toThrow(NodeUnavailableError);
+  await expect(Pool.connect("main", { directory, timeout: 50 })).rejects.toThrow(NodeUnavailableError);
   for (const signal of [AbortSignal.abort(), AbortSignal.timeout(50)])
     await expect(Pool.connect("main", { directory, signal })).rejects.toThrow(AbortedError);
 });

@@ -126,7 +126,7 @@ describe("expireByTag", () => {
 
   test("deletes the values if the cache has no space for its table, and refuses bad calls", () => {
     const cache = freshCache<Uint8Array>({ capacity: "1MiB", grace: "1h" });
-    using store = Store.open(`cache/${cache.name}`, { directory, fullTimeoutMs: 0 });
+    using store = Store.open(`cache/${cache.name}`, { directory, fullTimeout: 0 });
     cache.set("a", new Uint8Array(1), { tags });
     store.pin(store.find("=a")!);
     expect(() => {

@@ -47,7 +47,7 @@ const numbers = (from: number, to: number) => Array.from({ length: to - from }, 
 test("a send that times out is not advised to use the overflow that it already has", async () => {
   using channel = Channel.open<number>(freshStore(), "jobs", { capacity: 1 });
   await channel.send(1);
-  await expect(channel.send(2, { timeoutMs: 0 })).rejects.toThrow("Use a longer timeout");
+  await expect(channel.send(2, { timeout: 0 })).rejects.toThrow("Use a longer timeout");
 });
 
 test("messages of any size arrive in the order in which they were sent", async () => {
@@ -144,7 +144,7 @@ test("a wait for capacity stops on timeout, on abort, or when the channel ends",
   using channel = Channel.open<number>(store, "jobs", { capacity: 2 });
   using other = Channel.open<number>(sameStore(store), "jobs");
   await channel.sendMany([1, 2]);
-  await expect(channel.send(3, { timeoutMs: 10 })).rejects.toThrow(ChannelFullError);
+  await expect(channel.send(3, { timeout: 10 })).rejects.toThrow(ChannelFullError);
   await expect(channel.send(4, { signal: AbortSignal.timeout(10) })).rejects.toThrow(AbortedError);
   const late = channel.send(5);
   expect(channel.trySend(6)).toBe(false);
@@ -442,7 +442,7 @@ test("invalid arguments cause errors that name them", async () => {
   await expect(channel.each(() => {}, { onError: "log" as never })).rejects.toThrow('onError is "log"');
   await expect(channel.each(() => {}, 4 as never)).rejects.toThrow("The options are 4");
   await expect(channel.send(1, 5000 as never)).rejects.toThrow("The options are 5000");
-  await expect(channel.send(1, { timeoutMs: -1 })).rejects.toThrow(InvalidArgumentError);
+  await expect(channel.send(1, { timeout: -1 })).rejects.toThrow(InvalidArgumentError);
   for (let i = 0; i < 64; i++) channel.leased();
   expect(() => channel.leased()).toThrow("has 64 receivers");
 });
@@ -468,12 +468,12 @@ test("closing a channel or its store ends its loops and leases", async () => {
 });
 
 test("a message that waits for space in the store does not delay other senders", async () => {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
   using channel = Channel.open<unknown>(store, "jobs", { capacity: 1 });
   using other = Channel.open<unknown>(sameStore(store), "jobs");
   const full = store.put(new Uint8Array(800_000), { pin: true });
   const large = new Uint8Array(300_000).fill(7);
-  await expect(channel.send(large, { timeoutMs: 20 })).rejects.toThrow(TimedOutError);
+  await expect(channel.send(large, { timeout: 20 })).rejects.toThrow(TimedOutError);
   const sending = channel.send(large);
   await other.send("small");
   expect(await take(channel, 1)).toEqual(["small"]);
@@ -483,7 +483,7 @@ test("a message that waits for space in the store does not delay other senders",
 });
 
 test.each(["times out", "is aborted", "is closed"])("a waiting send that %s leaves no space reserved", async how => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   using channel = Channel.open<unknown>(store, "jobs");
   store.put(new Uint8Array(2_500_000), { pin: true });
   const abort = new AbortController();
@@ -498,7 +498,7 @@ test.each(["times out", "is aborted", "is closed"])("a waiting send that %s leav
 
 /** A channel in a store without space for a text of 10,000 characters. */
 function withoutSpace(options?: ChannelOptions) {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
   const channel = Channel.open<unknown>(store, "jobs", options);
   const [large, small] = [600_000, 50_000].map(bytes => store.put(new Uint8Array(bytes), { pin: true }));
   expect(() => {
@@ -521,7 +521,7 @@ test("a large message that follows a small one in a full store is sent in order"
 
 test("a message is not sent after its wait for space has failed", async () => {
   const { store, channel, large, text } = withoutSpace();
-  await expect(channel.send(text, { timeoutMs: 1 })).rejects.toThrow(TimedOutError);
+  await expect(channel.send(text, { timeout: 1 })).rejects.toThrow(TimedOutError);
   store.free(large);
   await channel.send(text);
   await Bun.sleep(5);
@@ -540,7 +540,7 @@ test.each(["error", "wait"] as const)("a large message that is refused frees its
   using channel = Channel.open<unknown>(store, "jobs", { capacity: 1, overflow });
   await channel.send(1);
   const { used } = store.stats();
-  await expect(channel.send(new Uint8Array(500_000), { timeoutMs: 1 })).rejects.toThrow(ChannelFullError);
+  await expect(channel.send(new Uint8Array(500_000), { timeout: 1 })).rejects.toThrow(ChannelFullError);
   expect(store.stats().used).toBeLessThan(used + 500_000);
 });
 
@@ -692,7 +692,7 @@ test("an object that small messages share stays until the last of them is done",
 });
 
 test("small messages are stored individually if the store has no space for a batch", async () => {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
   using channel = Channel.open<string>(store, "lines");
   const fill: ObjectRef[] = [];
   expect(() => {
@@ -700,7 +700,7 @@ test("small messages are stored individually if the store has no space for a bat
   }).toThrow("full");
   for (let i = 0; i < 20; i++) store.free(fill[2 * i]!);
   const lines = Array.from({ length: 15 }, (_, i) => `${i}`.padEnd(1000, "."));
-  await channel.sendMany(lines, { timeoutMs: HANG_MS });
+  await channel.sendMany(lines, { timeout: HANG_MS });
   expect(await take(channel, 15)).toEqual(lines);
   expect(store.contains(fill[1]!)).toBe(true);
 });

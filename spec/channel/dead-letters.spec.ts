@@ -85,7 +85,7 @@ test("an ended dead-letter channel loses nothing, and a destroyed one is created
 });
 
 test("delayed retries and dead letters need no space in the store", async () => {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
   using channel = Channel.open(store, "jobs", { capacity: 4 });
   using failed = Channel.open(store, "failed", { capacity: 4 });
   await channel.sendMany([2, 3].map(messageOf));

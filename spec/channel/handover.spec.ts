@@ -96,7 +96,7 @@ test("a large fanout message stays until its last receiver is done or has left i
 });
 
 test("a fanout receiver retries a large message as it was sent while the object table is full", async () => {
-  const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
+  const store = freshStore({ maxObjects: 64, fullTimeout: 0 });
   using channel = Channel.open<Message>(store, "news", { mode: "fanout" });
   await using jobs = channel.leased();
   await channel.send(messageOf(1, 400_000));

@@ -141,7 +141,7 @@ test("a message that waits for room in the dead-letter channel keeps its error f
 });
 
 test("in a full store, a dead letter keeps its source and attempts, and can be requeued", async () => {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
   using jobs = Channel.open(store, "jobs", { capacity: 4 });
   await jobs.send(1);
   await using loop = jobs.leased({ maxAttempts: 1, deadLetter: "failed" });

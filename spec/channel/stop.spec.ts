@@ -93,7 +93,7 @@ test.each([{}, { leaseTimeout: "1h" }])(
     const consumer = channel.each(work, { concurrency: 2, onError: error => errors.push(error), ...options });
     await until(() => jobs.length === 2);
     const early = jobs[0]!.signal;
-    await consumer.stop({ timeoutMs: 1 });
+    await consumer.stop({ timeout: 1 });
     expect([early.reason, jobs[1]!.signal.reason]).toEqual([expect.any(TimedOutError), expect.any(TimedOutError)]);
     open();
     expect((await rest(channel)).join(" ")).toBe("1,2 2,2 3,1");
@@ -115,7 +115,7 @@ test("stop ends an idle fanout loop, and a loop whose store is closed", async ()
   const consumer = channel.each(work);
   await until(() => jobs.length === 1);
   store.close();
-  await consumer.stop({ timeoutMs: 0 });
+  await consumer.stop({ timeout: 0 });
   open();
 });
 
@@ -123,9 +123,9 @@ test("stop reports bad arguments, and the error of the loop", async () => {
   using channel = Channel.open(freshStore(), "jobs");
   const controller = new AbortController();
   const consumer = channel.each(() => {}, { signal: controller.signal });
-  await expect(consumer.stop({ timeoutMs: "soon" })).rejects.toThrow('timeoutMs is "soon"');
+  await expect(consumer.stop({ timeout: "soon" })).rejects.toThrow('timeout is "soon"');
   expect(channel.receivers).toBe(1);
   controller.abort();
-  await expect(consumer.stop({ timeoutMs: "1h" })).rejects.toThrow(AbortedError);
+  await expect(consumer.stop({ timeout: "1h" })).rejects.toThrow(AbortedError);
   await expect(channel.each(1 as never).stop()).rejects.toThrow(InvalidArgumentError);
 });

@@ -323,7 +323,7 @@ test("put --create leaves no store behind if it fails", async () => {
 test("unpin with an exported ref string removes only that export's pin", async () => {
   const store = freshStore();
   const ref = store.put("kept", { name: "kept", pin: true });
-  const args = ["unpin", ref.export({ ttlMs: 60_000 }), "--store", store.name];
+  const args = ["unpin", ref.export({ ttl: 60_000 }), "--store", store.name];
   await output(args);
   expect((await run(args)).code).toBe(1);
   expect(() => store.unpin(ref)).not.toThrow();

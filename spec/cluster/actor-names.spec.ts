@@ -77,7 +77,7 @@ describe.skipIf(withoutDirectory)("the name of an actor", () => {
       const running = failureOf(journals[i]!.with({ signal: controller.signal }).listen());
       journals[i]!.with({ signal: controller.signal }).call.add(100);
       await until(() => lines().at(-1) === "listening");
-      expect((await failureOf(journals[i]!.with({ timeoutMs: 20 }).add(10))).error).toBeInstanceOf(TaskCancelledError);
+      expect((await failureOf(journals[i]!.with({ timeout: 20 }).add(10))).error).toBeInstanceOf(TaskCancelledError);
       controller.abort();
       expect((await running).error).toBeInstanceOf(TaskCancelledError);
       await until(() => lines().at(-1) === "aborted");

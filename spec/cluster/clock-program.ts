@@ -9,7 +9,7 @@ const calls = {
   get: (text: string) => store.get(store.parse(text)),
   lookUp: (name: string) => node.get(name, { anywhere: true }),
   publish: async (name: string) => String(await store.putAsync(name, { name, pin: "name", anywhere: true })),
-  export: (ttlMs: number) => store.put(new Uint8Array(3_000_000).fill(7)).export({ ttlMs }),
+  export: (ttlMs: number) => store.put(new Uint8Array(3_000_000).fill(7)).export({ ttl: ttlMs }),
   /** Keeps an object of another node, and does not fetch it. */
   keep: (text: string) => store.pin(store.parse(text)),
 };

@@ -247,11 +247,11 @@ export function pinsOf({ store }: TestNode, text: string): number {
 }
 
 /** An export that expires soon, but only after a few rounds in which other nodes report their references. */
-export const BRIEF_EXPORT = { ttlMs: 500 };
+export const BRIEF_EXPORT = { ttl: 500 };
 
 /** Waits until the `BRIEF_EXPORT` of each object has expired, and only the pin for other nodes is left. */
 export async function untilOnlyOthersPin(home: TestNode, ...texts: string[]): Promise<void> {
-  await Bun.sleep(BRIEF_EXPORT.ttlMs + 50);
+  await Bun.sleep(BRIEF_EXPORT.ttl + 50);
   await until(() => texts.every(text => pinsOf(home, text) === 1));
 }
 

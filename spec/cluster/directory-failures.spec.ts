@@ -68,7 +68,7 @@ describe.skipIf(withoutDirectory)("the nodes of a cluster", () => {
 
   test("keep working while the directory is down, and are registered within a second of its restart", async () => {
     await a.store.putAsync("found", { name: "kept", pin: true, anywhere: true });
-    const held = b.store.parse(a.store.put("held").export({ ttlMs: 1000 }));
+    const held = b.store.parse(a.store.put("held").export({ ttl: 1000 }));
     await cluster.directory.kill();
     await expectWork();
     const late = failureOf(cluster.add(SMALL_STORE));

@@ -35,7 +35,7 @@ async function prepare(timeouts = FAST_DEATH) {
   const check = async () => {
     for (const node of cluster.nodes) evictUnreferenced(node);
     for (const [i, ref] of refs.entries()) expect((await c.store.get(ref)).at(-1)).toBe(i);
-    expect(await c.connection.get("name", { anywhere: true, timeoutMs: 20_000 })).toHaveLength(2 * MIB);
+    expect(await c.connection.get("name", { anywhere: true, timeout: 20_000 })).toHaveLength(2 * MIB);
   };
   onFailure.move();
   return { cluster, refs, check };

@@ -36,7 +36,7 @@ describe.skipIf(withoutDirectory)("a drain", () => {
     const neededText = chain.export(BRIEF_EXPORT);
     const needed = c.store.parse(neededText);
     const pinned = String(a.store.put(new Uint8Array(2 * MIB).fill(7), { pin: true }));
-    const exported = a.store.put("exported").export({ ttlMs: 600_000 });
+    const exported = a.store.put("exported").export({ ttl: 600_000 });
     await a.store.putAsync("named", { name: "name", pin: "name", anywhere: true });
     const local = String(a.store.put("local", { name: "local", pin: "name" }));
     await untilOnlyOthersPin(a, neededText);

@@ -35,7 +35,7 @@ describe.skipIf(withoutDirectory)("a full destination", () => {
   test("makes a reader wait for space, and reports the full store after 10 s", async () => {
     const lease = b.store.lease(b.store.put(new Uint8Array(10 * MIB)));
     const wanted = there(8 * MIB);
-    expect((await failureOf(b.store.get(wanted, { timeoutMs: 500 }))).error).toBeInstanceOf(TimedOutError);
+    expect((await failureOf(b.store.get(wanted, { timeout: 500 }))).error).toBeInstanceOf(TimedOutError);
     const { error } = await cluster.withinRenewals([a, b], fetchSpaceMs, () => failureOf(b.store.get(wanted)));
     expect(error).toBeInstanceOf(StoreFullError);
     expect((error as Error).message).toMatch(/^Store "main" is full\. Drop refs/);

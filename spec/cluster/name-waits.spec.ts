@@ -37,7 +37,7 @@ test("a wait for a name can outlast the time limit of a single request", async (
   answers = [refusal(404, "ERR_PLASMID_TIMED_OUT"), Response.json({ ref: String(ref) })];
   expect(await wait()).toBe(7);
   answers = [refusal(404, "ERR_PLASMID_TIMED_OUT")];
-  expect(await wait({ timeoutMs: 5000 })).toBeInstanceOf(TimedOutError);
+  expect(await wait({ timeout: 5000 })).toBeInstanceOf(TimedOutError);
 });
 
 test("a wait for a name ends when its connection is closed", async () => {
@@ -52,6 +52,6 @@ test("a wait for a name ends with a NodeUnavailableError when the server stops",
 });
 
 test("a wait for a name validates its options like any other get", async () => {
-  for (const options of [{ timeoutMs: Number.NaN }, { timeoutMs: "100" }, { signal: {} }])
+  for (const options of [{ timeout: Number.NaN }, { timeout: "100" }, { signal: {} }])
     expect(await wait(options)).toBeInstanceOf(InvalidArgumentError);
 });

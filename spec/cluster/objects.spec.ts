@@ -235,7 +235,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
 
   test("a wait for a name stops on timeout or abort", async () => {
     const wait = (options: WaitOptions) => b.connection.get("never", { anywhere: true, ...options });
-    expect(await wait({ timeoutMs: 50 }).catch(error => error)).toBeInstanceOf(TimedOutError);
+    expect(await wait({ timeout: 50 }).catch(error => error)).toBeInstanceOf(TimedOutError);
     const reason = new Error("enough");
     const error = (await wait({ signal: signalAfter(50, reason) }).catch(error => error)) as Error;
     expect(error).toBeInstanceOf(AbortedError);
@@ -253,7 +253,7 @@ describe.skipIf(withoutDirectory)("objects of other nodes", () => {
   });
 
   test("only the node that exported a ref can adopt its pin", async () => {
-    const text = a.store.put([8]).export({ ttlMs: 60_000 });
+    const text = a.store.put([8]).export({ ttl: 60_000 });
     expect(() => b.store.parse(text, { adopt: true })).toThrow(InvalidArgumentError);
     expect(await b.store.get(b.store.parse(text))).toEqual([8]);
     expect(a.store.peek(a.store.parse(text, { adopt: true }))).toEqual([8]);

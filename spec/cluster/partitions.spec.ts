@@ -32,7 +32,7 @@ describe.skipIf(withoutDirectory)("nodes that cannot reach each other", () => {
     test(`keep working and reconnect afterwards: ${name} of one node are lost`, async () => {
       const [first, second] = [a.store.put("first"), a.store.put("second", { pin: true })];
       const held = b.store.parse(String(first));
-      const back = a.store.parse(b.store.put("back").export({ ttlMs: 1000 }));
+      const back = a.store.parse(b.store.put("back").export({ ttl: 1000 }));
       await until(() => pinsOf(a, String(first)) === 1);
       a.proxy!.hold(cut);
       const text = String(second);

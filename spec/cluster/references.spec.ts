@@ -50,7 +50,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     const keepers: [keep: (text: string) => void, release: (text: string) => void][] = [
       [text => b.store.put({ ref: b.store.parse(text) }, { name: "box", pin: true }), () => b.store.free("box")],
       [text => b.store.pin(b.store.parse(text)), text => b.store.unpin(b.store.parse(text))],
-      [text => b.store.parse(text).export({ ttlMs: 3000 }), () => undefined],
+      [text => b.store.parse(text).export({ ttl: 3000 }), () => undefined],
     ];
     for (const [keep, release] of keepers) {
       const text = a.store.put(new Uint8Array(1000).fill(9)).export(BRIEF_EXPORT);
@@ -120,7 +120,7 @@ describe.skipIf(withoutDirectory)("references between nodes", () => {
     const kept = (() => {
       b.store.pin(b.store.parse(witness));
       const box = b.store.put({ list: [b.store.parse(inside)] }, { pin: true });
-      return [b.store.parse(direct).export({ ttlMs: 2000 }), String(box)] as const;
+      return [b.store.parse(direct).export({ ttl: 2000 }), String(box)] as const;
     })();
     await untilOnlyOthersPin(a, direct, inside, witness);
     const there = c.store.parse(kept[0]!.split("!")[0]!);

@@ -54,7 +54,7 @@ describe.skipIf(withoutDirectory)("a node that is stopped with SIGTERM", () => {
       a.store.get(a.store.parse(later)),
     ]);
     await expect(a.store.get(onA, { signal: AbortSignal.timeout(10) })).rejects.toThrow(AbortedError);
-    await expect(b.store.get(onB, { timeoutMs: deathMs(timeouts) })).rejects.toThrow(TimedOutError);
+    await expect(b.store.get(onB, { timeout: deathMs(timeouts) })).rejects.toThrow(TimedOutError);
     evictUnreferenced(a);
     evictUnreferenced(b);
     await a.start();
@@ -157,7 +157,7 @@ test.skipIf(withoutDirectory)(
 
     await home.kill();
     const waiting = reader.store.get(refs[0]!);
-    await expect(reader.store.get(refs[0]!, { timeoutMs: 500 })).rejects.toThrow(TimedOutError);
+    await expect(reader.store.get(refs[0]!, { timeout: 500 })).rejects.toThrow(TimedOutError);
     evictUnreferenced(home);
     await home.start();
     expect(await waiting).toBe("crash");

@@ -46,11 +46,11 @@ export const program: Body<[string]> = async ({ plasmid, say, hear }, directory)
   };
   const codeOf = (error: unknown) => String((error as { code?: string }).code ?? error);
   const read = async (made: Made) => {
-    const value = await store.get(refs.get(made.number)!, { timeoutMs: 20_000 });
+    const value = await store.get(refs.get(made.number)!, { timeout: 20_000 });
     check(value, made.number, made);
     const reading = value.parts.map(async (part, i) => {
       try {
-        check(await store.get(part, { timeoutMs: 20_000 }), made.parts[i]!);
+        check(await store.get(part, { timeout: 20_000 }), made.parts[i]!);
         return null;
       } catch (error) {
         return codeOf(error);
@@ -70,7 +70,7 @@ export const program: Body<[string]> = async ({ plasmid, say, hear }, directory)
       return {};
     }
     if (order.do === "get") return await read(made);
-    if (order.do === "export") return { text: refs.get(made.number)!.export({ ttlMs: 8000 }) };
+    if (order.do === "export") return { text: refs.get(made.number)!.export({ ttl: 8000 }) };
     if (order.do === "free") store.free(refs.get(made.number)!);
     refs.delete(made.number);
     return {};

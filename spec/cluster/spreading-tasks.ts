@@ -14,7 +14,7 @@ function attempt({ file, broken }: Attempts): number {
   return process.ppid;
 }
 
-const RETRIES = { retries: 2, retryDelayMs: 1 };
+const RETRIES = { retries: 2, retryDelay: 1 };
 const RETRIES_ERRORS = { ...RETRIES, retryOn: () => true };
 
 export const throws = task(import.meta, "throws", (attempts: Attempts) => attempt(attempts), RETRIES_ERRORS);

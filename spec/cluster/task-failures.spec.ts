@@ -66,7 +66,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
       errorOf(pool.get(thrown)),
       errorOf(pool.run(assigned.report.with({ near: pool.store.put(0) }), thrown as never)),
       errorOf(pool.run(assigned.crash.with({ resources }))),
-      errorOf(pool.run(assigned.hold.with({ resources, timeoutMs: 1 }), "never")),
+      errorOf(pool.run(assigned.hold.with({ resources, timeout: 1 }), "never")),
     ]);
     expect(errors.map(({ name }) => name)).toEqual(["TaskError", "TaskError", "WorkerDiedError", "TaskCancelledError"]);
     for (const { node, message } of errors)

@@ -98,7 +98,7 @@ describe.skipIf(withoutDirectory)("tasks on another node", () => {
     await stopped;
     await pool.get(finishing);
     await expect(pool.get(once)).rejects.toThrow(WorkerDiedError);
-    await expect(pool.get(onGpu({ timeoutMs: 1 }).submit(log, gate))).rejects.toThrow(/waited 1 ms for node/);
+    await expect(pool.get(onGpu({ timeout: 1 }).submit(log, gate))).rejects.toThrow(/waited 1 ms for node/);
     writeFileSync(gate, "");
     await other.start();
     await pool.store.get([again, queued]);

@@ -99,7 +99,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const waiting = tasks.add.with({ near }).submit(never, 1);
     await until(() => pool.progress().running === 1);
     pool.cancel(waiting);
-    await expect(pool.get(waiting, { timeoutMs: 10_000 })).rejects.toThrow(TaskCancelledError);
+    await expect(pool.get(waiting, { timeout: 10_000 })).rejects.toThrow(TaskCancelledError);
   }, 60_000);
 
   test("can call actors on other nodes", async () => {
@@ -170,7 +170,7 @@ describe.skipIf(withoutDirectory)("the tasks of a cluster", () => {
     const sums = Array.from({ length: scaled(12, 30) }, (_, i) =>
       tasks.sum.submit(tasks.fill.with({ near }).submit(500_000, i)),
     );
-    expect(await pool.store.get(sums, { timeoutMs: 25_000 })).toEqual(sums.map((_, i) => i * 500_000));
+    expect(await pool.store.get(sums, { timeout: 25_000 })).toEqual(sums.map((_, i) => i * 500_000));
   }, 60_000);
 
   test("use the new version of an edited import, also in a module that has not run yet", async () => {

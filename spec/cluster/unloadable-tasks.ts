@@ -6,5 +6,5 @@ if (process.env.BROKEN_NODE === "exits") process.exit(1);
 export const serverPid = task(import.meta, "serverPid", () => process.ppid, {
   idempotent: true,
   retries: 2,
-  retryDelayMs: 1,
+  retryDelay: 1,
 });

@@ -127,9 +127,9 @@ describe("data that is disproportionately slow to decode is refused unless an op
     test(what, () => {
       const message = `${what} would take too long; if this is intended, decode with a higher \`maxWork\``;
       expect(decodeError(bytes).message).toContain(message);
-      expect(() => decode(bytes, { maxWorkMs: 0 })).toThrow(message);
+      expect(() => decode(bytes, { maxWork: 0 })).toThrow(message);
       // These hosts are invalid, so they never decode.
-      if (what !== "long hosts") expect(decode(bytes, { maxWorkMs: 10_000 })).toBeObject();
+      if (what !== "long hosts") expect(decode(bytes, { maxWork: 10_000 })).toBeObject();
     });
   }
 

@@ -165,7 +165,7 @@ test(
 );
 
 test("a current value can be first read after it is freed, even with spilled parts and a full store", async () => {
-  const store = freshStore({ capacity: "8MiB", spill: spillFolder(), fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "8MiB", spill: spillFolder(), fullTimeout: 0 });
   const current = store.current<SharedMap<string>>("catalog");
   const publish = () =>
     store.put(SharedMap.from(products(20_000)).without(["sku-1"]), { name: "catalog", pin: "name" });

@@ -138,7 +138,7 @@ test("a deleted entry's ref is released by the next full merge, and the others a
 });
 
 test("a put that fails leaves no parts", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   const catalog = change(newCatalog(), 1);
   store.put(0, { name: "taken" });
   expect(() => store.put(catalog, { name: "taken" })).toThrow(/taken/);
@@ -163,11 +163,11 @@ test("putAsync waits for space for a part, and lets timers run during a large me
 
 test.each(["update", "updateAsync"] as const)("%s doesn't evict the old version to store a part", async method => {
   const catalog = newCatalog();
-  const store = freshStore({ capacity: Math.ceil(1.6 * catalog.byteLength), fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: Math.ceil(1.6 * catalog.byteLength), fullTimeout: 0 });
   store.put(catalog, { name: "catalog" })[Symbol.dispose]();
   const next = (old: Catalog | undefined) => (old === undefined ? SharedMap.from(products(1)) : change(old, 1));
   const update = async () =>
-    method === "update" ? store.update("catalog", next) : store.updateAsync("catalog", next, { timeoutMs: 200 });
+    method === "update" ? store.update("catalog", next) : store.updateAsync("catalog", next, { timeout: 200 });
   await update().catch(error => expect(error).toBeInstanceOf(StoreFullError));
   expect(store.peek<Catalog>("catalog")!.size).toBeGreaterThanOrEqual(COUNT - 1);
 });
@@ -221,7 +221,7 @@ test("a value that is changed while its put is deferred still shares its collect
 });
 
 test("a send and a task's result wait for space for their parts", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   using channel = Channel.open<Catalog>(store, "catalogs");
   const result = store.internals.pending.promise() as ObjectRef<Catalog>;
   const blocker = store.put(new Uint8Array(3_900_000));

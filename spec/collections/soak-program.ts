@@ -76,7 +76,7 @@ async function* versions(store: Store, role: string, id: string, random: Random)
 // Runs until it is killed, and prints the number of its steps after each.
 if (import.meta.main) {
   const [name, directory, role, id] = process.argv.slice(2) as [string, string, string, string];
-  const store = Store.open(name, { directory, mustExist: true, fullTimeoutMs: 30_000 });
+  const store = Store.open(name, { directory, mustExist: true, fullTimeout: 30_000 });
   let [steps, latest] = [0, 0];
   for await (const ledger of versions(store, role, id, randomFrom(Number(id)))) {
     const updates = Object.values(ledger.counts).reduce((sum, count) => sum + count, 0);

@@ -167,7 +167,7 @@ test("a tail keeps the objects that it refers to alive, and its versions share t
 
 test("putting a base that cannot fit, even in slices, evicts nothing", () => {
   const catalog = SharedMap.from(products(COUNT)).without(["sku-1"]);
-  const store = freshStore({ capacity: 2 * catalog.byteLength, fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: 2 * catalog.byteLength, fullTimeout: 0 });
   const bytes = Math.ceil(store.stats().capacity / 16);
   store.put(new Uint8Array(10 * bytes), { pin: true });
   for (let i = 0; i < 20; i++) store.put(new Uint8Array(bytes >> 2), { name: `evictable ${i}` })[Symbol.dispose]();

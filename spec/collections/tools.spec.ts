@@ -184,11 +184,11 @@ describe("in a store that spills", () => {
     const { byteLength } = catalog;
     for (const other of [new Uint8Array(byteLength), "x".repeat(byteLength), SharedMap.from(products(20_000))]) {
       for (const read of ["get", "getSync"] as const) {
-        const store = freshStore({ capacity: Math.ceil(1.6 * byteLength), spill: spill.path, fullTimeoutMs: 0 });
+        const store = freshStore({ capacity: Math.ceil(1.6 * byteLength), spill: spill.path, fullTimeout: 0 });
         // A collection shares its parts in only one store.
         const copy = change(decode(encode(catalog)) as Catalog, 2);
         const ref = store.put({ copy, other: decode(encode(other)) });
-        const found = await (read === "get" ? store.get(ref, { timeoutMs: 20_000 }) : store.getSync(ref));
+        const found = await (read === "get" ? store.get(ref, { timeout: 20_000 }) : store.getSync(ref));
         expect(found.copy.get("sku-1")).toEqual(product(-1));
       }
     }

@@ -19,7 +19,7 @@ const calls = {
   create: (name: string) => void kept.push(store.allocate(Uint8Array, 100, { name })),
   waitFor: (name: string) => void store.get(name).catch(() => {}),
   usage: () => store.usage(),
-  lock: async (timeoutMs: number) => void kept.push(await Lock.acquire(store, "migrate", { timeoutMs })),
+  lock: async (timeoutMs: number) => void kept.push(await Lock.acquire(store, "migrate", { timeout: timeoutMs })),
   set: (key: string, ttl: string) => cache.set(key, 1, { ttl }),
   get: (key: string) => cache.get(key) ?? null,
   cacheProcesses: () => [...cache.stats().processes],

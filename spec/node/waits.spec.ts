@@ -50,7 +50,7 @@ test("every kind of wait keeps the process alive, and the process exits after th
     'store.current("current").ready': () => publish("current"),
     'store.follow("follow").next()': () => publish("follow"),
     'store.subscribe({ kinds: ["seal"] }).next()': () => publish("event"),
-    "store.putAsync(new Uint8Array(3 << 20), { timeoutMs: 30_000 })": () => store.free(large),
+    "store.putAsync(new Uint8Array(3 << 20), { timeout: 30_000 })": () => store.free(large),
     'Lock.acquire(store, "lock")': () => lock.release(),
     'Cache.open(name + "/cache", { directory }).getOrSet("key", () => 2)': () => computed.resolve(1),
     "channel[Symbol.asyncIterator]().next()": () => channel.send(1),
@@ -76,7 +76,7 @@ test.each([
   const store = freshStore();
   using _lock = await Lock.acquire(store, "lock");
   const code = `${after}
-    const waits = [store.get("never", { timeoutMs: 20 }), Lock.acquire(store, "lock", { timeoutMs: 20 })];
+    const waits = [store.get("never", { timeout: 20 }), Lock.acquire(store, "lock", { timeout: 20 })];
     console.log(JSON.stringify(await Promise.all(waits.map(wait => wait.catch(error => error.code)))));`;
   const child = await start(store.name, before, code);
   expect(await child.json<string[]>()).toEqual(["ERR_PLASMID_TIMED_OUT", "ERR_PLASMID_TIMED_OUT"]);

@@ -24,7 +24,7 @@ const MIB = 2 ** 20;
 const timeoutMs = 20_000;
 
 function open(options?: OpenOptions, name?: string): Store {
-  return freshStore({ lockTimeoutMs, ...options }, name);
+  return freshStore({ lockTimeout: lockTimeoutMs, ...options }, name);
 }
 
 function expectNothingHeld(store: Store): void {
@@ -97,7 +97,7 @@ describe("objects", () => {
   });
 
   test("a put into a full store leaves the queue for space", async () => {
-    const store = open({ capacity: "2MiB", fullTimeoutMs: 0 });
+    const store = open({ capacity: "2MiB", fullTimeout: 0 });
     const other = sameStore(store);
     other.put(new Uint8Array(1.2 * MIB), { pin: true });
     const value = new Uint8Array(MIB);
@@ -105,7 +105,7 @@ describe("objects", () => {
       if (!(error instanceof StoreFullError)) throw error;
     };
     await pauseAtEachCall(store, {
-      run: call => call(() => store.putAsync(value, { timeoutMs: 0 })).catch(isFull),
+      run: call => call(() => store.putAsync(value, { timeout: 0 })).catch(isFull),
       // A waiter would have this space reserved.
       check: () => store.put(new Uint8Array(0.7 * MIB))[Symbol.dispose](),
     });
@@ -136,7 +136,7 @@ describe("locks", () => {
       async run(call) {
         using lock = await call(() => Lock.acquire(store, "L"));
         expect(await call(() => lock.held)).toBe(true);
-        await call(() => Lock.acquire(other, "L", { timeoutMs: 0 })).catch(error => {
+        await call(() => Lock.acquire(other, "L", { timeout: 0 })).catch(error => {
           if (!(error instanceof TimedOutError)) throw error;
         });
       },
@@ -152,7 +152,7 @@ describe("locks", () => {
         using first = await call(() => semaphore.acquire({ permits: 2 }));
         using _second = await call(() => semaphore.acquire());
         using _third = await call(() => {
-          const waiting = semaphore.acquire({ timeoutMs });
+          const waiting = semaphore.acquire({ timeout: timeoutMs });
           first.release();
           return waiting;
         });
@@ -263,7 +263,7 @@ describe("channels", () => {
       async run() {
         const working = channel.each(({ id }) => ids.push(id));
         // Only the start of either may fail.
-        const sending = Promise.try(() => channel.sendMany(messages, { timeoutMs }));
+        const sending = Promise.try(() => channel.sendMany(messages, { timeout: timeoutMs }));
         working.catch(() => channel.close());
         const [sent] = await Promise.allSettled([sending]);
         if (!channel.closed) await channel.end();
@@ -297,7 +297,12 @@ describe("channels", () => {
 });
 
 test.each([1, 0])("every task of a pool with %d workers ends", async workers => {
-  await using pool = await Pool.open(freshName(), { workers, directory, lifetime: "last-close", lockTimeoutMs });
+  await using pool = await Pool.open(freshName(), {
+    workers,
+    directory,
+    lifetime: "last-close",
+    lockTimeout: lockTimeoutMs,
+  });
   // Only a task that runs in this thread can fail for the lock.
   const settle = <T>(result: Promise<T>) =>
     result.catch(error => {

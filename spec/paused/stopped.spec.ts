@@ -12,7 +12,7 @@ import { patiently, StuckLock } from "./injector.ts";
 cleanUpAfterEach();
 
 /** Far longer than a test may take, so a call that waits for the lock fails the test. */
-const NEVER = { lockTimeoutMs: "1h" } as const;
+const NEVER = { lockTimeout: "1h" } as const;
 
 /** Stops a process that loops over `check`, at a moment when it holds the lock. Returns a function that resumes it. */
 async function stopNeighbour(store: Store): Promise<() => void> {
@@ -56,7 +56,7 @@ test("a released lock goes to another process without a further call", async () 
 });
 
 test("a job that is done stays done if the store is closed during the pause", async () => {
-  const store = freshStore({ lockTimeoutMs: 200 });
+  const store = freshStore({ lockTimeout: 200 });
   const worker = sameStore(store);
   const jobs = Channel.open<number>(store, "jobs");
   await jobs.sendMany([1, 2]);
@@ -73,26 +73,26 @@ test("putAsync leaves the event loop free, and keeps the order of its calls", as
   const store = freshStore(NEVER);
   const resume = await stopNeighbour(store);
   const options = { name: "n", replace: true, pin: "name" } as const;
-  await expect(store.putAsync(new Uint8Array(2 ** 21), { timeoutMs: 10 })).rejects.toThrow(LockTimeoutError);
+  await expect(store.putAsync(new Uint8Array(2 ** 21), { timeout: 10 })).rejects.toThrow(LockTimeoutError);
   await expect(store.putAsync("x", { ...options, signal: AbortSignal.timeout(50) })).rejects.toThrow(AbortedError);
-  const puts = ["first", "second"].map(value => store.putAsync(value, { ...options, timeoutMs: "1h" }));
+  const puts = ["first", "second"].map(value => store.putAsync(value, { ...options, timeout: "1h" }));
   resume();
   const lock = new StuckLock(store);
   while (lock.owner !== 0);
-  puts.push(store.putAsync("third", { ...options, timeoutMs: "1h" }));
+  puts.push(store.putAsync("third", { ...options, timeout: "1h" }));
   const refs = await Promise.all(puts);
   expect([refs.map(ref => store.peek(ref)), store.peek("n")]).toEqual([["first", "second", "third"], "third"]);
 });
 
-test("putAsync waits no longer than lockTimeoutMs", async () => {
-  const store = freshStore({ lockTimeoutMs: 50 });
+test("putAsync waits no longer than lockTimeout", async () => {
+  const store = freshStore({ lockTimeout: 50 });
   const resume = await stopNeighbour(store);
-  await expect(store.putAsync("x", { name: "n", timeoutMs: "1h" })).rejects.toThrow(LockTimeoutError);
+  await expect(store.putAsync("x", { name: "n", timeout: "1h" })).rejects.toThrow(LockTimeoutError);
   resume();
 });
 
 test("putAsync waits for a recovery that makes progress, up to its own timeout", async () => {
-  const store = freshStore({ lockTimeoutMs: 50 });
+  const store = freshStore({ lockTimeout: 50 });
   const lock = new StuckLock(store);
   const { core, at } = store.internals.segment;
   const calls: { plasmid_lock_progress(store: typeof at): number } = core;
@@ -104,7 +104,8 @@ test("putAsync waits for a recovery that makes progress, up to its own timeout",
     if (!isStalled) lock.reportProgress();
     return original(at);
   });
-  const put = (value: string, timeoutMs = 3_600_000) => store.putAsync(value, { name: "n", replace: true, timeoutMs });
+  const put = (value: string, timeoutMs = 3_600_000) =>
+    store.putAsync(value, { name: "n", replace: true, timeout: timeoutMs });
   try {
     lock.pause();
     const puts = [put("first"), put("second")];
@@ -169,7 +170,7 @@ test("a process that exits during a short pause still acknowledges its job", asy
   const worker = startProcess(
     async ({ plasmid, say, hear }, name, directory, path) => {
       const { Channel } = await import(path);
-      const store = plasmid.Store.open(name, { directory, mustExist: true, lockTimeoutMs: "1h" });
+      const store = plasmid.Store.open(name, { directory, mustExist: true, lockTimeout: "1h" });
       const { value: job } = await Channel.open(store, "jobs").leased().next();
       say("working");
       await hear();

@@ -6,7 +6,7 @@ import { TestServer } from "./client.ts";
 
 test("stats, top, the list of processes and the metrics agree on a process's forced collections", async () => {
   await using server = await TestServer.start({ capacity: "1MiB" });
-  using store = Store.open("main", { directory: server.directory, fullTimeoutMs: 0 });
+  using store = Store.open("main", { directory: server.directory, fullTimeout: 0 });
   expect(store.stats().forcedCollections).toBe(0);
   store.put(new Uint8Array(700_000), { pin: true });
   expect(() => store.put(new Uint8Array(700_000))).toThrow(StoreFullError);

@@ -7,7 +7,7 @@ import { TestFolder } from "./serve.ts";
 test("a stopped lock holder delays only one request, and the store is served again after it exits", async () => {
   using folder = new TestFolder();
   // The first Store of a process decides about the timeout.
-  using _ = Store.open("main", { directory: folder.path, capacity: "8MiB", lockTimeoutMs: 200 });
+  using _ = Store.open("main", { directory: folder.path, capacity: "8MiB", lockTimeout: 200 });
   await using server = await TestServer.start({ directory: folder.path, stores: ["main", "other"], capacity: "8MiB" });
   expect((await server.fetch("/v1/stores/main/objects")).status).toBe(200);
   const child = startProcess(async ({ Segment, say }, directory) => {

@@ -411,7 +411,7 @@ test("unpin with an exported ref string removes only that export's pin", async (
     (await server.fetch(`${OBJECTS}/${encodeURIComponent(text)}/unpin`, { method: "POST", headers })).status;
   for (const headers of [{}, { "if-match": "*" }]) {
     const ref = store.put("kept", { pin: true });
-    const text = ref.export({ ttlMs: 60_000 });
+    const text = ref.export({ ttl: 60_000 });
     expect([await unpin(text, headers), await unpin(text, headers)]).toEqual([204, 409]);
     expect(await unpin(String(ref), headers)).toBe(204);
     expect(store.holders(ref).map(({ kind }) => kind)).toEqual(["handle"]);

@@ -72,7 +72,7 @@ describe.skipIf(withoutDirectory)("the options of a node", () => {
       ]);
       for (const { connection } of cluster.nodes) await until(async () => (await connection.nodes()).length === 3);
       const text = owner.store.put("far", { pin: true }).export();
-      const get = ({ store }: TestNode, timeoutMs: number) => store.get(store.parse(text), { timeoutMs });
+      const get = ({ store }: TestNode, timeoutMs: number) => store.get(store.parse(text), { timeout: timeoutMs });
       expect(await get(doubting, 500).catch(error => error)).toBeInstanceOf(Error);
       expect(await get(trusting, 20_000)).toBe("far");
     },

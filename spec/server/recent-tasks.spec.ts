@@ -92,7 +92,7 @@ test("every way to fail leaves its reason", async () => {
   const unstorable = await recordOf("failed", () => tasks.unreadable.submit());
   expect(unstorable.error!.message).toContain("WeakMap");
   const late = await recordOf("cancelled", () =>
-    tasks.failsLate.with({ timeoutMs: 20 }).submit(join(folder.path, "late")),
+    tasks.failsLate.with({ timeout: 20 }).submit(join(folder.path, "late")),
   );
   expect(late.error!.message).toContain("it took longer than 20 ms");
   const died = await recordOf("failed", () => tasks.die.submit());

@@ -101,7 +101,7 @@ test("large messages, refs and collections survive, and are freed once they are 
 });
 
 test("a full channel of small messages needs few objects, and a full store can be saved", async () => {
-  const store = freshStore({ capacity: "2MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "2MiB", fullTimeout: 0 });
   await Channel.open(store, "jobs", { capacity: 3000 }).sendMany(numbers(3000));
   new Counter(store, "served").add(-(2n ** 63n));
   for (const bytes of [100_000, 1000, 1]) {

@@ -218,7 +218,7 @@ test("an aborted save leaves the previous file, and nothing else", async () => {
 
 test("a full store can be saved, and loading into a store that is too small throws StoreFullError", async () => {
   using path = snapshotPath();
-  const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
+  const store = freshStore({ maxObjects: 64, fullTimeout: 0 });
   await load(store, path.file, { once: true });
   store.put(new Uint8Array(2_000_000), { name: "large", pin: true });
   expect(() => fill(store)).toThrow();

@@ -17,7 +17,7 @@ const MIB = 2 ** 20;
 
 test.each([undefined, 2])("a save in format %p reads spilled objects, parts and messages from disk", async format => {
   using path = snapshotPath();
-  const from = freshStore({ capacity: "4MiB", spill: join(path.folder, "spill"), fullTimeoutMs: 0 });
+  const from = freshStore({ capacity: "4MiB", spill: join(path.folder, "spill"), fullTimeout: 0 });
   from.put([new Uint8Array(2 * MIB).fill(1), from.put("x".repeat(MIB))], { name: "large", pin: true });
   putLayered(from, "users");
   await Channel.open(from, "jobs").sendMany(["x".repeat(12_000), new Uint8Array(MIB)]);

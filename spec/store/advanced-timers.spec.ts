@@ -37,14 +37,14 @@ for (const [kind, install] of Object.entries(FAKE_TIMERS)) {
       using _permit = semaphore.tryAcquire()!;
       store.put(new Uint8Array(3 << 20), { pin: true });
       using timers = install();
-      const options = { timeoutMs: HOUR };
+      const options = { timeout: HOUR };
       const waits = [
         store.get("never", options),
         store.get(["never", "nor this"], options),
         store.wait(["never"], options).then(({ pending }) => pending),
         store.putAsync(new Uint8Array(3 << 20), options),
         store.allocateAsync(Uint8Array, 3 << 20, options),
-        Lock.acquire(store, "lock", { timeoutMs: HOUR / 2 }),
+        Lock.acquire(store, "lock", { timeout: HOUR / 2 }),
         Lock.acquire(store, "lock", options),
         semaphore.acquire(options),
         channel.send(2, options),
@@ -190,8 +190,8 @@ test("a rate limiter under fake timers counts the later uses of other processes"
 test("a pool works under fake timers, and a task times out on either clock", async () => {
   using timers = FAKE_TIMERS["bun:test"]!();
   await using pool = await Pool.open("fake-timers", { workers: 1, ...SMALL });
-  expect(await pool.get(tasks.stubborn.with({ timeoutMs: 20 }).submit()).catch(codeOf)).toBe(CANCELLED);
-  const late = pool.get(tasks.stubborn.with({ timeoutMs: HOUR }).submit()).catch(codeOf);
+  expect(await pool.get(tasks.stubborn.with({ timeout: 20 }).submit()).catch(codeOf)).toBe(CANCELLED);
+  const late = pool.get(tasks.stubborn.with({ timeout: HOUR }).submit()).catch(codeOf);
   for (; Bun.peek.status(late) === "pending"; await pause()) timers.advance(HOUR);
   expect(await late).toBe(CANCELLED);
 }, 30_000);
@@ -204,7 +204,7 @@ test("fake timers may be installed before the import", async () => {
       const { Cache } = await import("plasmid-store/cache");
       using store = Store.open(\`fake-\${process.pid}\`, ${JSON.stringify(SMALL)});
       using cache = Cache.open(store.name, ${JSON.stringify(SMALL)});
-      const wait = timeoutMs => store.get("never", { timeoutMs }).catch(error => error.code);
+      const wait = timeoutMs => store.get("never", { timeout: timeoutMs }).catch(error => error.code);
       for (let i = 0; i < 2; i++) {
         jest.useFakeTimers();
         cache.set("key", 1, { ttl: ${HOUR} });

@@ -96,7 +96,7 @@ test("each awaited name resolves when its object is put, and the others keep wai
   const names = Array.from({ length: 300 }, (_, i) => `later/${i}`);
   const found: number[] = [];
   const gets = names.map(async (name, i) => {
-    expect(await store.get<number>(name, { timeoutMs: 30_000 })).toBe(i);
+    expect(await store.get<number>(name, { timeout: 30_000 })).toBe(i);
     found.push(i);
   });
   for (let i = 0; i < 300; i += 2) other.put(i, { name: `later/${i}` });

@@ -48,7 +48,7 @@ test("an object is not kept for long on behalf of a waiter that is stopped or de
     await later;
   };
   for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
-    const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 10_000 });
+    const store = freshStore({ capacity: "4MiB", fullTimeout: 10_000 });
     const child = startProcess(wait, store.name, directory);
     await child.line();
     if (signal === "SIGSTOP") pauseOutsideLock(child.pid, store);
@@ -66,7 +66,7 @@ test("no waiter in another process or thread misses an object that is evicted ri
   const consume: Body<[string, string, number]> = async ({ plasmid, say }, name, directory, rounds) => {
     const store = plasmid.Store.open(name, { directory, mustExist: true });
     for (let i = 0; i < rounds; i++) {
-      const later = store.get<number>(`item/${i}`, { timeoutMs: 20_000 });
+      const later = store.get<number>(`item/${i}`, { timeout: 20_000 });
       say("waits");
       say(String(await later));
     }
@@ -90,7 +90,7 @@ test("no waiter in another process or thread misses an object that is evicted ri
 test("a get of a long list reads the last name as soon as it is bound, before the object is evicted", async () => {
   const store = freshStore({ capacity: "4MiB" });
   const names = Array.from({ length: 1100 }, (_, i) => `item/${i}`);
-  const later = store.get<number>(names, { timeoutMs: HANG_MS });
+  const later = store.get<number>(names, { timeout: HANG_MS });
   using polls = spyOn(store.internals.waits, "poll");
   store.put(1099, { name: names[1099]! })[Symbol.dispose]();
   await until(() => polls.mock.calls.length > 0);

@@ -48,7 +48,7 @@ test("putAsync stops waiting for the bytes of a Blob on a timeout, an abort or a
   const store = freshStore();
   const { promise, resolve } = Promise.withResolvers<void>();
   const blob = slow(promise);
-  await expect(store.putAsync(blob, { timeoutMs: 10 })).rejects.toThrow(TimedOutError);
+  await expect(store.putAsync(blob, { timeout: 10 })).rejects.toThrow(TimedOutError);
   await expect(store.putAsync(blob, { signal: AbortSignal.timeout(10) })).rejects.toThrow(AbortedError);
   const waiting = store.putAsync(blob).catch(error => error);
   await Bun.sleep(30);

@@ -21,14 +21,14 @@ test("Store objects of one thread share the descriptors of their store, and can 
   const ref = others[0]!.put("kept");
   others[1]!.close();
   // Each Store that is still open is woken.
-  const waits = others.slice(2).map(store => store.get("later", { timeoutMs: 20_000 }));
+  const waits = others.slice(2).map(store => store.get("later", { timeout: 20_000 }));
   others[0]!.put(7, { name: "later" });
   expect(await Promise.all(waits)).toEqual(waits.map(() => 7));
   expect(others[0]!.peek(ref)).toBe("kept");
   for (const store of others) store.close();
   const again = Store.open(first.name, { directory });
   setTimeout(() => again.put(8, { name: "last" }), 5);
-  expect(await again.get<number>("last", { timeoutMs: 20_000 })).toBe(8);
+  expect(await again.get<number>("last", { timeout: 20_000 })).toBe(8);
   again.close();
 });
 

@@ -29,9 +29,7 @@ const holder: Body<[string, string]> = async ({ plasmid, say, hear }, name, dire
 
 /** Expects that the store reclaims everything from a dead process except its pin. */
 async function reclaimed(store: Store, draft: string): Promise<void> {
-  expect(await store.get(store.parse(draft), { timeoutMs: 5000 }).catch(error => error)).toBeInstanceOf(
-    ObjectLostError,
-  );
+  expect(await store.get(store.parse(draft), { timeout: 5000 }).catch(error => error)).toBeInstanceOf(ObjectLostError);
   expect(
     await collected(() => {
       store.put(0);
@@ -71,7 +69,7 @@ test("after a Worker with leases, handles and a draft exits, only its pin is lef
   const before = store.stats();
   const worker = startWorker(holder, store.name, directory);
   const [draft] = await worker.next<[string, number]>();
-  const waiting = store.get(store.parse(draft), { timeoutMs: 10_000 }).catch(error => error);
+  const waiting = store.get(store.parse(draft), { timeout: 10_000 }).catch(error => error);
   await worker.end();
   expect(await waiting).toBeInstanceOf(ObjectLostError);
   expect(
@@ -140,7 +138,7 @@ test("a Worker that is terminated while it has the lock releases it first", asyn
 });
 
 test("a stopped lock holder causes a timeout, is not reaped, and can continue", async () => {
-  const store = freshStore({ lockTimeoutMs: 200 });
+  const store = freshStore({ lockTimeout: 200 });
   const small = store.put("small");
   const resume = await stopInLock(store);
   const begin = performance.now();
@@ -215,7 +213,7 @@ test("the name that a draft reserved is free again after its process dies", asyn
     directory,
   );
   await child.line();
-  const waiting = store.get("n", { timeoutMs: 10_000 });
+  const waiting = store.get("n", { timeout: 10_000 });
   await child.kill();
   const free = () => {
     try {

@@ -75,7 +75,7 @@ for (const reused of [false, true]) {
     const numbers = sockets().filter(fd => !before.includes(fd));
     expect(numbers.length).toBeGreaterThan(0);
     // After this turn of the event loop, the loop waits for the socket.
-    expect(await store.wait(["late"], { timeoutMs: 1 })).toEqual({ ready: [], pending: ["late"] });
+    expect(await store.wait(["late"], { timeout: 1 })).toEqual({ ready: [], pending: ["late"] });
     const late = store.get("late");
     for (const fd of numbers) closeSync(fd);
     const file = join(directory, "notes");

@@ -354,13 +354,13 @@ describe("allocateAsync", () => {
     const store = freshStore({ capacity: "1MiB" });
     const code = (call: Promise<unknown>) => call.then(String, error => error.code);
     expect(await code(store.allocateAsync(Uint8Array, -1))).toBe("ERR_PLASMID_INVALID");
-    expect(await code(store.allocateAsync(Uint8Array, 10, { timeoutMs: -1 }))).toBe("ERR_PLASMID_INVALID");
+    expect(await code(store.allocateAsync(Uint8Array, 10, { timeout: -1 }))).toBe("ERR_PLASMID_INVALID");
     expect(await code(store.allocateAsync(Uint8Array, 10, { signal: AbortSignal.abort() }))).toBe(
       "ERR_PLASMID_ABORTED",
     );
     store.put(new Uint8Array(700_000), { name: "x", pin: true });
     expect(await code(store.allocateAsync(Uint8Array, 10, { name: "x" }))).toBe("ERR_PLASMID_NAME_TAKEN");
-    expect(await code(store.allocateAsync(Uint8Array, 600_000, { timeoutMs: 10 }))).toBe("ERR_PLASMID_STORE_FULL");
+    expect(await code(store.allocateAsync(Uint8Array, 600_000, { timeout: 10 }))).toBe("ERR_PLASMID_STORE_FULL");
     const signal = AbortSignal.timeout(10);
     expect(await code(store.allocateAsync(Uint8Array, 600_000, { signal }))).toBe("ERR_PLASMID_ABORTED");
     expect((await store.allocateAsync(Uint8Array, 0)).view).toHaveLength(0);

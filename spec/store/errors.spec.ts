@@ -58,7 +58,7 @@ function awaitPromised(node: number, reason?: number): void {
 const provoke: Partial<Record<string, () => unknown>> = {
   INVALID: () => freshStore({ capacity: "lots" }),
   NOT_FOUND: () => freshStore().lease("nothing"),
-  TIMED_OUT: () => freshStore().getSync("nothing", { timeoutMs: 1 }),
+  TIMED_OUT: () => freshStore().getSync("nothing", { timeout: 1 }),
   ABORTED: () => freshStore().get("nothing", { signal: AbortSignal.abort() }),
   NAME_TAKEN: () => {
     const store = freshStore();
@@ -89,9 +89,9 @@ const provoke: Partial<Record<string, () => unknown>> = {
     const text = freshStore().put(1).toString();
     freshStore().peek(plasmid.ObjectRef.parse(text));
   },
-  STORE_FULL: () => freshStore({ capacity: "1MiB", fullTimeoutMs: 5 }).allocate(Uint8Array, 2 ** 21),
+  STORE_FULL: () => freshStore({ capacity: "1MiB", fullTimeout: 5 }).allocate(Uint8Array, 2 ** 21),
   TABLE_FULL: () => {
-    const store = freshStore({ maxObjects: 16, fullTimeoutMs: 5 });
+    const store = freshStore({ maxObjects: 16, fullTimeout: 5 });
     Array.from({ length: 20 }, (_, i) => store.put(i, { pin: true }));
   },
   CLIENTS_FULL: async () => {
@@ -111,7 +111,7 @@ const provoke: Partial<Record<string, () => unknown>> = {
     throw failure(Code.CLIENTS_FULL);
   },
   LOCK_TIMEOUT: async () => {
-    const store = freshStore({ lockTimeoutMs: 50 });
+    const store = freshStore({ lockTimeout: 50 });
     await stopInLock(store);
     store.put(1);
   },

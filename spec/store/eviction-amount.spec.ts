@@ -49,7 +49,7 @@ test.each<OpenOptions["eviction"]>(["sieve", "lru"])(
 );
 
 test("a put, a draft, a batch or a waiting put that cannot fit evicts nothing", async () => {
-  const store = freshStore({ capacity: "16MiB", fullTimeoutMs: 10 }, `cache/${freshName()}`);
+  const store = freshStore({ capacity: "16MiB", fullTimeout: 10 }, `cache/${freshName()}`);
   store.put(new Uint8Array(8 * MIB), { pin: true });
   using cache = fullCache(store, 0);
   const { evictedTotal } = store.stats();
@@ -57,7 +57,7 @@ test("a put, a draft, a batch or a waiting put that cannot fit evicts nothing", 
   expect(() => store.put(large)).toThrow(StoreFullError);
   expect(() => store.allocate(Uint8Array, large.length)).toThrow(StoreFullError);
   expect(() => store.putMany(Array.from({ length: 10 }, () => new Uint8Array(MIB)))).toThrow(StoreFullError);
-  await expect(store.putAsync(large, { timeoutMs: 20 })).rejects.toThrow(StoreFullError);
+  await expect(store.putAsync(large, { timeout: 20 })).rejects.toThrow(StoreFullError);
   expect(cache.set("large", large)).toBe(false);
   expect(store.stats().evictedTotal).toBe(evictedTotal);
   store.put(new Uint8Array(7 * MIB));

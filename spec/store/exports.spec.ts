@@ -25,7 +25,7 @@ function pinsOf(store: Store, ref: ObjectRef | string): number | undefined {
 /** Waits until the object of the text is evicted. Dead clients are detected only while there is a waiter. */
 async function evicted(store: Store, text: string): Promise<boolean> {
   for (let i = 0; i < 100; i++) {
-    await store.get("nothing", { timeoutMs: 150 }).catch(() => {});
+    await store.get("nothing", { timeout: 150 }).catch(() => {});
     Bun.gc(true);
     press(store);
     if (!store.contains(ObjectRef.parse(text))) return true;
@@ -73,7 +73,7 @@ test("the pins of process-owned exports are released when the process is killed,
         const ref = there.put(text);
         if (text === "json") return JSON.parse(JSON.stringify(ref));
         if (text === "owned") return ref.export({ owner: "process" });
-        return text === "timed" ? ref.export({ ttlMs: 3_600_000 }) : ref.export();
+        return text === "timed" ? ref.export({ ttl: 3_600_000 }) : ref.export();
       });
       say(texts);
       await new Promise(() => {});
@@ -115,7 +115,7 @@ test("the pins of process-owned exports are released when the process closes the
 
 test("an expired pin no longer counts, and its object can be evicted", async () => {
   const store = freshStore({ capacity: "1MiB" });
-  const texts = Array.from({ length: 8 }, (_, i) => store.put(new Uint8Array(120_000).fill(i)).export({ ttlMs: 300 }));
+  const texts = Array.from({ length: 8 }, (_, i) => store.put(new Uint8Array(120_000).fill(i)).export({ ttl: 300 }));
   Bun.gc(true);
   await Bun.sleep(350);
   expect(pinsOf(store, texts[0]!)).toBe(0);
@@ -126,9 +126,9 @@ test("an expired pin no longer counts, and its object can be evicted", async () 
 
 test("a put that waits for space gets it when a pin expires", async () => {
   const store = freshStore({ capacity: "1MiB" });
-  (() => store.put(new Uint8Array(900_000)).export({ ttlMs: 1000 }))();
+  (() => store.put(new Uint8Array(900_000)).export({ ttl: 1000 }))();
   await Bun.sleep(0);
-  const ref = await store.putAsync(new Uint8Array(900_000).fill(7), { timeoutMs: 30_000 });
+  const ref = await store.putAsync(new Uint8Array(900_000).fill(7), { timeout: 30_000 });
   expect(store.peek(ref)![0]).toBe(7);
 });
 
@@ -137,7 +137,7 @@ test("an exported ref string can be adopted only once, and adoption releases its
   const ref = store.put("x");
   for (const text of [
     ref.export(),
-    ref.export({ ttlMs: 60_000 }),
+    ref.export({ ttl: 60_000 }),
     ref.export({ owner: "process" }),
     JSON.parse(JSON.stringify(ref)),
   ]) {
@@ -155,7 +155,7 @@ test("an exported ref string can be adopted only once, and adoption releases its
 test("adopting a plain ref string leaves the name's pin and the pins of other exports", () => {
   const store = freshStore();
   const ref = store.put("x", { name: "a", pin: "name" });
-  const timed = ref.export({ ttlMs: 60_000 });
+  const timed = ref.export({ ttl: 60_000 });
   const plain = ref.export();
   store.parse(plain, { adopt: true });
   expect(() => store.parse(plain, { adopt: true })).toThrow(NotPinnedError);
@@ -166,7 +166,7 @@ test("adopting a plain ref string leaves the name's pin and the pins of other ex
 
 test("an adopted ref keeps its object alive until the ref is collected", async () => {
   const store = freshStore({ capacity: "1MiB" });
-  const text = (() => store.put("x").export({ ttlMs: 3_600_000 }))();
+  const text = (() => store.put("x").export({ ttl: 3_600_000 }))();
   press(store);
   let ref: ObjectRef<string> | null = store.parse<string>(text, { adopt: true });
   Bun.gc(true);
@@ -179,20 +179,20 @@ test("an adopted ref keeps its object alive until the ref is collected", async (
 test("free releases all pins of an object", () => {
   const store = freshStore();
   const ref = store.put("x");
-  const texts = [ref.export(), ref.export({ ttlMs: 60_000 }), ref.export({ owner: "process" })];
+  const texts = [ref.export(), ref.export({ ttl: 60_000 }), ref.export({ owner: "process" })];
   JSON.stringify(ref);
   expect(pinsOf(store, ref)).toBe(4);
   store.free(ref);
   for (const text of texts) expect(() => store.parse(text, { adopt: true })).toThrow(FreedError);
-  expect(() => ref.export({ ttlMs: 1 })).toThrow(FreedError);
+  expect(() => ref.export({ ttl: 1 })).toThrow(FreedError);
   store.check();
 });
 
 test("pins take slots in the object table, and a full table is reported", () => {
-  const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
+  const store = freshStore({ maxObjects: 64, fullTimeout: 0 });
   const ref = store.put("x");
   const fill = () => {
-    for (let i = 0; i < 100; i++) ref.export({ ttlMs: 3_600_000 });
+    for (let i = 0; i < 100; i++) ref.export({ ttl: 3_600_000 });
   };
   expect(fill).toThrow(TableFullError);
   expect(pinsOf(store, ref)).toBe(63);
@@ -205,7 +205,7 @@ test("invalid options of an export are refused", () => {
   const store = freshStore();
   const ref = store.put("x");
   for (const ttlMs of [0, -1, 1.5, Number.NaN, 2 ** 32, "5" as unknown as number]) {
-    expect(() => ref.export({ ttlMs })).toThrow(InvalidArgumentError);
+    expect(() => ref.export({ ttl: ttlMs })).toThrow(InvalidArgumentError);
   }
   expect(() => ref.export({ owner: "me" as "process" })).toThrow("owner");
   expect(pinsOf(store, ref)).toBe(0);
@@ -229,7 +229,7 @@ test("unpin with an exported ref string releases that export's pin, and leaves t
   const store = freshStore();
   for (const pin of [true, "name"] as const) {
     const ref = store.put(1, { name: `kept/${pin}`, pin });
-    const [first, second] = [ref.export({ ttlMs: 60_000 }), ref.export({ owner: "process" })];
+    const [first, second] = [ref.export({ ttl: 60_000 }), ref.export({ owner: "process" })];
     store.unpin(first);
     expect(() => store.unpin(first)).toThrow(NotPinnedError);
     store.parse(second, { adopt: true });

@@ -15,12 +15,12 @@ const STOP = `const stop = () => {
 const WAITS = `const store = Store.open(\`fake-\${process.pid}\`, { capacity: "4MiB", lifetime: "last-close" });
   const codeOf = error => error.code;
   const blocked = work => { try { work() } catch (error) { return error.code } };
-  console.log(await store.get("never", { timeoutMs: 20 }).catch(codeOf));
-  console.log(blocked(() => store.getSync("never", { timeoutMs: 20 })));
-  console.log((await store.wait(["never"], { timeoutMs: 20 })).pending.length);
+  console.log(await store.get("never", { timeout: 20 }).catch(codeOf));
+  console.log(blocked(() => store.getSync("never", { timeout: 20 })));
+  console.log((await store.wait(["never"], { timeout: 20 })).pending.length);
   const kept = Array.from({ length: 3 }, () => store.put(new Uint8Array(1 << 20), { pin: true }));
   console.log(blocked(() => store.put(new Uint8Array(2 << 20))));
-  console.log(await store.putAsync(new Uint8Array(2 << 20), { timeoutMs: 20 }).catch(codeOf));
+  console.log(await store.putAsync(new Uint8Array(2 << 20), { timeout: 20 }).catch(codeOf));
   store.close();`;
 
 const FULL = "ERR_PLASMID_STORE_FULL";
@@ -43,11 +43,11 @@ test("waits time out under the fake timers of bun:test, which stop all clocks an
   jest.useFakeTimers();
   const stopped = performance.now();
   using store = Store.open(`fake-${process.pid}`, { capacity: "4MiB", lifetime: "last-close" });
-  expect(await store.get("never", { timeoutMs: 20 }).catch(codeOf)).toBe(LATE);
-  expect(() => store.getSync("never", { timeoutMs: 20 })).toThrow(expect.objectContaining({ code: LATE }));
-  expect((await store.wait(["never"], { timeoutMs: 20 })).pending).toEqual(["never"]);
+  expect(await store.get("never", { timeout: 20 }).catch(codeOf)).toBe(LATE);
+  expect(() => store.getSync("never", { timeout: 20 })).toThrow(expect.objectContaining({ code: LATE }));
+  expect((await store.wait(["never"], { timeout: 20 })).pending).toEqual(["never"]);
   const kept = store.put(new Uint8Array(3 << 20), { pin: true });
-  expect(await store.putAsync(new Uint8Array(3 << 20), { timeoutMs: 20 }).catch(codeOf)).toBe(FULL);
+  expect(await store.putAsync(new Uint8Array(3 << 20), { timeout: 20 }).catch(codeOf)).toBe(FULL);
   store.free(kept);
   await using _held = await Lock.acquire(store, "lock");
   expect(performance.now()).toBe(stopped);
@@ -56,12 +56,12 @@ test("waits time out under the fake timers of bun:test, which stop all clocks an
 test("the timeout of a wait that has already settled has no effect", async () => {
   jest.useFakeTimers();
   using store = Store.open(`fake-${process.pid}`, { capacity: "4MiB", lifetime: "last-close" });
-  const early = store.get("early", { timeoutMs: 30 });
+  const early = store.get("early", { timeout: 30 });
   store.put("value", { name: "early", pin: true });
   // Settle it in this tick: after a pause, the timer could fire before the wake-up arrives.
   store.internals.waits.poll();
   expect(await early).toBe("value");
-  expect(await store.get("never", { timeoutMs: 60 }).catch(error => error.code)).toBe(LATE);
+  expect(await store.get("never", { timeout: 60 }).catch(error => error.code)).toBe(LATE);
 });
 
 /** The program closes the socket that wakes it, as with a double close, and then another process puts the value. */
@@ -70,7 +70,7 @@ const LOSES_SOCKET = `const sockets = () => readdirSync("/proc/self/fd").map(Num
   });
   const before = sockets();
   const store = Store.open(\`lost-\${process.pid}\`, { capacity: "4MiB", lifetime: "last-close" });
-  await store.wait(["late"], { timeoutMs: 1 });
+  await store.wait(["late"], { timeout: 1 });
   const late = store.get("late");
   for (const fd of sockets()) if (!before.includes(fd)) closeSync(fd);
   const writer = \`import { Store } from "plasmid-store";

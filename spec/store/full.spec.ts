@@ -54,7 +54,7 @@ test("one synchronous loop can put values of many sizes whose total exceeds the 
 
 test("the error of a store that is full of referenced objects names their holders", () => {
   // No other thread could free anything, so the put must not wait.
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: FOREVER_MS });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: FOREVER_MS });
   store.put(new Uint8Array(500_000), { pin: true });
   const refs: ObjectRef[] = [store.put(new Uint8Array(600_000))];
   store.put([store.put(new Uint8Array(700_000))], { name: "outer", pin: true });
@@ -86,16 +86,16 @@ test("the error of a store that is full of referenced objects names their holder
 });
 
 test("values that exceed the capacity, alone or together, are refused", async () => {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 10 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 10 });
   expect(() => store.put(new Uint8Array(2 ** 21))).toThrow(StoreFullError);
   expect(() => store.allocate(Uint8Array, 2 ** 21)).toThrow(StoreFullError);
   expect(() => store.putMany([new Uint8Array(700_000), new Uint8Array(700_000)])).toThrow(StoreFullError);
-  await expect(store.putAsync(new Uint8Array(2 ** 21), { timeoutMs: 20 })).rejects.toThrow(StoreFullError);
+  await expect(store.putAsync(new Uint8Array(2 ** 21), { timeout: 20 })).rejects.toThrow(StoreFullError);
   store.check();
 });
 
 test("a full object table causes an error until some refs are collected", () => {
-  const store = freshStore({ capacity: "4MiB", maxObjects: 100, fullTimeoutMs: 10 });
+  const store = freshStore({ capacity: "4MiB", maxObjects: 100, fullTimeout: 10 });
   const refs: ObjectRef[] = [];
   expect(() => {
     for (let i = 0; i < 200; i++) refs.push(store.put(i));
@@ -126,7 +126,7 @@ test("unreferenced objects are evicted, the least recently used first", () => {
 });
 
 test("the garbage of an idle process is collected when another process needs space", async () => {
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 5000 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 5000 });
   const child = startProcess(
     async ({ plasmid, say, hear }, name, directory) => {
       const store = plasmid.Store.open(name, { directory, mustExist: true });
@@ -149,13 +149,13 @@ test("the garbage of an idle process is collected when another process needs spa
 
 test("two synchronous loops free space for each other", async () => {
   const rounds = 300;
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 10_000 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 10_000 });
   const child = startProcess(
     ({ plasmid, say }, name, directory, rounds) => {
       const store = plasmid.Store.open(name, { directory, mustExist: true });
       say("open");
       for (let i = 0; i < rounds; i++) {
-        const { array } = store.getSync<{ array: Uint8Array }>(`question/${i}`, { timeoutMs: 10_000 });
+        const { array } = store.getSync<{ array: Uint8Array }>(`question/${i}`, { timeout: 10_000 });
         if (array[59_999] !== i % 256) throw new Error("wrong");
         store.free(`question/${i}`);
         store.put(i, { name: `answer/${i}`, pin: true });
@@ -169,7 +169,7 @@ test("two synchronous loops free space for each other", async () => {
   await child.line();
   for (let i = 0; i < rounds; i++) {
     store.put({ array: new Uint8Array(60_000).fill(i) }, { name: `question/${i}`, pin: true });
-    expect(store.getSync<number>(`answer/${i}`, { timeoutMs: 10_000 })).toBe(i);
+    expect(store.getSync<number>(`answer/${i}`, { timeout: 10_000 })).toBe(i);
     store.free(`answer/${i}`);
   }
   expect(await child.line()).toBe("done");
@@ -185,7 +185,7 @@ const keepGarbage: Body<[string, string, string]> = async ({ plasmid, say }, nam
   for (let i = 0; i < 5; i++) if (lease(i) !== i) throw new Error("wrong");
   say("garbage");
   const loops: Record<string, () => void> = {
-    blocks: () => say(store.getSync("end", { timeoutMs: 20_000 })),
+    blocks: () => say(store.getSync("end", { timeout: 20_000 })),
     peeks: () => store.lease("large").release(),
     rereads: () => void store.peek("large"),
     puts: () => store.free(store.put(new Uint8Array(40_000))),
@@ -197,7 +197,7 @@ const keepGarbage: Body<[string, string, string]> = async ({ plasmid, say }, nam
 
 for (const how of ["blocks", "peeks", "rereads", "puts", "builds"]) {
   test(`if a thread only ${how} and never returns to its event loop, its garbage is still collected`, async () => {
-    const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 10_000 });
+    const store = freshStore({ capacity: "8MiB", fullTimeout: 10_000 });
     const child = startProcess(keepGarbage, store.name, directory, how);
     expect(await child.line()).toBe("garbage");
     await Bun.sleep(20);
@@ -214,12 +214,12 @@ const keepHalf: Body<[string, string]> = ({ plasmid, say }, name, directory) => 
   const lease = (i: number) => store.peek(store.put(new Uint8Array(1_000_000).fill(i)))![5];
   for (let i = 0; i < 3; i++) if (lease(i) !== i) throw new Error("wrong");
   say("garbage");
-  say(store.getSync("end", { timeoutMs: 20_000 }));
+  say(store.getSync("end", { timeout: 20_000 }));
   store.close();
 };
 
 test("each Worker collects its own garbage when another thread needs space", async () => {
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 10_000 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 10_000 });
   const workers = [0, 1].map(() => startWorker(keepHalf, store.name, directory));
   for (const worker of workers) expect(await worker.next()).toBe("garbage");
   await Bun.sleep(20);
@@ -242,7 +242,7 @@ test("a put that waits for space notices dead processes and reclaims their space
     process.kill(process.pid, "SIGKILL");
     say(leases.length); // keeps the leases from the collector until here
   };
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 600_000 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 600_000 });
   const child = startProcess(dieSoon, store.name, directory);
   expect(await child.line()).toBe("6");
   store.free(store.put(new Uint8Array(4_000_000)));
@@ -257,10 +257,10 @@ test("a put frees the objects of a dead process immediately, without a wait", as
     await hear();
     say(leases.length); // keeps the leases from the collector until here
   };
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 0 });
   for (const put of [
     async () => store.put(new Uint8Array(4_000_000)),
-    () => store.putAsync(new Uint8Array(4_000_000), { timeoutMs: 0 }),
+    () => store.putAsync(new Uint8Array(4_000_000), { timeout: 0 }),
   ]) {
     const child = startProcess(fill, store.name, directory);
     expect(await child.line()).toBe("6");
@@ -272,7 +272,7 @@ test("a put frees the objects of a dead process immediately, without a wait", as
 });
 
 test("putAsync waits for space that another process frees", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 10 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 10 });
   const child = startProcess(
     async ({ plasmid, say, hear }, name, directory) => {
       const store = plasmid.Store.open(name, { directory, mustExist: true });
@@ -302,7 +302,7 @@ test("putAsync waits for space that another process frees", async () => {
 });
 
 test("putAsync rejects if its value is transferred while it waits for space", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 10 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 10 });
   const ref = store.put(new Uint8Array(3_000_000));
   const value = new Uint8Array(2_000_000);
   const waiting = store.putAsync({ value }).catch(error => error);
@@ -368,7 +368,7 @@ test("space that is preallocated for small puts is available to other puts", () 
 
 test("space that is preallocated for small puts does not split an emptied store", () => {
   const MIB = 2 ** 20;
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 0 });
   const first = store.put(new Uint8Array(2 * MIB));
   const small = Array.from({ length: 100 }, (_, i) => store.put(i));
   for (const ref of [first, ...small]) store.free(ref);

@@ -54,7 +54,7 @@ test.each(["auto", "on-pressure", "never"] as const)("with gc: %s, a put collect
   using fullGc = spyOn(Bun, "gc");
   store.put(new Uint8Array(700_000), { pin: true });
   expect(() => store.put(new Uint8Array(700_000))).toThrow(StoreFullError);
-  await expect(store.putAsync(new Uint8Array(700_000), { timeoutMs: 5 })).rejects.toThrow(StoreFullError);
+  await expect(store.putAsync(new Uint8Array(700_000), { timeout: 5 })).rejects.toThrow(StoreFullError);
   expect(forced(store) > 0).toBe(gc !== "never");
   expect(store.stats().forcedCollections).toBe(fullGc.mock.calls.length);
 });

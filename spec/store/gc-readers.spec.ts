@@ -82,9 +82,9 @@ test("a synchronous put waits for a reader whose collection is slow", async () =
   store.check();
 });
 
-test("a put waits once for a reader that keeps its versions, and never beyond fullTimeoutMs", async () => {
+test("a put waits once for a reader that keeps its versions, and never beyond fullTimeout", async () => {
   const { store } = await fullStore(true);
-  expect(failureMs(sameStore(store, { fullTimeoutMs: 50, gc: "never" }))).toBeWithin(49, 52);
+  expect(failureMs(sameStore(store, { fullTimeout: 50, gc: "never" }))).toBeWithin(49, 52);
   expect(failureMs(store)).toBeWithin(2999, 3200);
   expect(failureMs(store)).toBeWithin(99, 102);
 });

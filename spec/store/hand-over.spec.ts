@@ -15,7 +15,7 @@ function startSender(store: Store): Child {
       const there = plasmid.Store.open(name, { directory });
       const ref = there.put("handed over");
       say(String(ref));
-      say(ref.export({ ttlMs: Number(await hear()) }));
+      say(ref.export({ ttl: Number(await hear()) }));
       await hear();
     },
     store.name,
@@ -50,7 +50,7 @@ function outlives(store: Store, text: string): boolean {
 /** Returns whether the object is evicted at last. A dead client is reaped only while there is a waiter. */
 async function ends(store: Store, text: string): Promise<boolean> {
   for (let i = 0; i < 100; i++) {
-    await store.get("nothing", { timeoutMs: 150 }).catch(() => {});
+    await store.get("nothing", { timeout: 150 }).catch(() => {});
     if (!outlives(store, text)) return true;
   }
   return false;
@@ -123,7 +123,7 @@ test("if the sender and the receiver die before the adoption, the pin is release
 
 test("if several receivers adopt an object concurrently, exactly one succeeds", async () => {
   const store = freshStore();
-  const text = store.put("handed over").export({ ttlMs: TTL_MS });
+  const text = store.put("handed over").export({ ttl: TTL_MS });
   const receivers = [1, 2, 3].map(() =>
     startProcess(
       async ({ plasmid, say, hear }, name, directory, text) => {

@@ -33,7 +33,7 @@ test("putMany stores large values correctly even if a getter of a value calls pu
 test("a putAsync that waits for space keeps its value while other values are put", async () => {
   const store = freshStore({ capacity: "2MiB" });
   const kept = store.put(new Uint8Array(1_900_000));
-  const waiting = store.putAsync(text("a"), { timeoutMs: 30_000 });
+  const waiting = store.putAsync(text("a"), { timeout: 30_000 });
   const other = store.put("b".repeat(60_000));
   expect(() => store.put(text("c"))).toThrow("is full");
   store.free(kept);

@@ -50,7 +50,7 @@ describe.each(["sieve", "lru"] as const)("a replaced version under %s", eviction
   test("stays until its last ref, pin, container and view are gone", () => {
     const store = freshStore({ eviction });
     const ref = store.put(new Uint8Array(MIB).fill(1), VERSION);
-    const exported = ref.export({ ttlMs: 60_000 });
+    const exported = ref.export({ ttl: 60_000 });
     const container = store.put([ref]);
     const isThere = () => store.stats().used > MIB;
     store.lease(ref).use(view => {

@@ -422,7 +422,7 @@ test("a store matches a model of its objects while processes use it and are kill
   const cast = new Cast();
   await fc.assert(
     fc.asyncProperty(fc.commands(commands, { maxCommands: 50, size: "max" }), async steps => {
-      const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+      const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
       const room = press(store);
       await cast.begin(store.name);
       const model = new Model();

@@ -139,7 +139,7 @@ test("a ref string always refers to its object, and cannot be a name", async () 
   const store = freshStore();
   const ref = store.put({ id: 7 }, { name: "n" });
   const text = ref.export();
-  const again = ref.export({ ttlMs: 60_000 });
+  const again = ref.export({ ttl: 60_000 });
   for (const target of [text, again]) {
     expect([store.peek(target), store.getSync(target), await store.get(target)]).toEqual([
       { id: 7 },
@@ -203,7 +203,7 @@ test("a get by ref string waits for its draft to be sealed", async () => {
   const value = store.get(text);
   const ready = store.wait([text]);
   expect(store.peek(text)).toBeUndefined();
-  expect(() => store.getSync([text], { timeoutMs: 5 })).toThrow(TimedOutError);
+  expect(() => store.getSync([text], { timeout: 5 })).toThrow(TimedOutError);
   draft.seal();
   expect([await value, await ready]).toEqual([new Uint8Array(3), { ready: [text], pending: [] }]);
 });

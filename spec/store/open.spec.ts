@@ -89,8 +89,8 @@ test("invalid options and invalid store names are refused", () => {
     { maxObjects: 2 ** 30 + 1 },
     { maxObjects: 1.5 },
     { maxClients: 2000 },
-    { lockTimeoutMs: -1 },
-    { fullTimeoutMs: Number.NaN },
+    { lockTimeout: -1 },
+    { fullTimeout: Number.NaN },
     { lifetime: "for ever" as "explicit" },
     { directory: "relative" },
     { directory: "" },
@@ -488,12 +488,12 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
   });
 
   test("continues a waiting put when the file system has space again", async () => {
-    const store = Store.open("w", { directory: folder, capacity: "7MiB", fullTimeoutMs: FOREVER_MS });
+    const store = Store.open("w", { directory: folder, capacity: "7MiB", fullTimeout: FOREVER_MS });
     const value = new Uint8Array(4_000_000).fill(7);
     fill();
     const controller = new AbortController();
     const abandoned = store.putAsync(value, { signal: controller.signal }).catch(error => error);
-    const waiting = store.putAsync(value, { timeoutMs: FOREVER_MS });
+    const waiting = store.putAsync(value, { timeout: FOREVER_MS });
     await Bun.sleep(250);
     controller.abort();
     expect(await abandoned).toBeInstanceOf(AbortedError);
@@ -517,7 +517,7 @@ describe.if(canMount("tmpfs"))("a store that uses a small file system", () => {
     const store = freshStore({ capacity: "2MiB", spill: folder });
     fill();
     for (let i = 0; i < 3; i++) store.put(new Uint8Array(600_000), { pin: true });
-    const waiting = store.putAsync(new Uint8Array(600_000).fill(7), { timeoutMs: FOREVER_MS });
+    const waiting = store.putAsync(new Uint8Array(600_000).fill(7), { timeout: FOREVER_MS });
     const before = process.cpuUsage();
     const idleMs = scaled(400, 1000);
     await Bun.sleep(idleMs);

@@ -58,7 +58,7 @@ test("an async loop that keeps no views can continue in a store with space for o
 
 test("views move to private memory up to the limit, even while native code reads them", async () => {
   const addon = slowAddon();
-  const store = freshStore({ capacity: 2_500_000, privateViews: "3MB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: 2_500_000, privateViews: "3MB", fullTimeout: 0 });
   const views: Uint8Array[] = [];
   const readings: Promise<number>[] = [];
   let error: unknown;
@@ -86,7 +86,7 @@ test("private views get an eighth of the memory limit, and at most 1 GiB", () =>
 });
 
 test("privateViews: 0 allows no private views, and an invalid size is refused", () => {
-  const store = freshStore({ capacity: 2_500_000, privateViews: 0, fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: 2_500_000, privateViews: 0, fullTimeout: 0 });
   const views: unknown[] = [];
   expect(() => {
     for (let i = 0; i < 3; i++) views.push(store.peek(store.put(new Uint8Array(BYTES))));
@@ -101,7 +101,7 @@ test("a process that is killed while its views move does not damage other object
   for (let i = 0; i < scaled(2, 5); i++) {
     const child = startProcess(
       async ({ plasmid, say }, name, directory) => {
-        const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeoutMs: 1000 });
+        const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeout: 1000 });
         say("begins");
         for (;;) await store.get(store.put(new Uint8Array(900_000)));
       },

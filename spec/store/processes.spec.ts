@@ -11,7 +11,7 @@ cleanUpAfterEach();
  * `n % 251`, so that each reader can verify it.
  */
 const actor: Body<[string, string, number, number]> = async ({ plasmid, say }, name, directory, seed, ms) => {
-  const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeoutMs: 2000 });
+  const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeout: 2000 });
   let state = seed;
   const random = (below: number) => {
     state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
@@ -65,7 +65,7 @@ const actor: Body<[string, string, number, number]> = async ({ plasmid, say }, n
         verify(lease.value);
       } else if (act === 10) {
         const ref = store.find<Value>(name);
-        if (ref !== undefined) verify((await store.get(ref, { timeoutMs: 1000 })) as Value);
+        if (ref !== undefined) verify((await store.get(ref, { timeout: 1000 })) as Value);
       } else {
         using draft = store.allocate(Uint8Array, random(50_000));
         if (random(2) === 0) draft.seal();

@@ -29,7 +29,7 @@ test("a promised object arrives at all of its waiters", async () => {
 test.each([{}, { quota: "1MiB" }])(
   "a promised object needs no free entry, even if a put waits for one %j",
   async more => {
-    const store = freshStore({ maxObjects: 1024, fullTimeoutMs: 0, ...more });
+    const store = freshStore({ maxObjects: 1024, fullTimeout: 0, ...more });
     const ref = store.internals.pending.promise();
     store.putMany(new Array(store.stats().maxObjects - 1).fill(0), { pin: true });
     const waiting = store.putAsync("next");
@@ -83,7 +83,7 @@ test.each(["SIGKILL", "a clean exit"])(
 );
 
 test("a promise can be fulfilled again after the lock got stuck between the creation and the seal", async () => {
-  const store = freshStore({ lockTimeoutMs: 200 });
+  const store = freshStore({ lockTimeout: 200 });
   const lock = new StuckLock(store);
   const { pending, segment } = store.internals;
   const promised = pending.promise();

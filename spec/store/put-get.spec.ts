@@ -39,7 +39,7 @@ for (const [what, value] of values) {
     expect(store.getSync(ref)).toEqual(value);
     expect(store.peek("it")).toEqual(value);
     expect(await store.get("it")).toEqual(value);
-    expect(store.getSync("it", { timeoutMs: 0 })).toEqual(value);
+    expect(store.getSync("it", { timeout: 0 })).toEqual(value);
     expect(await store.get([ref, "it", named])).toEqual([value, value, value]);
     expect(store.getSync([named, ref])).toEqual([value, value]);
     {

@@ -46,7 +46,7 @@ test("a process over its quota evicts only its own objects, the least recently u
 });
 
 test("with none of its own objects to evict, the StoreFullError names the quota", () => {
-  const store = freshStore({ capacity: "8MiB", quota: "1MiB", fullTimeoutMs: 10 });
+  const store = freshStore({ capacity: "8MiB", quota: "1MiB", fullTimeout: 10 });
   const refs: ObjectRef[] = [];
   let error: unknown;
   try {
@@ -74,7 +74,7 @@ test("with none of its own objects to evict, the StoreFullError names the quota"
 });
 
 test("a putAsync over the quota waits until an object of its process is freed", async () => {
-  const store = freshStore({ capacity: "8MiB", quota: 200_000, fullTimeoutMs: 10 });
+  const store = freshStore({ capacity: "8MiB", quota: 200_000, fullTimeout: 10 });
   const held = store.put(new Uint8Array(150_000), { pin: true });
   const waiting = store.putAsync(new Uint8Array(150_000), { name: "late" });
   await Bun.sleep(10);

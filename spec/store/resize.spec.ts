@@ -50,7 +50,7 @@ test("an impossible new capacity is refused, and changes nothing", () => {
 const waiter: Body<[string, string]> = async ({ plasmid, say }, name, directory) => {
   const store = plasmid.Store.open(name, { directory, capacity: "1MiB" });
   const kept = store.put(new Uint8Array(900_000).fill(1), { pin: true });
-  const pending = store.putAsync(new Uint8Array(500_000).fill(2), { name: "late", pin: "name", timeoutMs: 60_000 });
+  const pending = store.putAsync(new Uint8Array(500_000).fill(2), { name: "late", pin: "name", timeout: 60_000 });
   say("waits");
   await pending;
   say(store.peek<Uint8Array>(kept)!.every(byte => byte === 1));

@@ -65,7 +65,7 @@ test("a get of an object on disk blocks no other call, and can time out or be ab
   const files = deafFiles(root);
   const controller = new AbortController();
   const aborted = store.get(refs[0]!, { signal: controller.signal }).catch(error => error);
-  const late = store.get(["n/1", refs[2]!], { timeoutMs: 50 }).catch(error => error);
+  const late = store.get(["n/1", refs[2]!], { timeout: 50 }).catch(error => error);
   const failing = other.get(refs[0]!).catch(error => error);
   let turns = 0;
   for (; turns < 20; turns++) await Bun.sleep(1);

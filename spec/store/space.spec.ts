@@ -23,7 +23,7 @@ function fill(store: Store, bytes: number, count = Infinity): ObjectRef[] {
 }
 
 test("a put fails immediately if no other thread could free anything", () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: FOREVER_MS });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: FOREVER_MS });
   sameStore(store);
   const refs = fill(store, 100_000);
   for (let i = 0; i < 20; i++) expect(() => store.put(new Uint8Array(1_000_000))).toThrow(StoreFullError);
@@ -32,7 +32,7 @@ test("a put fails immediately if no other thread could free anything", () => {
 
 test("a put beyond the limit on disk use fails immediately if no other thread could free anything", () => {
   const spill = { directories: spillFolder(), limit: "2MiB" };
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: FOREVER_MS, spill });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: FOREVER_MS, spill });
   const refs = fill(store, 100_000);
   expect(store.stats().spilled).toBeGreaterThan(0);
   for (const bytes of [1_000_000, 5_000_000]) expect(() => store.put(new Uint8Array(bytes))).toThrow(StoreFullError);
@@ -54,7 +54,7 @@ test("a store that stays full causes few collections in idle processes", async (
     say(collections);
     say(kept === undefined);
   };
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 20 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 20 });
   const neighbours = [true, false].map(holds => startProcess(idle, store.name, directory, holds));
   for (const neighbour of neighbours) await neighbour.line();
   const refs = fill(store, 100_000);
@@ -85,7 +85,7 @@ test("a hundred puts that wait for space cause fewer than 20 collections", async
   };
   try {
     const waiting = Array.from({ length: 100 }, () =>
-      store.putAsync(new Uint8Array(1_000_000), { timeoutMs: 50 }).catch(error => error),
+      store.putAsync(new Uint8Array(1_000_000), { timeout: 50 }).catch(error => error),
     );
     for (const error of await Promise.all(waiting)) expect(error).toBeInstanceOf(StoreFullError);
   } finally {
@@ -97,7 +97,7 @@ test("a hundred puts that wait for space cause fewer than 20 collections", async
 
 // Frees and puts objects until the time is over, even if some puts fail.
 const churn: Body<[string, string, number]> = async ({ plasmid, say }, name, directory, ms) => {
-  const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeoutMs: 1 });
+  const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeout: 1 });
   const refs: import("../../src/index.ts").ObjectRef[] = [];
   const put = () => {
     try {
@@ -123,7 +123,7 @@ test("puts that time out together share their collections and lookups", async ()
   const kept = fill(store, 100_000);
   const before = store.stats().forcedYoungCollections;
   const looks = spyOn(WaitQueue.prototype, "poll");
-  const puts = Array.from({ length: 400 }, () => store.putAsync(new Uint8Array(100_000), { timeoutMs: 30 }));
+  const puts = Array.from({ length: 400 }, () => store.putAsync(new Uint8Array(100_000), { timeout: 30 }));
   const ends = await Promise.allSettled(puts);
   await Bun.sleep(0);
   expect(ends.every(({ status }) => status === "rejected")).toBe(true);
@@ -138,7 +138,7 @@ test("a large putAsync does not starve beside small puts of another process", as
   const child = startProcess(churn, store.name, directory, 30_000);
   await child.line();
   for (let i = 0; i < 3; i++) {
-    const ref = await store.putAsync(new Uint8Array(2_000_000).fill(i), { timeoutMs: 20_000 });
+    const ref = await store.putAsync(new Uint8Array(2_000_000).fill(i), { timeout: 20_000 });
     expect(store.peek(ref)![1_999_999]).toBe(i);
     store.free(ref);
   }
@@ -150,7 +150,7 @@ test("a large putAsync does not starve beside small puts of its own thread", asy
   const store = freshStore({ capacity: "4MiB" });
   const refs = fill(store, 100_000, 38);
   let done = false;
-  const large = store.putAsync(new Uint8Array(2_000_000).fill(7), { timeoutMs: 20_000 }).finally(() => {
+  const large = store.putAsync(new Uint8Array(2_000_000).fill(7), { timeout: 20_000 }).finally(() => {
     done = true;
   });
   while (!done) {
@@ -165,7 +165,7 @@ test("a large putAsync does not starve beside small puts of its own thread", asy
 
 const waitForSpace: Body<[string, string, number]> = async ({ plasmid, say }, name, directory, bytes) => {
   const store = plasmid.Store.open(name, { directory, mustExist: true });
-  const ref = store.putAsync(new Uint8Array(bytes), { timeoutMs: 50_000, pin: true });
+  const ref = store.putAsync(new Uint8Array(bytes), { timeout: 50_000, pin: true });
   say("waits");
   await ref;
   say("has it");
@@ -173,7 +173,7 @@ const waitForSpace: Body<[string, string, number]> = async ({ plasmid, say }, na
 };
 
 test("waiters get space in order of arrival across processes, except for dead and stopped ones", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   const refs = fill(store, 400_000);
   const children = [];
   for (let i = 0; i < 5; i++) {
@@ -203,13 +203,13 @@ test("waiters get space in order of arrival across processes, except for dead an
 }, 60_000);
 
 test("waiting puts of one thread get space in order, and an aborted one lets the next one continue", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   const refs = fill(store, 400_000);
   const served: number[] = [];
   const controller = new AbortController();
   const signal = controller.signal;
   const waiting = [0, 1, 2, 3].map(i =>
-    store.putAsync(new Uint8Array(400_000), { timeoutMs: 20_000, ...(i === 0 && { signal }) }).then(
+    store.putAsync(new Uint8Array(400_000), { timeout: 20_000, ...(i === 0 && { signal }) }).then(
       ref => {
         served.push(i);
         return ref;
@@ -228,9 +228,9 @@ test("waiting puts of one thread get space in order, and an aborted one lets the
 });
 
 test("a put succeeds if it cannot delay the first waiter", async () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   const large = [store.put(new Uint8Array(1_300_000)), store.put(new Uint8Array(1_300_000))];
-  const waiting = store.putAsync(new Uint8Array(2_000_000), { timeoutMs: 20_000 });
+  const waiting = store.putAsync(new Uint8Array(2_000_000), { timeout: 20_000 });
   await Bun.sleep(5);
   // 1.5 MB are free in one piece. After one of the two large objects is freed, the waiter needs 2 MB of the free space.
   const small = store.put("small");
@@ -243,7 +243,7 @@ test("a put succeeds if it cannot delay the first waiter", async () => {
 });
 
 test.each(["times out", "is aborted", "is closed"])("a waiting put that %s leaves no space reserved", async how => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   const other = sameStore(store);
   store.put(new Uint8Array(2_500_000), { pin: true });
   const abort = new AbortController();
@@ -267,7 +267,7 @@ test("a putAsync that fits gets its space although larger ones have waited longe
     const refs = fill(store, 80_000);
     const order: number[] = [];
     const waiting = sizes.map(async bytes => {
-      await store.putAsync(new Uint8Array(bytes), { timeoutMs: 30_000 });
+      await store.putAsync(new Uint8Array(bytes), { timeout: 30_000 });
       order.push(bytes);
     });
     await Bun.sleep(50);

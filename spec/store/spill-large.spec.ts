@@ -202,7 +202,7 @@ test("a damaged file causes an ObjectLostError that names it, and a view of a tr
 });
 
 test("a store that does not spill refuses an object larger than its capacity", () => {
-  const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 10_000 });
+  const store = freshStore({ capacity: "1MiB", fullTimeout: 10_000 });
   expect(() => store.put(numbers(1))).toThrow(StoreFullError);
   expect(() => store.allocate(Float64Array, WORDS)).toThrow(StoreFullError);
 });

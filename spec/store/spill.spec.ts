@@ -73,7 +73,7 @@ test("every way of reading finds a spilled object", async () => {
   };
   expect(spilled()).toBe("spilled");
   expect(store.contains(first)).toBe(true);
-  expect((await store.wait([first], { timeoutMs: 0 })).ready).toEqual([first]);
+  expect((await store.wait([first], { timeout: 0 })).ready).toEqual([first]);
   store.pin(first);
   store.unpin(first);
   expect(spilled()).toBe("spilled");
@@ -120,7 +120,7 @@ test("spilled objects are spread over several directories, and are removed with 
 test("a store does not exceed its limit on disk use, and the error names that limit", () => {
   const store = spilling({
     spill: { directories: spillFolder(), limit: "2MiB", fileBytes: "512KiB" },
-    fullTimeoutMs: 10,
+    fullTimeout: 10,
   });
   const refs: ObjectRef<Float64Array>[] = [];
   let full: unknown;
@@ -166,7 +166,7 @@ async function readAll(
 ) {
   const there = [...Array(count).keys()].filter(i => !gone(i));
   for (const i of there) isIt(store.getSync(`f/${i}`), i, to);
-  for (const i of there) isIt(await store.get(`f/${i}`, { timeoutMs: 5000 }), i, to);
+  for (const i of there) isIt(await store.get(`f/${i}`, { timeout: 5000 }), i, to);
   for (const i of there) {
     using lease = store.lease(`f/${i}`);
     isIt(lease.value, i, to);
@@ -175,7 +175,7 @@ async function readAll(
     const some = there.slice(from, from + 8);
     const values = await store.get(
       some.map(i => `f/${i}`),
-      { timeoutMs: 5000 },
+      { timeout: 5000 },
     );
     for (const [at, i] of some.entries()) isIt(values[at], i, to);
   }
@@ -183,7 +183,7 @@ async function readAll(
 }
 
 test("at the disk limit and with full memory, all objects can be read, and freed space is reused", async () => {
-  const store = spilling({ spill: { directories: spillFolder(), limit: "6MiB" }, fullTimeoutMs: 10 });
+  const store = spilling({ spill: { directories: spillFolder(), limit: "6MiB" }, fullTimeout: 10 });
   const to = store.put("what others contain");
   const count = fill(store, 0, to);
   expect(store.stats().used + store.stats().spilledBytes).toBeGreaterThan(8 * 2 ** 20);
@@ -197,7 +197,7 @@ test("at the disk limit and with full memory, all objects can be read, and freed
 
 test("objects on a full disk stay readable, and their private copies are released with the values", async () => {
   const root = spillFolder();
-  const store = spilling({ spill: root, fullTimeoutMs: 10 });
+  const store = spilling({ spill: root, fullTimeout: 10 });
   const to = store.put("what others contain");
   for (let i = 0; i < COUNT; i++) store.put([i, numbers(i)], { name: `g/${i}`, pin: true });
   // Directories take the names of the next files, so that no file can be created.
@@ -219,7 +219,7 @@ test("objects on a full disk stay readable, and their private copies are release
 
 test("if one of several spill directories accepts no file, the others are used", async () => {
   const [deaf, other] = [spillFolder(), spillFolder()];
-  const store = spilling({ spill: [deaf, other], fullTimeoutMs: 10 });
+  const store = spilling({ spill: [deaf, other], fullTimeout: 10 });
   const [own] = readdirSync(deaf) as [string];
   for (let i = 1; i < 300; i++) mkdirSync(`${deaf}/${own}/${i.toString(16).padStart(16, "0")}.making`);
   const refs = Array.from({ length: COUNT }, (_, i) => store.put(numbers(i)));

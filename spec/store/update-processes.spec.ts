@@ -70,7 +70,7 @@ test.each(["SIGKILL", "SIGSTOP"] as const)("updates wait until the process holdi
   const store = freshStore();
   const holder = startProcess(hangInTurn, store.name, directory);
   await holder.line();
-  await expect(store.updateAsync("n", count("late"), { timeoutMs: 5 })).rejects.toThrow(/Waiting for other updates/);
+  await expect(store.updateAsync("n", count("late"), { timeout: 5 })).rejects.toThrow(/Waiting for other updates/);
   const updating = store.updateAsync("n", count("writer"));
   expect(store.update("other", count("writer"))).toEqual({ writer: 1 });
   if (signal === "SIGSTOP") pauseOutsideLock(holder.pid, store);

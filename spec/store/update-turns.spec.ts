@@ -171,7 +171,7 @@ test("a blocked update serves requests to collect garbage, which the turn's hold
 test("updateAsync with a timeout keeps trying until then", async () => {
   using script = new Script();
   const timeoutMs = 3 * PUT_ASYNC_TIMEOUT_MS;
-  const updating = script.store.updateAsync("n", () => script.loseAfter(timeoutMs / 60), { timeoutMs });
+  const updating = script.store.updateAsync("n", () => script.loseAfter(timeoutMs / 60), { timeout: timeoutMs });
   await expect(script.settle(updating)).rejects.toThrow(/kept changing until the timeout/);
   expect(script.polls.at(-1)!.atMs).toBe(timeoutMs);
 });
@@ -181,7 +181,7 @@ test("queued asynchronous updates leave the queue when they are aborted or time 
   const { store, clock } = script;
   script.isNext = () => false;
   const controller = new AbortController();
-  const [aborted, late] = [{ signal: controller.signal }, { timeoutMs: 200 }].map(options =>
+  const [aborted, late] = [{ signal: controller.signal }, { timeout: 200 }].map(options =>
     store.updateAsync("n", () => expect.unreachable(), options).catch(error => error),
   );
   const last = store.updateAsync("n", () => 1);

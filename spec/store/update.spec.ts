@@ -123,7 +123,7 @@ describe.each(FORMS)("%s", (_, update) => {
       return 0;
     };
     await expect(update(store, "n", change)).rejects.toThrow(/changed during every attempt/);
-    expect(await store.updateAsync("n", () => 1, { timeoutMs: 0 })).toBe(1);
+    expect(await store.updateAsync("n", () => 1, { timeout: 0 })).toBe(1);
   });
 
   test("fails if a draft has reserved the name", async () => {
@@ -198,7 +198,7 @@ describe.each(FORMS)("%s", (_, update) => {
   test.each([true, false])("leaves the pins of a version's ref in place, with pin: %p", async pin => {
     const store = freshStore();
     const ref = store.put(1, { name: "n", pin });
-    const texts = [ref.export(), ref.export({ ttlMs: 60_000 })];
+    const texts = [ref.export(), ref.export({ ttl: 60_000 })];
     ref[Symbol.dispose]();
     for (let i = 0; i < 3; i++) await update(store, "n", increment);
     expect(infoOf(store, "n")).toMatchObject({ pins: 1, pinned: { byName: !pin } });
@@ -233,7 +233,7 @@ test("update refuses a promise, and ignores its rejection", async () => {
 
 describe("in a full store", () => {
   test.each([600_000, 3000])("an update of %d characters does not evict the value that it is based on", length => {
-    const store = freshStore({ capacity: "1MiB", fullTimeoutMs: 0 });
+    const store = freshStore({ capacity: "1MiB", fullTimeout: 0 });
     using ref = store.put("a".repeat(length), { name: "n" });
     for (const bytes of [50_000, 1000])
       expect(() => {
@@ -262,7 +262,7 @@ describe("in a full store", () => {
     const blocker = store.put("x".repeat(1.5 * MIB), { pin: true });
     put(store, "a");
     const grow = (text?: string) => text!.repeat(0.7 * MIB);
-    await expect(store.updateAsync("n", grow, { timeoutMs: 0 })).rejects.toThrow(StoreFullError);
+    await expect(store.updateAsync("n", grow, { timeout: 0 })).rejects.toThrow(StoreFullError);
     const updating = store.updateAsync("n", grow);
     await Bun.sleep(1);
     store.free(blocker);
@@ -333,10 +333,10 @@ describe("updateAsync", () => {
     await expect(updating).rejects.toThrow(AbortedError);
     finish(100);
     const { promise, resolve } = Promise.withResolvers<number>();
-    await expect(store.updateAsync("n", () => promise, { timeoutMs: 1 })).rejects.toThrow(TimedOutError);
+    await expect(store.updateAsync("n", () => promise, { timeout: 1 })).rejects.toThrow(TimedOutError);
     resolve(100);
     await expect(store.updateAsync("n", increment, { signal: controller.signal })).rejects.toThrow(AbortedError);
-    expect(await store.updateAsync("n", async count => increment(count as number), { timeoutMs: 0 })).toBe(2);
+    expect(await store.updateAsync("n", async count => increment(count as number), { timeout: 0 })).toBe(2);
   });
 
   test("rejects if the store is closed meanwhile", async () => {

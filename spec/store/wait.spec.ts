@@ -38,17 +38,17 @@ test("a get of a name waits until the name is bound", async () => {
 
 test("waits time out, even with a timeout of 0, and invalid timeouts are refused", async () => {
   const store = freshStore();
-  await expect(store.get("a", { timeoutMs: 0 })).rejects.toThrow(TimedOutError);
+  await expect(store.get("a", { timeout: 0 })).rejects.toThrow(TimedOutError);
   const begin = performance.now();
-  await expect(store.get("a", { timeoutMs: 40 })).rejects.toThrow('"a"');
-  await store.get(["a"], { timeoutMs: 40 }).catch(() => {});
+  await expect(store.get("a", { timeout: 40 })).rejects.toThrow('"a"');
+  await store.get(["a"], { timeout: 40 }).catch(() => {});
   expect(performance.now() - begin).toBeGreaterThan(35);
-  expect(() => store.getSync("a", { timeoutMs: 30 })).toThrow(TimedOutError);
-  expect(() => store.getSync(["a"], { timeoutMs: 0 })).toThrow(TimedOutError);
-  expect(await store.wait(["a"], { timeoutMs: 20 })).toEqual({ ready: [], pending: ["a"] });
+  expect(() => store.getSync("a", { timeout: 30 })).toThrow(TimedOutError);
+  expect(() => store.getSync(["a"], { timeout: 0 })).toThrow(TimedOutError);
+  expect(await store.wait(["a"], { timeout: 20 })).toEqual({ ready: [], pending: ["a"] });
   for (const timeoutMs of [-1, Number.NaN, "5" as unknown as number]) {
-    await expect(store.get("a", { timeoutMs })).rejects.toThrow(InvalidArgumentError);
-    expect(() => store.getSync("a", { timeoutMs })).toThrow(InvalidArgumentError);
+    await expect(store.get("a", { timeout: timeoutMs })).rejects.toThrow(InvalidArgumentError);
+    expect(() => store.getSync("a", { timeout: timeoutMs })).toThrow(InvalidArgumentError);
   }
 });
 
@@ -59,8 +59,8 @@ test("the arguments of a wait are checked first, even if it would not have to wa
   await expect(store.putAsync(1, { signal })).rejects.toThrow(AbortedError);
   await expect(store.wait([ref], { signal })).rejects.toThrow(AbortedError);
   for (const timeoutMs of [-5, Number.NaN]) {
-    await expect(store.putAsync(1, { timeoutMs, name: "a" })).rejects.toThrow(InvalidArgumentError);
-    await expect(store.wait([ref], { timeoutMs })).rejects.toThrow(InvalidArgumentError);
+    await expect(store.putAsync(1, { timeout: timeoutMs, name: "a" })).rejects.toThrow(InvalidArgumentError);
+    await expect(store.wait([ref], { timeout: timeoutMs })).rejects.toThrow(InvalidArgumentError);
   }
   await Bun.sleep(1);
   expect(store.contains("a")).toBe(false);
@@ -120,7 +120,7 @@ test("a wake loop without a working socket reports an error, and refuses waits",
 
 test("no thread checks for dead clients after the last wait has settled", async () => {
   const store = freshStore();
-  await store.get("nothing", { timeoutMs: 5 }).catch(() => {});
+  await store.get("nothing", { timeout: 5 }).catch(() => {});
   await Bun.sleep(400);
   const before = switches();
   await Bun.sleep(1000);
@@ -166,7 +166,7 @@ test("an abort before or during a wait rejects it, and a later abort has no effe
   const { signal } = controller;
   const got = store.get("a", { signal }).catch(error => error);
   const waited = store.wait(["a"], { signal }).catch(error => error);
-  const put = store.get(["b"], { signal, timeoutMs: 10_000 }).catch(error => error);
+  const put = store.get(["b"], { signal, timeout: 10_000 }).catch(error => error);
   await Bun.sleep(2);
   controller.abort(reason);
   for (const error of [await got, await waited, await put]) {
@@ -203,7 +203,7 @@ test("an invalid signal is refused before anything is done", async () => {
   const store = freshStore();
   const ref = store.put(1);
   for (const signal of [5, "now", {}, new EventTarget()] as unknown as AbortSignal[]) {
-    const options = { signal, name: "a", timeoutMs: 10 };
+    const options = { signal, name: "a", timeout: 10 };
     for (const work of [
       () => store.get("b", options),
       () => store.get(ref, options),
@@ -233,7 +233,7 @@ test("null is accepted in place of missing options", async () => {
   const ref = await store.putAsync(2, none);
   expect(await store.get(ref, none)).toBe(2);
   expect(await store.get([ref], none)).toEqual([2]);
-  expect(await store.get(ref, { signal: none, timeoutMs: none })).toBe(2);
+  expect(await store.get(ref, { signal: none, timeout: none })).toBe(2);
   expect(store.getSync(ref, none)).toBe(2);
   expect((await store.wait([ref], none)).ready).toEqual([ref]);
   store.allocate(Uint8Array, 10, none).abort();
@@ -266,7 +266,7 @@ test("wait returns once `count` targets are ready, in order, and lost objects co
   const refs = drafts.map(draft => draft.ref);
   drafts[3]!.seal();
   expect(await store.wait(refs, { count: 1 })).toEqual({ ready: [refs[3]!], pending: [0, 1, 2, 4].map(i => refs[i]!) });
-  const two = store.wait(refs, { count: 3, timeoutMs: 5000 });
+  const two = store.wait(refs, { count: 3, timeout: 5000 });
   await Bun.sleep(2);
   drafts[4]!.seal();
   await Bun.sleep(2);
@@ -274,7 +274,7 @@ test("wait returns once `count` targets are ready, in order, and lost objects co
   expect((await two).ready).toEqual([refs[0]!, refs[3]!, refs[4]!]);
   expect((await store.wait([], {})).ready).toEqual([]);
   await expect(store.wait(refs, { count: 6 })).rejects.toThrow(InvalidArgumentError);
-  expect((await store.wait(refs, { timeoutMs: 0 })).pending.length).toBe(2);
+  expect((await store.wait(refs, { timeout: 0 })).pending.length).toBe(2);
   store.put(1, { name: "n" });
   expect((await store.wait(["n", refs[1]!], { count: 1 })).ready).toEqual(["n"]);
 });
@@ -328,7 +328,7 @@ test("getSync blocks until another process puts the object", async () => {
     store.name,
     directory,
   );
-  expect(store.getSync("n", { timeoutMs: 10_000 }) as string).toBe("there");
+  expect(store.getSync("n", { timeout: 10_000 }) as string).toBe("there");
 });
 
 test("a Worker blocks in getSync until this thread puts the object", async () => {
@@ -337,7 +337,7 @@ test("a Worker blocks in getSync until this thread puts the object", async () =>
     async ({ plasmid, say }, name, directory) => {
       const store = plasmid.Store.open(name, { directory, mustExist: true });
       say("ready");
-      const value = store.getSync<Float64Array>("n", { timeoutMs: 10_000 });
+      const value = store.getSync<Float64Array>("n", { timeout: 10_000 });
       say(value[5]);
       store.close();
     },
@@ -364,7 +364,7 @@ test("if the creator of an awaited draft is killed, the get fails with ObjectLos
     store.name,
     directory,
   );
-  const waiting = store.get(store.parse(await child.line()), { timeoutMs: 10_000 }).catch(error => error);
+  const waiting = store.get(store.parse(await child.line()), { timeout: 10_000 }).catch(error => error);
   await child.kill();
   expect(await waiting).toBeInstanceOf(ObjectLostError);
   store.check();
@@ -373,7 +373,7 @@ test("if the creator of an awaited draft is killed, the get fails with ObjectLos
 // waiters_share_the_scan_for_deaths.c checks the interval of the scan, on a simulated clock.
 test("the death of a producer is noticed by the core's scan, without a slower poll", async () => {
   using _timers = holdTimers(150);
-  const store = freshStore({ capacity: "8MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "8MiB", fullTimeout: 0 });
   const deaths = store.subscribe({ kinds: ["death"] });
   const rounds = 12;
   const producers = Array.from({ length: rounds }, (_, i) =>

@@ -74,7 +74,7 @@ for (const end of ["exit", "SIGKILL"]) {
 test("putAsync and drafts also reclaim weakly pinned space, even with no time to wait", async () => {
   const [store] = afterClose({}, logMany(10));
   await store.putAsync(bytesOf(0), { pin: true });
-  await store.putAsync(bytesOf(0), { pin: true, timeoutMs: 0 });
+  await store.putAsync(bytesOf(0), { pin: true, timeout: 0 });
   expect(store.allocate(Uint8Array, 7 * BYTES).view.length).toBe(7 * BYTES);
 });
 
@@ -138,7 +138,7 @@ test("unpin removes a permanent pin before a weak one", () => {
 test("pins with a TTL still expire on time alongside weak pins", async () => {
   const [store, [text]] = afterClose({}, logMany(1));
   const ref = store.put(1);
-  ref.export({ ttlMs: 20 });
+  ref.export({ ttl: 20 });
   while (store.holders(ref).some(({ kind }) => kind === "pin")) await Bun.sleep(5);
   churn(store);
   expect(isThere(store, text!)).toBe(true);

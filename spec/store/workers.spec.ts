@@ -16,7 +16,7 @@ test("several Workers and this thread can use one store concurrently", async () 
         store.put(mine, { name: `worker/${id}`, pin: true });
         let sum = 0;
         for (let other = 0; other < 4; other++) {
-          const refs = await store.get<typeof mine>(`worker/${other}`, { timeoutMs: 20_000 });
+          const refs = await store.get<typeof mine>(`worker/${other}`, { timeout: 20_000 });
           for (const array of await store.get(refs)) sum += array[4999]!;
         }
         for (let i = 0; i < puts; i++) if (store.peek(store.put(i)) !== i) throw new Error("wrong");
@@ -101,12 +101,12 @@ test("a Worker can be terminated while it blocks, and its descriptors and handle
     const worker = startWorker(
       async ({ plasmid, say }, name, directory, draft, what) => {
         const timeoutMs = 3_600_000;
-        const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeoutMs: timeoutMs });
+        const store = plasmid.Store.open(name, { directory, mustExist: true, fullTimeout: timeoutMs });
         const ref = store.put(what);
         say(1);
-        if (what === "name") store.getSync("never", { timeoutMs });
-        if (what === "ref") store.getSync(plasmid.ObjectRef.parse(draft), { timeoutMs });
-        if (what === "list") store.getSync([ref, "never"], { timeoutMs });
+        if (what === "name") store.getSync("never", { timeout: timeoutMs });
+        if (what === "ref") store.getSync(plasmid.ObjectRef.parse(draft), { timeout: timeoutMs });
+        if (what === "list") store.getSync([ref, "never"], { timeout: timeoutMs });
         if (what === "room") store.put(new Uint8Array(1_000_000));
       },
       store.name,

@@ -69,7 +69,7 @@ test("queued callers also stop waiting on timeout, on abort, or when the store c
   const store = freshStore();
   using lock = Lock.tryAcquire(store, "busy")!;
   const first = Lock.acquire(store, "busy");
-  const late = Lock.acquire(store, "busy", { timeoutMs: 10 });
+  const late = Lock.acquire(store, "busy", { timeout: 10 });
   const aborted = Lock.acquire(store, "busy", { signal: AbortSignal.timeout(10) });
   const last = Lock.acquire(store, "busy");
   expect(await Promise.all([late, aborted].map(each => each.catch(codeOf)))).toEqual([
@@ -87,7 +87,7 @@ test("queued callers also stop waiting on timeout, on abort, or when the store c
 
 test("code that waits for its own lock gets an error, while independent code can wait", async () => {
   const store = freshStore();
-  const again = () => Lock.acquire(store, "once", { timeoutMs: LONG_MS });
+  const again = () => Lock.acquire(store, "once", { timeout: LONG_MS });
   const user = new AsyncLocalStorage<string>();
   const work = async () => {
     using lock = await Lock.acquire(store, "once");
@@ -121,7 +121,7 @@ test("an owner may request its lock again, and gets it after the release", async
     using _ = await Lock.acquire(store, "once");
     order.push("work");
   })();
-  const late = await Lock.acquire(store, "once", { timeoutMs: 10 }).catch(error => error);
+  const late = await Lock.acquire(store, "once", { timeout: 10 }).catch(error => error);
   expect([codeOf(late), String(late)]).toEqual([
     "ERR_PLASMID_TIMED_OUT",
     expect.stringContaining('already holds the lock "once"'),
@@ -139,7 +139,7 @@ test("an owner may request its lock again, and gets it after the release", async
 
 test("locks that are requested concurrently cause no false deadlock error", async () => {
   const store = freshStore();
-  const acquire = (name: string) => Lock.acquire(store, name, { timeoutMs: LONG_MS });
+  const acquire = (name: string) => Lock.acquire(store, name, { timeout: LONG_MS });
   const acquireAsync = async (name: string) => acquire(name);
   const releaseLater = async (locks: readonly Lock[]) => {
     // An owner that waits for itself gets its error after a second.
@@ -170,15 +170,15 @@ test("a wait for a lock stops on timeout, on abort, or when its store closes", a
   const store = freshStore();
   const owner = sameStore(store);
   using lock = Lock.tryAcquire(owner, "busy")!;
-  const late = await Lock.acquire(store, "busy", { timeoutMs: 10 }).catch(error => error);
+  const late = await Lock.acquire(store, "busy", { timeout: 10 }).catch(error => error);
   expect(late.code).toBe("ERR_PLASMID_TIMED_OUT");
   expect(late.message).toContain(`process ${process.pid}`);
-  expect(await Lock.acquire(store, "busy", { timeoutMs: 0 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
+  expect(await Lock.acquire(store, "busy", { timeout: 0 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
   const signal = AbortSignal.timeout(10);
   expect(await Lock.acquire(store, "busy", { signal }).catch(codeOf)).toBe("ERR_PLASMID_ABORTED");
   expect(await Lock.acquire(store, "busy", { signal }).catch(codeOf)).toBe("ERR_PLASMID_ABORTED");
   // The next caller takes the place of the caller that gave up.
-  const first = Lock.acquire(store, "busy", { timeoutMs: 20 });
+  const first = Lock.acquire(store, "busy", { timeout: 20 });
   const second = Lock.acquire(store, "busy");
   expect(await first.catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
   lock.release();
@@ -235,10 +235,10 @@ test("a killed owner's lock passes to the next process, and a stopped owner keep
   await using owner = await startActor(store);
   await using waiter = await startActor(store);
   const { token } = await owner.ask("acquire", "job");
-  const error = await Lock.acquire(store, "job", { timeoutMs: 10 }).catch(error => error);
+  const error = await Lock.acquire(store, "job", { timeout: 10 }).catch(error => error);
   expect(error.message).toContain(`process ${owner.pid} holds it`);
   pauseOutsideLock(owner.pid, store);
-  expect(await Lock.acquire(store, "job", { timeoutMs: 250 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
+  expect(await Lock.acquire(store, "job", { timeout: 250 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
   const next = waiter.ask("acquire", "job");
   await owner.kill();
   expect((await next).token).toBeGreaterThan(token!);
@@ -318,7 +318,7 @@ test("invalid arguments are refused with specific error codes", async () => {
     [() => Lock.acquire(store, "\ud800"), "ERR_PLASMID_BAD_NAME"],
     [() => Lock.acquire(store, "x".repeat(511)), "ERR_PLASMID_BAD_NAME"],
     [() => Lock.acquire("store" as never, "x"), "ERR_PLASMID_INVALID"],
-    [() => Lock.acquire(store, "x", { timeoutMs: -1 }), "ERR_PLASMID_INVALID"],
+    [() => Lock.acquire(store, "x", { timeout: -1 }), "ERR_PLASMID_INVALID"],
     [() => Lock.acquire(store, "x", { signal: 5 as never }), "ERR_PLASMID_INVALID"],
     [() => Lock.acquire(store, "x", "5s" as never), "ERR_PLASMID_INVALID"],
     [() => Lock.acquire(store, "x", 5000 as never), "ERR_PLASMID_INVALID"],

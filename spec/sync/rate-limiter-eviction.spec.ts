@@ -69,7 +69,7 @@ test("a limiter that has recorded no uses is not pinned", () => {
 });
 
 test.each([false, true])("later uses renew the pin (the object table is full: %p)", async isFull => {
-  const store = freshStore({ maxObjects: 64, fullTimeoutMs: 0 });
+  const store = freshStore({ maxObjects: 64, fullTimeout: 0 });
   const limiter = new RateLimiter(store, "api", { limit: 1e6, window: "1s", keys: 16 });
   limiter.take("ada");
   if (isFull) {

@@ -16,7 +16,7 @@ test("a semaphore grants no more permits than it has", async () => {
   expect(first).toBeInstanceOf(Permit);
   expect(second.token).toBeGreaterThan(first.token);
   expect([gpu.tryAcquire(), other.tryAcquire()]).toEqual([undefined, undefined]);
-  expect(await gpu.acquire({ timeoutMs: 5 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
+  expect(await gpu.acquire({ timeout: 5 }).catch(codeOf)).toBe("ERR_PLASMID_TIMED_OUT");
   first.release();
   expect(gpu.tryAcquire({ permits: 2 })).toBeUndefined();
   second.release();
@@ -56,7 +56,7 @@ test("code that would wait for its own permits gets an error", async () => {
   using _ = await gpu.acquire({ permits: 2 });
   using third = await gpu.acquire();
   expect(third.held).toBe(true);
-  const error = await gpu.acquire({ timeoutMs: 30_000 }).catch(error => error);
+  const error = await gpu.acquire({ timeout: 30_000 }).catch(error => error);
   expect(error.code).toBe("ERR_PLASMID_DEADLOCK");
   expect(error.message).toContain("holds 3 of the 3 permits");
 });

@@ -90,9 +90,9 @@ export const nameErrors = task(import.meta, "nameErrors", async (taken: string) 
 });
 
 export const listenBriefly = task(import.meta, "listenBriefly", async (name: string) =>
-  (await Journal.lookup(name)).with({ timeoutMs: 20 }).listen(),
+  (await Journal.lookup(name)).with({ timeout: 20 }).listen(),
 );
 
 export const callWith = task(import.meta, "callWith", (plain: { with(given: object): unknown }) =>
-  plain.with({ timeoutMs: 1 }),
+  plain.with({ timeout: 1 }),
 );

@@ -102,7 +102,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
   test("a call that times out while it waits for an argument lets the next one run", async () => {
     await using params = await Params.create();
     const gate = newFile();
-    const late = errorOf(params.with({ timeoutMs: 20 }).apply(gated.submit(gate, "late")));
+    const late = errorOf(params.with({ timeout: 20 }).apply(gated.submit(gate, "late")));
     expect(await params.apply("next")).toBe(1);
     expect(await late).toBeInstanceOf(TaskCancelledError);
     touch(gate);
@@ -249,7 +249,7 @@ describe.each(["a pool", "a pool without workers", "a server"])("in %s", kind =>
     const model = await Model.create({ args: [newFile()], cpus: 1 });
     const wide = units.with({ cpus: 2 }).submit();
     expect(await pool.map(units, range(20) as never[])).toHaveLength(20);
-    expect((await pool.store.wait([wide], { timeoutMs: 0 })).ready).toEqual([]);
+    expect((await pool.store.wait([wide], { timeout: 0 })).ready).toEqual([]);
     await model[Symbol.asyncDispose]();
     await pool.get(wide);
     for (const options of [{ cpus: 3 }, { resources: { tpu: 1 } }, { cpus: -1 }, { near: 1 as never }])
@@ -409,7 +409,7 @@ test("getSync refuses a call that cannot start, and a timeout leaves the actor u
   await using params = await Params.create({ restarts: 1 });
   await pool.run(units);
   const stuck = params.call.apply(gradient.submit(params));
-  expect(() => pool.store.getSync(stuck, { timeoutMs: 50 })).toThrow(TimedOutError);
+  expect(() => pool.store.getSync(stuck, { timeout: 50 })).toThrow(TimedOutError);
   expect(await pool.get(stuck)).toBe(1);
   await errorOf(params.crash());
   expect(() => pool.store.getSync(params.call.get())).toThrow("the actor cannot start the call");

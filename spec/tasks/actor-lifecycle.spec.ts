@@ -101,9 +101,9 @@ describe.each(["a pool without workers", "a server"])("in %s", kind => {
     const controller = new AbortController();
     const running = errorOf(journal.with({ signal: controller.signal }).listen());
     const aborted = journal.with({ signal: controller.signal }).call.add(100);
-    const innocent = journal.with({ timeoutMs: 60_000 }).add(1);
+    const innocent = journal.with({ timeout: 60_000 }).add(1);
     await until(() => linesOf(file).includes("listening"));
-    const late = await errorOf(journal.with({ timeoutMs: 10 }).add(10));
+    const late = await errorOf(journal.with({ timeout: 10 }).add(10));
     expect(late).toBeInstanceOf(TaskCancelledError);
     expect(late.message).toContain('"add" was cancelled: it took longer than 10 ms');
     controller.abort();
@@ -122,7 +122,7 @@ describe.each(["a pool without workers", "a server"])("in %s", kind => {
     await using journal = await Journal.create({ args: [file] });
     const controller = new AbortController();
     const blocked = errorOf(journal.with({ signal: controller.signal }).block(gate));
-    const hurried = journal.with({ timeoutMs: 10 });
+    const hurried = journal.with({ timeout: 10 });
     const queued = Array.from({ length: 500 }, () => errorOf(hurried.add(10)));
     await until(() => linesOf(file).includes("blocking"));
     controller.abort();
@@ -134,7 +134,7 @@ describe.each(["a pool without workers", "a server"])("in %s", kind => {
   test("a call that times out while it waits for space does not hold up later calls", async () => {
     await using journal = await Journal.create({ args: [newFile()] });
     using _filler = pool.store.put(new Uint8Array(10_000_000));
-    const large = errorOf(journal.with({ timeoutMs: 10 }).add(10, new Uint8Array(10_000_000)));
+    const large = errorOf(journal.with({ timeout: 10 }).add(10, new Uint8Array(10_000_000)));
     expect(await journal.add(1)).toBe(1);
     expect(await large).toBeInstanceOf(TaskCancelledError);
   });
@@ -143,8 +143,8 @@ describe.each(["a pool without workers", "a server"])("in %s", kind => {
     const file = newFile();
     {
       await using plain = await Plain.create({ name: "plain", args: [file] });
-      const calls = [plain, await Plain.lookup("plain")].map(proxy => proxy.with({ timeoutMs: 1 }));
-      for (const call of [...calls, pool.get(callWith.submit(plain))]) expect(await call).toEqual({ timeoutMs: 1 });
+      const calls = [plain, await Plain.lookup("plain")].map(proxy => proxy.with({ timeout: 1 }));
+      for (const call of [...calls, pool.get(callWith.submit(plain))]) expect(await call).toEqual({ timeout: 1 });
     }
     expect(linesOf(file)).toEqual(["disposed"]);
   });
@@ -166,7 +166,7 @@ describe.each(["a pool without workers", "a server"])("in %s", kind => {
 test("invalid options are refused", async () => {
   await using _pool = await open("invalid");
   await using journal = await Journal.create({ args: [newFile()] });
-  for (const options of [{ timeoutMs: -1 }, { timeoutMs: "1" }, { signal: new AbortController() }, 500])
+  for (const options of [{ timeout: -1 }, { timeout: "1" }, { signal: new AbortController() }, 500])
     expect(() => journal.with(options as never)).toThrow(InvalidArgumentError);
   for (const options of [undefined, "name", { name: 1 }, { name: "a", args: 1 }, { name: "a", pool: "main" }])
     expect(await errorOf(Journal.getOrCreate(options as never))).toBeInstanceOf(InvalidArgumentError);
@@ -177,7 +177,7 @@ test("the `pool` option selects the pool, even among pools on one store", async 
   await using second = await open("twice");
   await using created = await Journal.create({ pool: first, name: "here", args: [newFile()] });
   expect(await created.add(1)).toBe(1);
-  expect(await (await Journal.lookup("here", { pool: first })).with({ timeoutMs: 60_000 }).add(1)).toBe(2);
+  expect(await (await Journal.lookup("here", { pool: first })).with({ timeout: 60_000 }).add(1)).toBe(2);
   expect(await (await Journal.getOrCreate({ pool: first, name: "here", args: [""] })).add(1)).toBe(3);
   expect(await errorOf(Journal.lookup("here"))).toBeInstanceOf(ActorNotFoundError);
   expect([(await Actor.list({ pool: first })).length, (await Actor.list({ pool: second })).length]).toEqual([1, 0]);

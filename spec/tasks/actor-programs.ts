@@ -211,5 +211,5 @@ export const flaky = task(
     if (attempt === 1) throw new Error("try again");
     return node;
   },
-  { retries: 1, retryDelayMs: 1, retryOn: () => true },
+  { retries: 1, retryDelay: 1, retryOn: () => true },
 );

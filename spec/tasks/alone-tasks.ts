@@ -10,7 +10,7 @@ export const catchDeath = task(import.meta, "catchDeath", (cpus: number) =>
 /** Appends its process to `log`, and then waits for the object `name`. */
 export const waitFor = task(import.meta, "waitFor", async (name: string, log: string) => {
   appendFileSync(log, `${process.pid}\n`);
-  await Pool.current.store.get(name, { timeoutMs: 60_000 });
+  await Pool.current.store.get(name, { timeout: 60_000 });
   return process.pid;
 });
 

@@ -67,12 +67,12 @@ test("tasks that wait for their arguments need no extra worker", async () => {
 });
 
 test("an extra worker retires, and getSync works without one, because its blocked thread could not start it", async () => {
-  await using warm = await openWarm({ workers: { min: 1, max: 1, idleMs: 200 } });
+  await using warm = await openWarm({ workers: { min: 1, max: 1, idle: 200 } });
   const { pool, log } = warm;
   const waiting = tasks.waitFor.submit("go", log);
   const extra = await pool.run(pidOf);
   await until(() => !existsSync(`/proc/${extra}`));
-  const pid = pool.store.getSync(pidOf.submit(), { timeoutMs: 30_000 });
+  const pid = pool.store.getSync(pidOf.submit(), { timeout: 30_000 });
   pool.store.put(1, { name: "go" });
   expect(await pool.get(waiting)).toBe(pid);
 });

@@ -11,12 +11,12 @@ function seenAt(attempt: number) {
   return seen();
 }
 
-const RETRIED = { retryOn: () => true, retries: 3, retryDelayMs: 1 };
+const RETRIED = { retryOn: () => true, retries: 3, retryDelay: 1 };
 
 /** Fails before the given attempt. */
 export const report = task(import.meta, "report", seenAt, RETRIED);
 
-export const reportLate = task(import.meta, "reportLate", seenAt, { ...RETRIED, retryDelayMs: 3_600_000 });
+export const reportLate = task(import.meta, "reportLate", seenAt, { ...RETRIED, retryDelay: 3_600_000 });
 
 export const reportAll = task(
   import.meta,
@@ -31,7 +31,7 @@ export const crash = task(import.meta, "crash", () => process.exit(1));
 
 export const crashOnce = task(import.meta, "crashOnce", () => (seen().attempt === 1 ? process.exit(1) : seen()), {
   idempotent: true,
-  retryDelayMs: 1,
+  retryDelay: 1,
 });
 
 /** Holds its resources until the store has an object with this name. */

@@ -165,14 +165,14 @@ const large = (value: number) => new Uint8Array(10_000_000).fill(value);
 test("a result can reuse the space of its task's arguments", async () => {
   await using pool = await open("own-space");
   const results = [0, 1, 2].map(value => next.submit(large(value)));
-  for (let i = 0; i < 3; i++) expect((await pool.get(results.shift()!, { timeoutMs: 15_000 })).at(-1)).toBe(i + 1);
+  for (let i = 0; i < 3; i++) expect((await pool.get(results.shift()!, { timeout: 15_000 })).at(-1)).toBe(i + 1);
 }, 60_000);
 
 test("the result of an idempotent task can reuse the space of its arguments after a while", async () => {
   using _ = workerTimeouts(scaled({ keptArgumentsMs: 200 }, {}));
   await using pool = await open("own-space-at-last");
   const others = [pool.store.put(large(1)), pool.store.put(large(2))];
-  expect((await pool.get(nextAgain.submit(large(0)), { timeoutMs: 20_000 })).at(-1)).toBe(1);
+  expect((await pool.get(nextAgain.submit(large(0)), { timeout: 20_000 })).at(-1)).toBe(1);
   expect(others.map(ref => pool.store.getSync(ref)[0])).toEqual([1, 2]);
 }, 60_000);
 
@@ -181,7 +181,7 @@ test("generator values and actor results can reuse the space of their arguments"
   await using recorder = await Recorder.create();
   const calls = [0, 1].map(value => recorder.call.next(large(value)));
   const stream = nextTwo.submit(large(5));
-  for (let i = 0; i < 2; i++) expect((await pool.get(calls.shift()!, { timeoutMs: 15_000 })).at(-1)).toBe(i + 1);
+  for (let i = 0; i < 2; i++) expect((await pool.get(calls.shift()!, { timeout: 15_000 })).at(-1)).toBe(i + 1);
   const values: number[] = [];
   for await (const ref of stream) values.push((await pool.get(ref)).at(-1)!);
   expect(values).toEqual([6, 7]);

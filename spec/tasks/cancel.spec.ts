@@ -49,7 +49,7 @@ test("a cancelled task that waits for its argument never runs", async () => {
   const waiting = tasks.note.submit(file, text as never);
   await Bun.sleep(50);
   pool.cancel(waiting);
-  expect(await pool.get(waiting, { timeoutMs: 5000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
+  expect(await pool.get(waiting, { timeout: 5000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
   pool.store.internals.pending.fulfil(text, "x");
   await pool.get(tasks.add.submit(1, 1));
   expect(noted()).toBe("");
@@ -59,7 +59,7 @@ test("a cancelled task is not retried", async () => {
   const running = tasks.failsLate.submit(file);
   while (noted() === "") await Bun.sleep(1);
   pool.cancel(running);
-  expect(await pool.get(running, { timeoutMs: 5000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
+  expect(await pool.get(running, { timeout: 5000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
   expect(noted()).toBe("x");
 });
 
@@ -70,7 +70,7 @@ test("a task that returns a value after its timeout succeeds", async () => {
 test("the time limit of a task starts when the task starts", async () => {
   const start = performance.now();
   const busy = tasks.busy.submit(300);
-  const timed = tasks.patient.with({ timeoutMs: 100 }).submit();
+  const timed = tasks.patient.with({ timeout: 100 }).submit();
   expect(await pool.get(busy)).toBeNumber();
   expect(await pool.get(timed)).toBe("gave up");
   expect(performance.now() - start).toBeGreaterThan(390);
@@ -95,7 +95,7 @@ test("a cancelled task that ignores its signal is killed with its worker", async
   const running = tasks.stubborn.with({ signal: controller.signal }).submit();
   while (pool.progress().running === 0) await Bun.sleep(1);
   controller.abort();
-  expect(await pool.get(running, { timeoutMs: 20_000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
+  expect(await pool.get(running, { timeout: 20_000 }).catch(error => error)).toBeInstanceOf(TaskCancelledError);
 }, 60_000);
 
 for (const workers of [2, 0]) {

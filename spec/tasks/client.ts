@@ -4,7 +4,7 @@ import { Counter, fill, Owner, patiently, stubborn } from "./defined.ts";
 
 if (import.meta.main) {
   const [directory, work] = process.argv.slice(2) as [string, string];
-  const pool = await Pool.connect("main", { directory, ...(work === "outage" && { reconnectTimeoutMs: 100 }) });
+  const pool = await Pool.connect("main", { directory, ...(work === "outage" && { reconnectTimeout: 100 }) });
   if (work === "actors") {
     const kept = await Counter.create({ name: "kept", detached: true });
     await kept.add(10);

@@ -23,7 +23,7 @@ for (const kind of ["task", "actor call"])
     const cleaner = kind === "task" ? undefined : await Cleaner.create();
     const outcome = (cleaner?.work(log, hasHook) ?? pool.run(cleans, log, hasHook)).catch(() => "failed");
     await until(() => existsSync(log));
-    await pool.close({ drain: true, timeoutMs: 0 });
+    await pool.close({ drain: true, timeout: 0 });
     expect(linesOf(log)).toEqual(["started", "cleaned", ...(hasHook ? ["hook"] : [])]);
     expect(await outcome).toBe("failed");
   });

@@ -46,7 +46,7 @@ export const cached = task(
     const cache = cacheAt(place);
     return await cache.getOrSet(key, async () => {
       if (isRecursive) return await cache.getOrSet(key, () => 0);
-      return await Pool.current.store.get("missing", { timeoutMs: 30 }).catch(() => 1);
+      return await Pool.current.store.get("missing", { timeout: 30 }).catch(() => 1);
     });
   },
 );

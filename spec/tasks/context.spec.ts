@@ -37,7 +37,7 @@ test("getOrSet reports only true deadlocks, also if a task starts while another 
     await pool.store.get(times(500, () => tasks.plain.submit()));
     const refs = times(2, () => tasks.cached.submit(place, key, false));
     try {
-      expect(pool.store.getSync(refs[1]!, { timeoutMs: 30_000 })).toBe(1);
+      expect(pool.store.getSync(refs[1]!, { timeout: 30_000 })).toBe(1);
     } catch (error) {
       // On a busy machine, no task is short.
       expect(String(error)).toContain("getSync would deadlock");

@@ -268,7 +268,7 @@ export const gatedSync = task(import.meta, "gatedSync", (file: string) => {
 });
 /** Blocks its thread until the next task is done. */
 export const blocking = task(import.meta, "blocking", (levels: number): number =>
-  levels === 0 ? 0 : 1 + (Pool.current.store.getSync(blocking.submit(levels - 1), { timeoutMs: 20_000 }) as number),
+  levels === 0 ? 0 : 1 + (Pool.current.store.getSync(blocking.submit(levels - 1), { timeout: 20_000 }) as number),
 );
 /** Never returns to the event loop, like an endless computation, but leaves the processor to other tests. */
 export const spin = task(import.meta, "spin", () => {

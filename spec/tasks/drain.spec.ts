@@ -78,7 +78,7 @@ describe.each(POOLS)("the drain of %s", (_, open) => {
     await using pool = await open({ queue: 2 });
     const results = [pool.get(gated.submit(newGate(), "")), pool.run(patient), pool.run(add, 1, 2)];
     const settled = Promise.allSettled(results);
-    await pool.close({ drain: true, timeoutMs: 0 });
+    await pool.close({ drain: true, timeout: 0 });
     const [first, second, waiting] = (await settled).map(result => (result as PromiseRejectedResult).reason);
     expect([first, second]).toEqual([expect.any(TaskCancelledError), expect.any(TaskCancelledError)]);
     expect(waiting.message).toContain("pool is closed");
@@ -87,7 +87,7 @@ describe.each(POOLS)("the drain of %s", (_, open) => {
   test("is cut short by a plain close, and does not begin with bad options", async () => {
     const pool = await open();
     await expect(pool.close({ drain: "5s" as never })).rejects.toThrow(InvalidArgumentError);
-    await expect(pool.close({ drain: true, timeoutMs: -1 })).rejects.toThrow("timeoutMs is -1");
+    await expect(pool.close({ drain: true, timeout: -1 })).rejects.toThrow("timeout is -1");
     patient.submit();
     await Promise.all([pool.close({ drain: true }), pool.close()]);
     expect(pool.store.closed).toBe(true);
@@ -99,7 +99,7 @@ test("a drain ends at its timeout while the server is paused", async () => {
   pauseOutsideLock(server.child.pid, pool.store);
   try {
     const result = add.submit(1, 2);
-    await pool.close({ drain: true, timeoutMs: 1 });
+    await pool.close({ drain: true, timeout: 1 });
     await expect(pool.get(result)).rejects.toThrow(TaskCancelledError);
   } finally {
     process.kill(server.child.pid, "SIGCONT");
@@ -121,7 +121,7 @@ test("after a signal to its whole process group, a program drains its pool and e
       import { gated } from "./tasks.ts";
       const pool = await Pool.open("group", { workers: 1, capacity: "16MiB" });
       process.once("SIGINT", async () => {
-        await Promise.all([pool.close({ drain: true, timeoutMs: "1h" }), Bun.write("closing", "")]);
+        await Promise.all([pool.close({ drain: true, timeout: "1h" }), Bun.write("closing", "")]);
         ${report("await pool.store.get(refs)")}
       });
       const refs = [1, 2, 3].map(value => gated.submit(value));`,

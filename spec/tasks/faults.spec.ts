@@ -67,7 +67,7 @@ test("create() rejects if the actor's process dies in the constructor", async ()
 test("a worker is replaced after its last task even if that task is retried", async () => {
   using folder = temporaryFolder("last-task");
   await using pool = await open("last-task", { maxTasksPerWorker: 1 });
-  expect(await pool.get(tasks.flaky.submit(join(folder.path, "a")), { timeoutMs: 20_000 })).toBe(2);
+  expect(await pool.get(tasks.flaky.submit(join(folder.path, "a")), { timeout: 20_000 })).toBe(2);
 }, 60_000);
 
 test("the body of a generator has the context of its task", async () => {
@@ -80,7 +80,7 @@ test("a cancelled generator ends while it waits for its reader", async () => {
   await pool.get(first.value!);
   await Bun.sleep(200);
   pool.cancel(stream.done);
-  const error = await pool.get(stream.done, { timeoutMs: 10_000 }).catch(error => error);
+  const error = await pool.get(stream.done, { timeout: 10_000 }).catch(error => error);
   expect(error).toBeInstanceOf(TaskCancelledError);
 }, 60_000);
 
@@ -129,9 +129,11 @@ test("a task continues after the reader of its output has exited", async () => {
 }, 60_000);
 
 test("an infinite or very long time limit does not cancel a task", async () => {
-  const slow = [Number.POSITIVE_INFINITY, 30 * 86_400_000].map(timeoutMs => tasks.sleep.with({ timeoutMs }).submit(5));
+  const slow = [Number.POSITIVE_INFINITY, 30 * 86_400_000].map(timeoutMs =>
+    tasks.sleep.with({ timeout: timeoutMs }).submit(5),
+  );
   expect(await pool.store.get(slow)).toEqual([5, 5]);
-  expect(() => tasks.sleep.with({ timeoutMs: Number.NaN }).submit(5)).toThrow(/timeoutMs/);
+  expect(() => tasks.sleep.with({ timeout: Number.NaN }).submit(5)).toThrow(/timeout is/);
 });
 
 test("a pool without workers can close while a task runs", async () => {
@@ -144,7 +146,7 @@ test("a pool without workers can close while a task runs", async () => {
 
 test("a cancelled task that ignores its signal does not delay the next one in a pool without workers", async () => {
   await using pool = await open("stubborn", { workers: 0 });
-  const late = pool.get(tasks.stubborn.with({ timeoutMs: 10 }).submit()).catch(error => error);
+  const late = pool.get(tasks.stubborn.with({ timeout: 10 }).submit()).catch(error => error);
   const signalled = pool.get(tasks.stubborn.with({ signal: AbortSignal.timeout(10) }).submit()).catch(error => error);
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
   expect(await late).toBeInstanceOf(TaskCancelledError);
@@ -173,7 +175,7 @@ test("a closing pool waits for the last calls of an actor that is already stoppi
 test("a task whose module never finishes loading can be cancelled", async () => {
   using _ = ownTimeouts({ importMs: 200 });
   await using pool = await open("never-imported");
-  const late = unreached.with({ timeoutMs: 100 }).submit();
+  const late = unreached.with({ timeout: 100 }).submit();
   const error = await pool.get(late).catch(error => error);
   expect(error).toBeInstanceOf(TaskCancelledError);
   expect(await pool.get(tasks.add.submit(1, 2))).toBe(3);
@@ -181,7 +183,7 @@ test("a task whose module never finishes loading can be cancelled", async () => 
 
 test("a task that closes its worker's store or sends messages does not harm other tasks", async () => {
   expect(await pool.get(tasks.leaveStore.submit())).toBe(pool.store.name);
-  expect(await pool.get(tasks.add.submit(1, 2), { timeoutMs: 10_000 })).toBe(3);
+  expect(await pool.get(tasks.add.submit(1, 2), { timeout: 10_000 })).toBe(3);
 }, 60_000);
 
 test("a pool can close after its store was destroyed", async () => {

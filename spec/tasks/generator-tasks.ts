@@ -23,5 +23,5 @@ export const unlucky = task(
       yield i;
     }
   },
-  { idempotent: true, retries: 2, retryDelayMs: 1, retryOn: error => (error as Error).message === "throw" },
+  { idempotent: true, retries: 2, retryDelay: 1, retryOn: error => (error as Error).message === "throw" },
 );

@@ -16,7 +16,7 @@ cleanUpAfterEach();
 
 /** The conservative garbage collector may find some refs on the stack. */
 const FEW = 50;
-const PATIENCE = { timeoutMs: 20_000 };
+const PATIENCE = { timeout: 20_000 };
 
 /** Submits all steps at once. Returns the refs to their results. */
 function submitAll(pool: Pool, steps: readonly Step[], file: string): ObjectRef<number>[] {

@@ -60,15 +60,15 @@ describe("map", () => {
     await expect(pool.map(tasks.fail, ["first", never] as never)).rejects.toThrow(/first/);
   });
 
-  test("is cancelled by timeoutMs, also if its tasks ignore that or its source is waiting", async () => {
+  test("is cancelled by its timeout, also if its tasks ignore that or its source is waiting", async () => {
     await using pool = await open(1);
     await pool.run(tasks.add, 1, 1);
-    const error = await pool.map(tasks.sleep, [60_000, 60_000, 60_000], { timeoutMs: 100 }).catch(error => error);
+    const error = await pool.map(tasks.sleep, [60_000, 60_000, 60_000], { timeout: 100 }).catch(error => error);
     expect(error).toBeInstanceOf(TaskCancelledError);
     expect(error.message).toMatch(/"sleep".+longer than 100 ms/);
     await until(() => isIdle(pool));
-    await expect(pool.map(tasks.sleep, [1, never] as never, { timeoutMs: 10 })).rejects.toThrow(TaskCancelledError);
-    expect(await pool.map(tasks.sleep, [1], { timeoutMs: 60_000 })).toEqual([1]);
+    await expect(pool.map(tasks.sleep, [1, never] as never, { timeout: 10 })).rejects.toThrow(TaskCancelledError);
+    expect(await pool.map(tasks.sleep, [1], { timeout: 60_000 })).toEqual([1]);
   });
 
   test("is cancelled by its signal while it waits for room in the queue, and submits nothing that runs", async () => {
@@ -89,8 +89,8 @@ describe("map", () => {
 
   test("applies the options of `with` to each task, and refuses invalid options", async () => {
     await using pool = await open(0);
-    await expect(pool.map(tasks.aborted.with({ timeoutMs: 10 }) as never, [1])).rejects.toThrow(/longer than 10 ms/);
-    for (const options of [{ timeoutMs: -1 }, { timeoutMs: "1" }, { signal: {} }])
+    await expect(pool.map(tasks.aborted.with({ timeout: 10 }) as never, [1])).rejects.toThrow(/longer than 10 ms/);
+    for (const options of [{ timeout: -1 }, { timeout: "1" }, { signal: {} }])
       await expect(pool.map(tasks.sleep, [1], options as never)).rejects.toThrow(InvalidArgumentError);
   });
 });
@@ -149,7 +149,7 @@ describe.each([0, 2])("run with %d workers", workers => {
   test("returns the value, with its type", async () => {
     const three = await pool.run(tasks.add, 1, pool.store.put(2));
     const parts = await pool.run(tasks.split, "abc");
-    const slept = await pool.run(tasks.sleep.with({ timeoutMs: 60_000 }), 1);
+    const slept = await pool.run(tasks.sleep.with({ timeout: 60_000 }), 1);
     expect<unknown>([three, parts, slept]).toEqual([3, ["a", "bc"], 1]);
     expectTypeOf(three).toEqualTypeOf<number>();
     expectTypeOf(parts).toEqualTypeOf<string[]>();
@@ -161,7 +161,7 @@ describe.each([0, 2])("run with %d workers", workers => {
   test("rejects with the task's error, and refuses what has no single value", async () => {
     await expect(pool.run(tasks.fail, "no")).rejects.toThrow(TaskError);
     await expect(pool.run(tasks.wrongCount)).rejects.toThrow(/array of 2/);
-    await expect(pool.run(tasks.aborted.with({ timeoutMs: 10 }))).rejects.toThrow(TaskCancelledError);
+    await expect(pool.run(tasks.aborted.with({ timeout: 10 }))).rejects.toThrow(TaskCancelledError);
     await expect(pool.run(tasks.numbers, 1)).rejects.toThrow(/cannot run the generator "numbers"/);
     await expect(pool.run((() => 1) as never)).rejects.toThrow(InvalidArgumentError);
   });

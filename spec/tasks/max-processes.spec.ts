@@ -5,7 +5,7 @@ import { pidsOfTree } from "./tree-tasks.ts";
 const open = (options: PoolOptions) =>
   Pool.open(`max-processes-${process.pid}`, { capacity: "8MiB", lifetime: "last-close", ...options });
 
-test.each([{}, { timeoutMs: 60_000 }])(
+test.each([{}, { timeout: 60_000 }])(
   "nested tasks with %j share workers once the process limit is reached",
   async options => {
     await using pool = await open({ workers: 2, maxProcesses: 3 });

@@ -10,7 +10,7 @@ async function untilExists(file: string): Promise<void> {
 
 export const parent = task(import.meta, "parent", (n: number) => Pool.current.get(add.submit(n, 1)));
 export const catchTimeout = task(import.meta, "catchTimeout", (spins: boolean) =>
-  Pool.current.get((spins ? spin : stubborn).with({ timeoutMs: 20 }).submit()).catch(error => (error as Error).name),
+  Pool.current.get((spins ? spin : stubborn).with({ timeout: 20 }).submit()).catch(error => (error as Error).name),
 );
 export const spinInChild = task(import.meta, "spinInChild", () => Pool.current.run(spin));
 /** Notes each start in a file, and returns its process once `gate` exists. It ignores its signal. */
@@ -56,14 +56,14 @@ export const failing = task(
     appendFileSync(file, `${performance.timeOrigin + performance.now()}\n`);
     throw new Error("again");
   },
-  { retryOn: () => true, retryDelayMs: 30 },
+  { retryOn: () => true, retryDelay: 30 },
 );
 export const failingSlowly = task(import.meta, "failingSlowly", (file: string) => failing.run(file), {
   retryOn: () => true,
-  retryDelayMs: 600_000,
+  retryDelay: 600_000,
 });
 export const blockOnLight = task(import.meta, "blockOnLight", () =>
-  Pool.current.store.getSync(add.with({ cpus: 0 }).submit(1, 2), { timeoutMs: 30_000 }),
+  Pool.current.store.getSync(add.with({ cpus: 0 }).submit(1, 2), { timeout: 30_000 }),
 );
 export const gpuParent = task(
   import.meta,

@@ -20,7 +20,7 @@ const textOf = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") 
 
 test("a task can wait for a subtask while its worker is being replaced", async () => {
   await using pool = await open({ maxTasksPerWorker: 3 });
-  for (let n = 0; n < 4; n++) expect(await pool.get(tasks.parent.submit(n), { timeoutMs: 30_000 })).toBe(n + 1);
+  for (let n = 0; n < 4; n++) expect(await pool.get(tasks.parent.submit(n), { timeout: 30_000 })).toBe(n + 1);
 });
 
 test("a task can block its thread on a subtask with `cpus: 0`", async () => {
@@ -35,18 +35,14 @@ test("parents catch the timeouts of children that sleep or never yield", async (
 });
 
 test.each([
-  ["times out and never yields", {}, (_: Pool) => spin.with({ cpus: 0, timeoutMs: 20 }).submit()],
-  [
-    "times out next to other timed tasks",
-    { timeoutMs: 600_000 },
-    () => stubborn.with({ cpus: 0, timeoutMs: 20 }).submit(),
-  ],
+  ["times out and never yields", {}, (_: Pool) => spin.with({ cpus: 0, timeout: 20 }).submit()],
+  ["times out next to other timed tasks", { timeout: 600_000 }, () => stubborn.with({ cpus: 0, timeout: 20 }).submit()],
   [
     "times out next to other timed tasks, and never yields",
-    { timeoutMs: 600_000 },
-    () => spin.with({ cpus: 0, timeoutMs: 20 }).submit(),
+    { timeout: 600_000 },
+    () => spin.with({ cpus: 0, timeout: 20 }).submit(),
   ],
-  ["times out, and its subtask never yields", {}, () => tasks.spinInChild.with({ timeoutMs: 500 }).submit()],
+  ["times out, and its subtask never yields", {}, () => tasks.spinInChild.with({ timeout: 500 }).submit()],
   ["is aborted and never yields", {}, () => spin.with({ signal: AbortSignal.timeout(300) }).submit()],
 ])("tasks with `cpus: 0` finish, and run once, if another task %s", async (_, options, submit) => {
   using folder = temporaryFolder("neighbours");
@@ -63,7 +59,7 @@ test.each([
 test("many calls of a timed task with `cpus: 0` share a worker", async () => {
   await using pool = await open();
   await pool.run(pidOf);
-  const refs = Array.from({ length: 50 }, () => pidOf.with({ cpus: 0, timeoutMs: 600_000 }).submit());
+  const refs = Array.from({ length: 50 }, () => pidOf.with({ cpus: 0, timeout: 600_000 }).submit());
   expect(new Set(await pool.store.get(refs)).size).toBe(1);
 });
 
@@ -114,10 +110,10 @@ test("a timeout still stops a task that has ignored a cancellation", async () =>
   using folder = temporaryFolder("neighbours");
   const file = join(folder.path, "starts");
   await using pool = await open();
-  const ref = tasks.noted.with({ timeoutMs: 300 }).submit(file, join(folder.path, "never"));
+  const ref = tasks.noted.with({ timeout: 300 }).submit(file, join(folder.path, "never"));
   await until(() => textOf(file) === "x");
   pool.cancel(ref);
-  await expect(pool.get(ref, { timeoutMs: 30_000 })).rejects.toThrow(TaskCancelledError);
+  await expect(pool.get(ref, { timeout: 30_000 })).rejects.toThrow(TaskCancelledError);
 });
 
 test.each([true, false])(
@@ -150,7 +146,7 @@ test("an uncaught error fails the running task that caused it, and no other", as
 test("a timeout does not include the import of the task's module", async () => {
   await using pool = await open();
   const pid = await pool.get(pidOf.submit());
-  const refs = [quick.with({ timeoutMs: 300 }).submit(), pidOf.submit()];
+  const refs = [quick.with({ timeout: 300 }).submit(), pidOf.submit()];
   expect(await pool.store.get(refs)).toEqual([pid, pid]);
 });
 
@@ -173,5 +169,5 @@ test("the pool warns once, naming the tasks, about a stall that it cannot see in
 
 test("a subtask with a timeout shares its parent's worker if no other can start", async () => {
   await using pool = await open({ maxClients: 2 });
-  expect(await pool.get(tasks.catchTimeout.submit(false), { timeoutMs: 30_000 })).toBe("TaskCancelledError");
+  expect(await pool.get(tasks.catchTimeout.submit(false), { timeout: 30_000 })).toBe("TaskCancelledError");
 });

@@ -84,14 +84,14 @@ describe("a pool without workers", () => {
     await using pool = await open({ workers: 0, resources: { gpu: 1 } });
     const refs = [0, 0, 1, 0].map(cpus => span.with({ cpus, resources: { gpu: 1 } }).submit(5));
     expect(overlaps(await pool.store.get(refs))).toBe(false);
-    expect(await pool.get(tasks.gpuParent.submit(), { timeoutMs: 30_000 })).toBe(3);
+    expect(await pool.get(tasks.gpuParent.submit(), { timeout: 30_000 })).toBe(3);
   });
 
   test("does not hold a resource for a task that waits for its argument", async () => {
     await using pool = await open({ workers: 0, resources: { gpu: 1 } });
     const argument = tasks.gpuParent.with({ cpus: 0, resources: {} }).submit();
     const sum = add.with({ resources: { gpu: 1 } }).submit(argument, 1);
-    expect(await pool.get(sum, { timeoutMs: 30_000 })).toBe(4);
+    expect(await pool.get(sum, { timeout: 30_000 })).toBe(4);
   });
 
   test("warns once about a resource that it lacks, and runs the task", async () => {
@@ -106,7 +106,7 @@ describe("a pool without workers", () => {
 describe("a range of workers", () => {
   test.each([0, 1])("grows with the load, and shrinks to %d when the pool is idle", async min => {
     using folder = temporaryFolder("range");
-    await using pool = await open({ workers: { min, max: 3, idleMs: 20 } });
+    await using pool = await open({ workers: { min, max: 3, idle: 20 } });
     const meeting = { file: join(folder.path, "pids"), count: 3 };
     const pids = [...new Set(await pool.store.get(Array.from({ length: 3 }, () => meet.submit(meeting))))];
     expect([pids.length, pool.workers]).toEqual([3, 3]);
@@ -115,7 +115,7 @@ describe("a range of workers", () => {
   });
 
   test("must be valid", async () => {
-    for (const workers of [{ min: 2, max: 1 }, { max: 0 }, { min: -1 }, { max: 1.5 }, { idleMs: -1 }, null])
+    for (const workers of [{ min: 2, max: 1 }, { max: 0 }, { min: -1 }, { max: 1.5 }, { idle: -1 }, null])
       await expect(open({ workers: workers as never })).rejects.toMatchObject({ code: "ERR_PLASMID_INVALID" });
   });
 

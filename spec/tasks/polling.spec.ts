@@ -88,13 +88,13 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
     const other = freshStore({ polling: false });
     const [polled, writer] = [sameStore(other), sameStore(other)];
     const handOver = async (reader: Store, name: string) => {
-      const value = reader.get(name, { timeoutMs: 30_000 });
+      const value = reader.get(name, { timeout: 30_000 });
       writer.put(1, { name, pin: true });
       expect(await value).toBe(1);
     };
     let count = 0;
     await callUntilPolled(WakeLoop, () => handOver(polled, `${count++}`));
-    const [beside, after] = ["beside", "after"].map(name => other.get(name, { timeoutMs: 30_000 }));
+    const [beside, after] = ["beside", "after"].map(name => other.get(name, { timeout: 30_000 }));
     writer.put(2, { name: "beside", pin: true });
     polled.close();
     expect(await beside).toBe(2);
@@ -106,7 +106,7 @@ describe.skipIf(Math.min(availableParallelism(), cpuQuota()) < 2)("while calls f
 test("a wake-up is found even if it was counted just before polling began", async () => {
   const store = freshStore({ polling: false });
   const holds = spyOn(WakeLoop.prototype, "hold");
-  const value = store.get("name", { timeoutMs: 30_000 });
+  const value = store.get("name", { timeout: 30_000 });
   const loop = holds.mock.contexts[0] as WakeLoop;
   store.put(1, { name: "name", pin: true });
   loop.setPolled(true);

@@ -45,7 +45,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("runs tasks that wait for other tasks", async () => {
-    expect(await pool.get(tasks.depth.submit(20), { timeoutMs: 20_000 })).toBe(20);
+    expect(await pool.get(tasks.depth.submit(20), { timeout: 20_000 })).toBe(20);
   });
 
   test("maps items in order", async () => {
@@ -155,7 +155,7 @@ describe("workers", () => {
     pool.cancel(running);
     expect(await pool.get(running)).toBe("gave up");
     expect(await pool.get(tasks.submitAborted.submit())).toBe("TaskCancelledError");
-    const late = tasks.stubborn.with({ timeoutMs: 50 }).submit();
+    const late = tasks.stubborn.with({ timeout: 50 }).submit();
     await expect(pool.get(late)).rejects.toThrow(TaskCancelledError);
     await pool.get(late).catch(() => undefined);
     expect(await pool.get(tasks.add.submit(4, 4))).toBe(8);

@@ -53,7 +53,7 @@ const errorOf = (work: Promise<unknown>) => work.catch(error => error) as Promis
 const runsIn = (log: string) => (existsSync(log) ? readFileSync(log, "utf8").length : 0);
 
 test("an idempotent task also runs again if the store's lock is stuck when its server dies", async () => {
-  await using app = await connect({ lockTimeoutMs: 200 });
+  await using app = await connect({ lockTimeout: 200 });
   const running = tasks.gatedAgain.submit(app.gate, "first");
   await app.has(1);
   const lock = new StuckLock(app.pool.store, app.directory);
@@ -62,7 +62,7 @@ test("an idempotent task also runs again if the store's lock is stuck when its s
   lock.resume();
   writeFileSync(app.gate, "");
   await app.start();
-  expect(await patiently(() => app.pool.get(running, { timeoutMs: 20_000 }))).toBe("first");
+  expect(await patiently(() => app.pool.get(running, { timeout: 20_000 }))).toBe("first");
 }, 60_000);
 
 test("after kill -9, idempotent tasks run again, the others fail, and new calls wait", async () => {
@@ -126,8 +126,8 @@ test("after SIGTERM, running tasks finish with their subtasks, and queued idempo
   expect(pool.progress()).toEqual({ waiting: 0, running: 0, done: 1504, failed: 2 });
 });
 
-test("a call waits only for reconnectTimeoutMs, but the pool reconnects later too", async () => {
-  await using app = await connect({ reconnectTimeoutMs: 100, queue: 1 });
+test("a call waits only for reconnectTimeout, but the pool reconnects later too", async () => {
+  await using app = await connect({ reconnectTimeout: 100, queue: 1 });
   const { pool } = app;
   const running = pool.run(tasks.gatedAgain, app.gate, "never");
   await app.has(1);
@@ -140,7 +140,7 @@ test("a call waits only for reconnectTimeoutMs, but the pool reconnects later to
   await app.start();
   await until(() => pool.isConnected);
   expect(await pool.run(tasks.add, 1, 2)).toBe(3);
-  await expect(Pool.connect("main", { reconnectTimeoutMs: -1 })).rejects.toThrow(InvalidArgumentError);
+  await expect(Pool.connect("main", { reconnectTimeout: -1 })).rejects.toThrow(InvalidArgumentError);
 });
 
 test("a task that keeps killing its server is resubmitted only `retries` times", async () => {

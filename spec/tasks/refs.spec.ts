@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => pool.close());
 cleanUpAfterEach();
 
-const errorOf = (ref: ObjectRef<number>) => pool.get(ref, { timeoutMs: 10_000 }).catch(error => error);
+const errorOf = (ref: ObjectRef<number>) => pool.get(ref, { timeout: 10_000 }).catch(error => error);
 
 test("tasks and actor definitions can be arguments", async () => {
   const found = tasks.useSent.submit(add, numbers as never, Counter as never);

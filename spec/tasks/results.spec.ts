@@ -65,7 +65,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   if (workers === 0)
     test("does not count the wait for an argument toward a task's run time", async () => {
       const late = tasks.sleep.with({ cpus: 0 }).submit(100);
-      expect(await pool.get(tasks.add.with({ timeoutMs: 50 }).submit(late, 1))).toBe(101);
+      expect(await pool.get(tasks.add.with({ timeout: 50 }).submit(late, 1))).toBe(101);
     });
 
   test("delivers more values of a generator than the store can hold", async () => {
@@ -131,7 +131,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("throws after the last value of a cancelled generator", async () => {
-    const stream = tasks.ticks.with({ timeoutMs: 100 }).submit();
+    const stream = tasks.ticks.with({ timeout: 100 }).submit();
     const seen: number[] = [];
     const read = async () => {
       for await (const ref of stream) seen.push(await pool.get(ref));
@@ -142,7 +142,7 @@ describe.each([2, 0])("a pool with %d workers", workers => {
   });
 
   test("throws a TaskCancelledError for a task that fails because of its signal", async () => {
-    const late = tasks.aborted.with({ timeoutMs: 20 }).submit();
+    const late = tasks.aborted.with({ timeout: 20 }).submit();
     const error = await pool.get(late).catch(error => error);
     expect(error).toBeInstanceOf(TaskCancelledError);
     expect(error.message).toBe('task "aborted" was cancelled: it took longer than 20 ms');
@@ -330,7 +330,7 @@ test("the arguments of a task leave the store after the task, although its resul
   await using small = await Pool.open("small", { workers: 2, capacity: "32MiB", lifetime: "last-close", directory });
   // Each parameter takes a quarter of the store.
   const sums = Array.from({ length: scaled(10, 20) }, (_, i) => tasks.sum.submit(tasks.fill.submit(1_000_000, i)));
-  expect(await small.store.get(sums, { timeoutMs: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
+  expect(await small.store.get(sums, { timeout: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
 }, 60_000);
 
 test("tasks that free space run first in a full store", async () => {
@@ -338,5 +338,5 @@ test("tasks that free space run first in a full store", async () => {
   const filled = Array.from({ length: scaled(10, 20) }, (_, i) => tasks.fill.submit(1_000_000, i));
   const sums = filled.map(ref => tasks.sum.submit(ref));
   filled.length = 0;
-  expect(await small.store.get(sums, { timeoutMs: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
+  expect(await small.store.get(sums, { timeout: 15_000 })).toEqual(sums.map((_, i) => i * 1_000_000));
 }, 60_000);

@@ -39,7 +39,7 @@ test("tasks with `cpus: 0` need no worker", async () => {
 
 test("a task can wait for tasks that need no worker", async () => {
   await using pool = await open("nested", { workers: 1 });
-  expect(await pool.get(tasks.waitForLight.submit(5), { timeoutMs: 10_000 })).toEqual([0, 1, 2, 3, 4]);
+  expect(await pool.get(tasks.waitForLight.submit(5), { timeout: 10_000 })).toEqual([0, 1, 2, 3, 4]);
 });
 
 test("an invalid amount of a resource is refused", async () => {
@@ -55,7 +55,7 @@ test("tasks share the amount of a named resource", async () => {
   using folder = temporaryFolder("halves");
   const meeting = { file: join(folder.path, "pids"), count: 2 };
   const halves = [1, 2].map(() => tasks.meet.with({ resources: { gpu: 0.5 } }).submit(meeting));
-  expect(new Set(await pool.store.get(halves, { timeoutMs: 30_000 })).size).toBe(2);
+  expect(new Set(await pool.store.get(halves, { timeout: 30_000 })).size).toBe(2);
   expect(() => tasks.span.with({ resources: { tpu: 1 } }).submit(1)).toThrow(/the pool has 0/);
 });
 
@@ -63,7 +63,7 @@ test("a resource is fully available again after tasks have used fractions of it"
   await using pool = await open("fractions", { workers: 1, resources: { gpu: 1 } });
   const sleep = (gpu: number, ms: number) => tasks.sleep.with({ cpus: 0, resources: { gpu } }).submit(ms);
   await pool.store.get([sleep(0.3, 1), sleep(0.1, 50)]);
-  expect(await pool.get(sleep(1, 1), { timeoutMs: 4000 })).toBe(1);
+  expect(await pool.get(sleep(1, 1), { timeout: 4000 })).toBe(1);
 });
 
 test("a task acquires its resources only once its arguments are ready", async () => {
@@ -72,7 +72,7 @@ test("a task acquires its resources only once its arguments are ready", async ()
   const half = add(0.5).submit(add(1).submit(1, 1), 1);
   const [dropped, last] = [add(1).submit(half, 1), add(1).submit(half, 1)];
   pool.cancel(dropped);
-  expect(await pool.get(last, { timeoutMs: 4000 })).toBe(4);
+  expect(await pool.get(last, { timeout: 4000 })).toBe(4);
   await expect(pool.get(dropped)).rejects.toThrow(/cancelled/);
   await expect(pool.get(add(1).submit(tasks.fail.submit("early"), 1))).rejects.toThrow(/early/);
 });
@@ -85,7 +85,7 @@ test("short tasks do not wait behind a long one while another worker is idle", a
   const gate = join(folder.path, "gate");
   const long = tasks.gatedSync.submit(gate);
   const short = Array.from({ length: 60 }, () => tasks.add.submit(1, 2));
-  const first = await pool.store.wait([long, ...short], { count: 60, timeoutMs: 30_000 });
+  const first = await pool.store.wait([long, ...short], { count: 60, timeout: 30_000 });
   expect(first.pending).toEqual([long]);
   writeFileSync(gate, "");
   await pool.get(long);
@@ -94,7 +94,7 @@ test("short tasks do not wait behind a long one while another worker is idle", a
 test("a tree of nested tasks finishes among thousands of other tasks", async () => {
   await using pool = await open("tree", { workers: 2 });
   const others = Array.from({ length: 2000 }, (_, i) => tasks.add.submit(i, 1));
-  expect(await pool.get(tasks.tree.submit(6), { timeoutMs: 30_000 })).toBe(64);
+  expect(await pool.get(tasks.tree.submit(6), { timeout: 30_000 })).toBe(64);
   expect((await pool.store.get(others)).at(-1)).toBe(2000);
 });
 

@@ -153,7 +153,7 @@ test("invalid arguments fail their call, and the connection stays open", async (
 });
 
 test("options that would have no effect, or close the connection, are refused", async () => {
-  for (const options of [5000, { resources: 1 }, { timeoutMs: null }, { pool: "main" }])
+  for (const options of [5000, { resources: 1 }, { timeout: null }, { pool: "main" }])
     expect(() => tasks.add.with(options as never).submit(1, 2)).toThrow(InvalidArgumentError);
   for (const options of [3, { retryOn: true }, { returns: 2 }])
     expect(() => task(import.meta, "refused", tasks.numbers.run, options as never)).toThrow(InvalidArgumentError);
@@ -175,7 +175,7 @@ test("a misspelt option causes a warning", () => {
 
 test("a result can reuse the space of a ref that its task has waited for", async () => {
   const submit = () => tasks.next.with({ resources: { gpu: 1 } }).submit(tasks.zeros.submit(35_000_000));
-  expect(await pool.get(tasks.lengthOf.submit(submit()), { timeoutMs: 15_000 })).toBe(35_000_000);
+  expect(await pool.get(tasks.lengthOf.submit(submit()), { timeout: 15_000 })).toBe(35_000_000);
 }, 60_000);
 
 test("the tasks of a killed program are cancelled", async () => {
@@ -184,7 +184,7 @@ test("the tasks of a killed program are cancelled", async () => {
   expect(new TextDecoder().decode(value)).toBe("running\n");
   child.kill("SIGKILL");
   // The tasks of the killed program would keep both workers busy for a minute.
-  expect(await pool.get(tasks.add.submit(4, 5), { timeoutMs: 20_000 })).toBe(9);
+  expect(await pool.get(tasks.add.submit(4, 5), { timeout: 20_000 })).toBe(9);
 }, 60_000);
 
 test("a result outlives its killed program while another one has a ref", async () => {
@@ -264,7 +264,7 @@ test("the report of a server lists its tasks, workers and actors", async () => {
 });
 
 test("a blocked thread gets the result of a task that it has just submitted", async () => {
-  expect(pool.store.getSync(tasks.add.submit(1, 2), { timeoutMs: 10_000 })).toBe(3);
+  expect(pool.store.getSync(tasks.add.submit(1, 2), { timeout: 10_000 })).toBe(3);
 });
 
 test("the commands `tasks` and `actors` list the tasks and actors of a server", async () => {
@@ -320,7 +320,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
   using own = new TestFolder();
   const options = { directory: own.path };
   await using first = await ServeProcess.start(own.path, ONE_WORKER);
-  const connected = await Pool.connect("main", { ...options, reconnectTimeoutMs: 0 });
+  const connected = await Pool.connect("main", { ...options, reconnectTimeout: 0 });
   const on = tasks.sleep.with({ pool: connected });
   using running = await startGated(first, connected);
   const waiting = on.submit(400);
@@ -346,7 +346,7 @@ test("a stopping server finishes running tasks, and a killed server loses them",
 test("a killed server also fails the requests that it has not read, and all later ones", async () => {
   using own = new TestFolder();
   await using stopped = await ServeProcess.start(own.path, ONE_WORKER);
-  await using connected = await Pool.connect("main", { directory: own.path, reconnectTimeoutMs: 0 });
+  await using connected = await Pool.connect("main", { directory: own.path, reconnectTimeout: 0 });
   await using counter = await tasks.Counter.create();
   const controller = new AbortController();
   pauseOutsideLock(stopped.child.pid, connected.store);
@@ -354,7 +354,7 @@ test("a killed server also fails the requests that it has not read, and all late
   const made = tasks.Counter.create().catch(error => error); // it may fail before the result does
   await Bun.sleep(20);
   stopped.child.kill("SIGKILL");
-  expect(await connected.get(result, { timeoutMs: 10_000 }).catch(error => error)).toBeInstanceOf(WorkerDiedError);
+  expect(await connected.get(result, { timeout: 10_000 }).catch(error => error)).toBeInstanceOf(WorkerDiedError);
   expect(await made).toBeInstanceOf(WorkerDiedError);
   expect(() => tasks.add.submit(1, 2)).toThrow(NodeUnavailableError);
   expect(() => counter.add(1)).toThrow(NodeUnavailableError);

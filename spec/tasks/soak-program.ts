@@ -11,7 +11,7 @@ import * as tasks from "./defined.ts";
 /** Steps that run at once. */
 const LOOPS = 4;
 /** A result that takes longer will never arrive. */
-const PATIENCE = { timeoutMs: 30_000 };
+const PATIENCE = { timeout: 30_000 };
 /** A program that goes on for so long after its end was wanted never ends. */
 const END_MS = 60_000;
 

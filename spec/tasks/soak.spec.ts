@@ -89,7 +89,7 @@ async function disturbFor(seconds: number, random: Random, disturb: () => Promis
 async function checkLeftovers(store: Store, directory: string): Promise<void> {
   // A waiting process looks for dead ones.
   for (const end = performance.now() + END_MS; heldCount(store) > 0 && performance.now() < end; )
-    await store.wait(["nothing"], { timeoutMs: 200 });
+    await store.wait(["nothing"], { timeout: 200 });
   expect(heldCount(store)).toBe(0);
   store.check();
   expect(readdirSync(directory).filter(name => name.startsWith(".worker"))).toEqual([]);

@@ -60,7 +60,7 @@ test("hooks run when a worker is recycled or idle, after an actor's dispose meth
       if (name !== "") Pool.current.store.put(true, { name, pin: "name" });
     });
     onWorkerStop(() => console.log("removed"))[Symbol.dispose]();`;
-  const main = `const pool = await open({ workers: { min: 0, max: 1, idleMs: 200 }, maxTasksPerWorker: 2 });
+  const main = `const pool = await open({ workers: { min: 0, max: 1, idle: 200 }, maxTasksPerWorker: 2 });
     await Promise.all([pool.run(note, "a"), pool.run(note, "b")]);
     await pool.store.get("a,b");
     await pool.run(note, "idle");
@@ -69,7 +69,7 @@ test("hooks run when a worker is recycled or idle, after an actor's dispose meth
     listen.submit();
     await pool.store.get("listening");
     note.submit("never started");
-    await pool.close({ drain: true, timeoutMs: 0 });
+    await pool.close({ drain: true, timeout: 0 });
     console.log("closed");`;
   const lines = ["a,b", "idle", "actor,disposed", "aborted", "closed"];
   expect(await runScene(hooks, main)).toEqual({ lines, ended: well });

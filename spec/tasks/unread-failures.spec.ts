@@ -47,7 +47,7 @@ test.each([0, 1])("each task whose failure is unread causes one warning, with %d
     refs.push(c.submit({ ref: store.put(1), bytes: new Uint8Array(100_000) }), echo.submit("failedTask"));
     const values = stream.submit();
     await store.wait([...refs, values.done]);
-    await store.wait([hang.with({ timeoutMs: 1 }).submit()]);
+    await store.wait([hang.with({ timeout: 1 }).submit()]);
     // Printing a ref does not count as reading it. A stream that is collected would be cancelled.
     console.log(refs, typeof values.done);
     await pool.close();`;
@@ -76,7 +76,7 @@ test.each([0, 1])("failures that are read or requested cause no warning, with %d
     await store.wait([thing.call.fail()]);
     (await Thing.create()).call.hang();
     hang.submit();
-    await pool.close({ drain: true, timeoutMs: 150 });
+    await pool.close({ drain: true, timeout: 150 });
     await quietly(() => store.get([late, drained]));
     await pool.close();`;
   expect(await warningsOf(workers, main)).toEqual([]);

@@ -7,7 +7,7 @@ import * as tasks from "./waiting-tasks.ts";
 
 cleanUpAfterEach();
 
-const PATIENCE = { timeoutMs: 20_000 };
+const PATIENCE = { timeout: 20_000 };
 
 const open = (workers: number, options: PoolOptions = {}) =>
   Pool.open(freshName(), { capacity: "16MiB", lifetime: "last-close", directory, workers, ...options });

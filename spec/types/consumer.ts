@@ -52,14 +52,14 @@ export async function useStore(features: Features, signal: AbortSignal, options:
   const ref = store.put(features, { name: "features", pin: "name" });
   expectType<ObjectRef<Features>>()(ref);
   expectType<Features>()(await store.get(ref));
-  expectType<Features[]>()(await store.get([ref], { timeoutMs: 10, signal }));
+  expectType<Features[]>()(await store.get([ref], { timeout: 10, signal }));
   // Refs to values of different types.
   const made = store.put(new Date());
   expectType<[Features, Date]>()(await store.get([ref, made]));
   expectType<[Date, Features, unknown]>()(store.getSync([made, ref, "a name"]));
   expectType<Features | Date>()(await store.get(Math.random() < 0.5 ? ref : made));
   expectType<Features | undefined>()(store.peek(ref));
-  expectType<ObjectRef<Date>>()(store.parse<Date>(ref.export({ ttlMs: 1000 })));
+  expectType<ObjectRef<Date>>()(store.parse<Date>(ref.export({ ttl: 1000 })));
 
   using draft = store.allocate(Float32Array, 1000);
   expectType<Draft<Float32Array<ArrayBuffer>>>()(draft);
@@ -78,7 +78,7 @@ export async function useStore(features: Features, signal: AbortSignal, options:
 }
 
 export async function useLocks(store: Store, signal: AbortSignal) {
-  using lock = await Lock.acquire(store, "migrate", { timeoutMs: 1000, signal });
+  using lock = await Lock.acquire(store, "migrate", { timeout: 1000, signal });
   expectType<Lock>()(lock);
   expectType<number>()(lock.token);
   using tried = Lock.tryAcquire(store, "sweep");

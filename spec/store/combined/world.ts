@@ -214,9 +214,9 @@ export class World implements Disposable {
   }
 
   /** Like `attempt`. An operation that need not fit gets options that keep it from waiting for seconds. */
-  async attemptAsync(mustFit: boolean, work: (wait: { timeoutMs?: number }) => Promise<unknown>): Promise<boolean> {
+  async attemptAsync(mustFit: boolean, work: (wait: { timeout?: number }) => Promise<unknown>): Promise<boolean> {
     try {
-      await work(mustFit ? {} : { timeoutMs: 30 });
+      await work(mustFit ? {} : { timeout: 30 });
       return true;
     } catch (error) {
       return error instanceof TimedOutError && !mustFit ? false : this.#excuse(error, mustFit);
