@@ -1,11 +1,11 @@
 import type { Command, Option } from "commander";
 import { program } from "../../src/cli/program.ts";
-import { block, code, page, table, wrap } from "./markdown.ts";
+import { code, page, table, wrap } from "./markdown.ts";
 
 const INTRODUCTION = `# Command line
 
 The package installs the command \`plasmid\`; in a project, run it as \`npx plasmid COMMAND\` or \`bun plasmid COMMAND\`. Commands on stores and
-objects need no server.
+objects need no server. \`plasmid COMMAND --help\` also shows examples.
 
 - **Objects:** a NAME may also be a ref string, such as \`plasmid:4b4b…@1\`. After \`--\`, a name may begin with a dash.
 - **Output:** control characters in names and values are escaped. \`NO_COLOR\` turns styles off.
@@ -55,20 +55,11 @@ function commandsWith({ long }: Option, commands: readonly Command[]): string {
 }
 
 function sectionOf(command: Command, common: ReadonlySet<string>): string[] {
-  let help = "";
-  command.configureOutput({
-    writeOut: text => {
-      help += text;
-    },
-  });
-  command.outputHelp();
-  const examples = help.split("\nExamples:\n")[1]!.replace(/^ {2}/gm, "").trimEnd();
   const options = optionsOf(command).filter(option => !common.has(keyOf(option)));
   return [
     `## plasmid ${command.name()}`,
     code(`plasmid ${command.name()} ${command.usage()}`),
     wrap(command.description()),
-    block(examples, "sh"),
     ...(options.length === 0 ? [] : [table(["option", "effect"], options.map(rowOf))]),
   ];
 }
