@@ -41,7 +41,7 @@ endif()
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/csrc/*.c)
 # These replace the rest of platform/ in the WebAssembly build: see scripts/build/memory-core.ts.
 list(FILTER core_sources EXCLUDE REGEX "/csrc/platform/wasm/")
-file(GLOB test_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/spec/csrc/*.c)
+file(GLOB_RECURSE test_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/spec/csrc/*.c)
 file(GLOB perf_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/perf/native/programs/*.c)
 if(NOT core_sources)
   message(WARNING "csrc/ holds no C file: there is nothing to build")
@@ -70,6 +70,7 @@ endforeach()
 function(add_core_test name group)
   add_executable(test_${name} EXCLUDE_FROM_ALL ${ARGN})
   add_dependencies(${group} test_${name})
+  target_include_directories(test_${name} PRIVATE spec/csrc)
   target_link_libraries(test_${name} PRIVATE plasmid_core)
   set_target_properties(test_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)
   # These spend their time in the core and the kernel, so optimizing their own code costs more than it saves.
@@ -160,23 +161,23 @@ set(paged getpagesize mmap munmap mprotect madvise)
 list(TRANSFORM paged PREPEND "-Wl,--wrap=")
 target_link_options(test_pages_may_be_large PRIVATE ${paged})
 foreach(name a_write_through_a_view_stays_private a_draft_view_keeps_its_bytes)
-  add_core_test(${name}_64k core_tests spec/csrc/${name}.c)
+  add_core_test(${name}_64k core_tests spec/csrc/segment/views/${name}.c)
   target_compile_options(test_${name}_64k PRIVATE -include ${PROJECT_SOURCE_DIR}/spec/csrc/large_pages.h)
   target_link_options(test_${name}_64k PRIVATE ${paged})
 endforeach()
 
 # Runs for PLASMID_SOAK_SECONDS, 10 by default.
 add_core_test(a_long_life_leaks_nothing soak_tests spec/soak/a_long_life_leaks_nothing.c)
-target_include_directories(test_a_long_life_leaks_nothing PRIVATE spec/csrc)
 set_tests_properties(a_long_life_leaks_nothing PROPERTIES TIMEOUT 900)
 
 # Benchmarks and single-stepping use the release build, because that is what ships.
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # The stepper must fail on a core with two steps in the wrong order. This copy of create.c, the only user of PM_ORDERED, takes the place of
   # the one in the archive.
-  add_executable(test_planted_bug EXCLUDE_FROM_ALL csrc/object/lifecycle/create.c spec/csrc/death_at_every_instruction_is_recovered.c)
+  add_executable(test_planted_bug EXCLUDE_FROM_ALL csrc/object/lifecycle/create.c spec/csrc/recovery/death_at_every_instruction_is_recovered.c)
   add_dependencies(stepper_tests test_planted_bug)
   target_compile_definitions(test_planted_bug PRIVATE PLASMID_PLANTED_BUG=1)
+  target_include_directories(test_planted_bug PRIVATE spec/csrc)
   target_link_libraries(test_planted_bug PRIVATE plasmid_core)
   target_link_options(test_planted_bug PRIVATE ${no_housekeeping})
   set_target_properties(test_planted_bug PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/spec)

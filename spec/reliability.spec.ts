@@ -8,8 +8,8 @@ const text = readFileSync(join(root, "docs/internals/failure-handling.md"), "utf
 /** Returns whether a test exists. The page may omit the most common directories. */
 function isThere(name: string): boolean {
   const folders = name.endsWith(".c") ? ["csrc"] : ["store", "server"];
-  const paths = name.includes("/") ? [name] : folders.map(folder => join("spec", folder, name));
-  return paths.some(path => existsSync(join(root, path)));
+  if (name.includes("/")) return existsSync(join(root, name));
+  return folders.some(folder => [...new Bun.Glob(`spec/${folder}/**/${name}`).scanSync(root)].length > 0);
 }
 
 const rows = text

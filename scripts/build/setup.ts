@@ -19,7 +19,7 @@ export async function installPackages(): Promise<boolean> {
 }
 
 /** The inputs of the native build. */
-const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/*", "spec/soak/*.c", "perf/native/**/*"];
+const SOURCES = ["CMake*", "csrc/**/*", "spec/csrc/**/*", "spec/soak/*.c", "perf/native/**/*"];
 
 /** Configures a preset, and builds its library and the given targets. Returns whether the library has changed. */
 export async function buildCore(preset: Preset, targets: readonly string[] = []): Promise<boolean> {

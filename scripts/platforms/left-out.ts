@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../paths.ts";
 import type { TargetName } from "../release/prebuild.ts";
-import { coreTests } from "../test/core.ts";
+import { coreTests, coreTestTarget } from "../test/core.ts";
 
 /** A test that does not run on a platform. */
 export interface LeftOut {
@@ -23,22 +23,22 @@ const LONG = "it takes too long in an emulated process";
 const LIMITS = "an emulated process exceeds its time limits";
 
 const ROWS: readonly Row[] = [
-  { test: "spec/csrc/death_at_every_instruction_is_recovered.c", on: ALL, because: STEPS },
-  { test: "spec/csrc/a_batch_is_seen_whole_or_not_at_all.c", on: ALL, because: STEPS },
-  { test: "spec/csrc/death_at_every_instruction_of_spilling_is_recovered.c", on: ALL, because: STEPS },
-  { test: "spec/csrc/truncation_under_the_lock_ends_the_call.c", on: ALL, because: STEPS },
-  { test: "spec/csrc/lock_free_calls_survive_any_interruption.c", on: ARM, because: STEPS },
-  { test: "spec/csrc/a_lane_excludes_the_lock.c", on: ARM, because: STEPS },
-  { test: "spec/csrc/one_flipped_bit_does_no_harm.c", on: ARM, because: LONG },
-  { test: "spec/csrc/one_flipped_bit_costs_one_spilled_object.c", on: ARM, because: LONG },
-  { test: "spec/csrc/a_flipped_bit_in_an_open_store_does_no_harm.c", on: ARM, because: LONG },
+  { test: "spec/csrc/recovery/death_at_every_instruction_is_recovered.c", on: ALL, because: STEPS },
+  { test: "spec/csrc/api/a_batch_is_seen_whole_or_not_at_all.c", on: ALL, because: STEPS },
+  { test: "spec/csrc/spill/death_at_every_instruction_of_spilling_is_recovered.c", on: ALL, because: STEPS },
+  { test: "spec/csrc/recovery/truncation_under_the_lock_ends_the_call.c", on: ALL, because: STEPS },
+  { test: "spec/csrc/segment/lock/lock_free_calls_survive_any_interruption.c", on: ARM, because: STEPS },
+  { test: "spec/csrc/segment/lock/a_lane_excludes_the_lock.c", on: ARM, because: STEPS },
+  { test: "spec/csrc/recovery/one_flipped_bit_does_no_harm.c", on: ARM, because: LONG },
+  { test: "spec/csrc/spill/one_flipped_bit_costs_one_spilled_object.c", on: ARM, because: LONG },
+  { test: "spec/csrc/recovery/a_flipped_bit_in_an_open_store_does_no_harm.c", on: ARM, because: LONG },
   {
-    test: "spec/csrc/processes_end_in_every_way.c",
+    test: "spec/csrc/process/processes_end_in_every_way.c",
     on: ARM,
     because: LIMITS,
   },
   {
-    test: "spec/csrc/fault_handler_allocates_nothing.c",
+    test: "spec/csrc/segment/views/fault_handler_allocates_nothing.c",
     on: ["linux-arm64-musl"],
     because: "it loads the core at run time, which a static program cannot do",
   },
@@ -91,10 +91,7 @@ function wrapped(): LeftOut[] {
   const text = readFileSync(join(root, "CMakeLists.txt"), "utf8");
   const because = "it wraps C library functions at link time, which zig's linker cannot do";
   return coreTests()
-    .filter(test => {
-      const name = test.slice("spec/csrc/".length, -".c".length);
-      return text.includes(`target_link_options(test_${name} `);
-    })
+    .filter(test => text.includes(`target_link_options(${coreTestTarget(test)} `))
     .map(test => ({ test, because }));
 }
 

@@ -76,7 +76,7 @@ export function nearestCoreTests(changed: readonly string[], tree = root): strin
   const files = ["csrc", TESTS]
     .flatMap(directory => [...new Bun.Glob(`${directory}/**/*.{c,h}`).scanSync(tree)])
     .sort();
-  const tests = new Set(files.filter(path => dirname(path) === TESTS && path.endsWith(".c")).map(unitOf));
+  const tests = new Set(files.filter(path => path.startsWith(TESTS) && path.endsWith(".c")).map(unitOf));
   const users = usersIn(files, tree);
   const found = new Set<string>();
   for (const path of changed.filter(path => /\.[ch]$/.test(path))) {
@@ -123,7 +123,9 @@ function usersIn(files: readonly string[], tree: string): Map<string, Set<string
   const users = new Map<string, Set<string>>();
   for (const [path, text] of texts) {
     const included = names(text, INCLUDE).map(name =>
-      [dirname(path), "csrc", "csrc/include"].map(directory => join(directory, name)).find(header => texts.has(header)),
+      [dirname(path), "csrc", "csrc/include", TESTS]
+        .map(directory => join(directory, name))
+        .find(header => texts.has(header)),
     );
     const called = names(text, PUBLIC_CALL).map(name => definers.get(name));
     for (const used of [...included, ...called]) {

@@ -19,7 +19,7 @@ const GROUP_CORES = Math.ceil(ALL_CORES / 2);
 
 /** Lists the C tests, one per C file in spec/csrc. */
 export function coreTests(): string[] {
-  return [...new Bun.Glob("spec/csrc/*.c").scanSync(root)].sort();
+  return [...new Bun.Glob("spec/csrc/**/*.c").scanSync(root)].sort();
 }
 
 /** A C test's build target, which is also the name of its executable. */
@@ -76,7 +76,8 @@ async function ctest(tree: readonly string[], selection: readonly string[], env:
   // Record only the variant that `check` runs.
   if (env === quick) {
     const passed = cases.filter(({ status }) => status === "passed");
-    recordTimes(Object.fromEntries(passed.map(({ name, seconds }) => [`spec/csrc/${name}.c`, [seconds, seconds]])));
+    const files = new Map(coreTests().map(file => [basename(file, ".c"), file]));
+    recordTimes(Object.fromEntries(passed.map(({ name, seconds }) => [files.get(name) ?? name, [seconds, seconds]])));
   }
   const failures: Failure[] = cases
     .filter(test => test.status === "failed")

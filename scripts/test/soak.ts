@@ -39,7 +39,7 @@ const LARGE = ["spec/tasks/memory.spec.ts", "spec/server/killed.spec.ts", "spec/
 await runCommand("soak", ["redis-server", "ip"], async report => {
   for (const preset of ["release", "asan", "tsan"] as const)
     await report.step(`store, ${preset}`, () => runCoreGroups(preset, ["soak_tests"], env));
-  await report.step("damaged files", () => runCoreFiles("asan", ["spec/csrc/fuzz_segments.c"], env));
+  await report.step("damaged files", () => runCoreFiles("asan", ["spec/csrc/recovery/fuzz_segments.c"], env));
   const slowness = 3 + Math.ceil(Number(seconds) / 60);
   for (const spec of [...specsOf("soaks"), ...LARGE]) await report.step(spec, () => runSpec(spec, { env, slowness }));
 });

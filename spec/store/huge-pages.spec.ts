@@ -1,4 +1,4 @@
-// What must hold on real huge pages. spec/csrc/huge_pages_are_optional.c has the systems that lack them.
+// What must hold on real huge pages. spec/csrc/segment/pages/huge_pages_are_optional.c has the systems that lack them.
 import { expect, test } from "bun:test";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
