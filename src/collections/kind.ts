@@ -4,7 +4,7 @@ import type { Name } from "../codec/classes/callable.ts";
 import { nameOf } from "../codec/classes/names.ts";
 import { constructorOf, UnsupportedValue } from "../codec/classes/unsupported-reasons.ts";
 import type { TypeOptions } from "../codec/context.ts";
-import { isReference } from "../codec/graph/unsupported-value.ts";
+import { isReference } from "../codec/graph/walk.ts";
 import { baseTypeOf } from "../codec/registry/by-prototype.ts";
 import { typeOf } from "../codec/registry/select.ts";
 import { FROZEN, integrityLevelOf, withExtras } from "../codec/registry/with-extras.ts";

@@ -6,7 +6,7 @@ import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
 import { CLASS_HINT, CONSTANT_HINT, classHintOf, constantHintOf } from "../registry/hints.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
-import { isReference } from "./unsupported-value.ts";
+import { isReference } from "./walk.ts";
 
 /** Maximum number of objects copied per thrown value. Further objects are kept if encodable, otherwise omitted. */
 const MAX_COPIES = 100_000;

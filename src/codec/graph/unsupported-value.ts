@@ -2,6 +2,7 @@ import { attempt } from "../../base/attempt.ts";
 import { shortName } from "../automatic/name.ts";
 import { knownNameOf } from "../automatic/names.ts";
 import type { Callable } from "../classes/callable.ts";
+import { isObject } from "../classes/intrinsics.ts";
 import { nameOf } from "../classes/names.ts";
 import {
   constructorOf,
@@ -13,20 +14,15 @@ import {
   UnsupportedValue,
 } from "../classes/unsupported-reasons.ts";
 import type { EncodeContext } from "../context.ts";
-import type { Composite, Leaf } from "../extension.ts";
 import { codeSupport } from "../registry/by-code.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
 import { needsAllMembers } from "../registry/extras.ts";
-import { isPlain, isSentByName, typeOf } from "../registry/select.ts";
-import { hiddenAt } from "../registry/with-extras.ts";
-import { membersOf } from "../types/collections.ts";
+import { isSentByName } from "../registry/select.ts";
 import { isUnknownError } from "../types/error.ts";
 import { symbolReason } from "../types/scalars.ts";
-import { isSparse, sparseArray } from "../types/sparse-array.ts";
 import { isBareBuffer } from "../types/views.ts";
-import { REFERENCE_MARK } from "../wire/constants.ts";
 import { EncodeError } from "../wire/errors.ts";
-import { elementStep, formatPath, memberStep, type Step } from "../wire/path.ts";
+import { contentsOf, hiddenKeyOf, isReference, type Parent, typeIn, Walk } from "./walk.ts";
 
 /**
  * Builds the EncodeError for a rejected value. Tracking paths would slow down every value, so this finds the path
@@ -40,7 +36,7 @@ export function explainUnsupported(
 ): EncodeError {
   const found = findUnsupported(encoder, root);
   const value = found === null ? refused : found.value;
-  const path = found === null ? "$" : formatPath(found.steps);
+  const path = found?.path ?? "$";
   const reason =
     found?.reason ?? unsupportedReason(value, encoder) ?? "it changes while it is read; encode a copy of it";
   const options = cause === undefined ? undefined : { cause };
@@ -113,49 +109,6 @@ function unsupportedFunctionReason(fn: Callable, encoder: EncodeContext): string
   }
 }
 
-/** A value's children in encoding order, and how to format their path segments. */
-export interface Contents {
-  readonly step: Step;
-  /** Returns the key if the child at `index` is a non-enumerable property, which may be omitted. */
-  readonly hiddenAt?: (index: number) => unknown;
-  /** Number of leading children needed to create the object. These must not refer back to it. */
-  readonly needed: number;
-  readonly children: readonly unknown[];
-}
-
-/**
- * Returns a value's children. A value with extras (a subclass, an integrity level or added properties) has several
- * entries, innermost first.
- */
-export function contentsOf(value: object, encoder: EncodeContext): Contents[] {
-  const type = typeIn(value, encoder);
-  if (type?.kind !== "composite" || type.wraps !== true) return fieldsOf(type, value, encoder);
-  const extras = type.fields(value, encoder);
-  return [
-    ...fieldsOf(baseTypeOf(extras[0] as object), extras[0] as object, encoder),
-    {
-      step: (i, key) => type.step(i + 1, key),
-      needed: 0,
-      children: extras.slice(1),
-      hiddenAt: needsAllMembers(value, encoder) ? undefined : i => hiddenAt(extras, i + 1),
-    },
-  ];
-}
-
-function fieldsOf(type: Leaf | Composite | null, value: object, encoder: EncodeContext): Contents[] {
-  if (type?.kind === "leaf") return [];
-  if (type !== null) return [{ step: type.step, needed: type.fieldsToCreate, children: type.fields(value, encoder) }];
-  if (!Array.isArray(value))
-    return [{ step: memberStep, needed: 0, children: membersOf(value as Record<string, unknown>) }];
-  if (!isSparse(value)) return [{ step: elementStep, needed: 0, children: value }];
-  return [{ step: sparseArray.step, needed: 0, children: sparseArray.fields(value, encoder) }];
-}
-
-function typeIn(value: object, encoder: EncodeContext): Leaf | Composite | null {
-  const prototype = Object.getPrototypeOf(value) as object | null;
-  return isPlain(value, prototype, encoder) ? null : typeOf(value, prototype, encoder);
-}
-
 /** Describes a value in a few words. */
 export function describe(value: unknown): string {
   if (isRevoked(value)) return "a revoked Proxy";
@@ -168,14 +121,9 @@ export function describe(value: unknown): string {
   return type === "Object" ? "an object" : `${type} object`;
 }
 
-interface Visit extends Contents {
-  readonly object: unknown;
-  next: number;
-}
-
 interface Found {
   readonly value: unknown;
-  readonly steps: string[];
+  readonly path: string;
   readonly reason: string | null;
   readonly isRepairable: boolean;
   /** The outermost instance with an automatic name that contains the value. */
@@ -188,74 +136,49 @@ const CYCLE_IN_TREE = "it contains itself, which `identity: false` does not allo
 
 /** Searches `root` for the first unsupported value. Returns null if a getter throws or the value is gone. */
 function findUnsupported(encoder: EncodeContext, root: unknown): Found | null {
-  return attempt(() => walk(encoder, root)) ?? null;
+  return attempt(() => search(encoder, root)) ?? null;
 }
 
 /** Returns the path of the first object that passes `test`, or that of `root` if there is none. */
 export function pathOfFirst(encoder: EncodeContext, root: unknown, test: (object: object) => boolean): string {
-  return formatPath(attempt(() => walk(encoder, root, test))?.steps ?? []);
+  return attempt(() => search(encoder, root, test))?.path ?? "$";
 }
 
 const LATE_BUFFER =
   "an earlier view has written its bytes without its class, lock or properties; put it before its views";
 
-function walk(encoder: EncodeContext, root: unknown, test?: (object: object) => boolean): Found | null {
+function search(encoder: EncodeContext, root: unknown, test?: (object: object) => boolean): Found | null {
   const seen = new Set<unknown>();
   const viewed = new Set<unknown>();
-  const stack: Visit[][] = [[{ object: null, step: () => "", needed: 0, children: [root], next: 0 }]];
-  for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
-    const visit = top[0];
-    if (visit === undefined) {
-      stack.pop();
+  const walk = new Walk(root);
+  do {
+    const { value, parents } = walk;
+    if (unsupportedReason(value, encoder) !== null) return foundAt(walk, encoder);
+    if (!isObject(value) || isReference(value)) continue;
+    if (seen.has(value)) {
+      if (!encoder.identity && isCycleInTree(parents, value)) return foundAt(walk, encoder, CYCLE_IN_TREE);
+      if (parents.some(({ object, contents, index }) => object === value && index < contents[0]!.needed))
+        return foundAt(walk, encoder, CYCLE);
       continue;
     }
-    if (!(visit.next < visit.children.length)) {
-      top.shift();
-      continue;
-    }
-    const child = visit.children[visit.next++];
-    const found = (reason: string | null): Found => {
-      const isRepairable = isUnknownError(child) || stack.some(mayOmitChild);
-      const holders = stack
-        .map(([visit]) => visit?.object)
-        .filter(object => typeof object === "object" && object !== null);
-      const holder = holders.find(object => needsAllMembers(object, encoder));
-      return { value: child, steps: stack.map(stepOf), reason, isRepairable, holder };
-    };
-    if (unsupportedReason(child, encoder) !== null) return found(null);
-    const isObject = (typeof child === "object" && child !== null) || typeof child === "function";
-    if (!isObject || isReference(child)) continue;
-    if (seen.has(child)) {
-      if (!encoder.identity && isCycleInTree(stack, child)) return found(CYCLE_IN_TREE);
-      if (!stack.some(([outer]) => outer?.object === child && outer.next <= outer.needed)) continue;
-      return found(CYCLE);
-    }
-    if (test?.(child)) return found(null);
-    seen.add(child);
-    if (viewed.has(child) && !isBareBuffer(child as ArrayBuffer)) {
-      return found(LATE_BUFFER);
-    }
-    if (ArrayBuffer.isView(child)) viewed.add(child.buffer);
-    stack.push(contentsOf(child, encoder).map(contents => ({ ...contents, object: child, next: 0 })));
-  }
+    if (test?.(value)) return foundAt(walk, encoder);
+    seen.add(value);
+    if (viewed.has(value) && !isBareBuffer(value as ArrayBuffer)) return foundAt(walk, encoder, LATE_BUFFER);
+    if (ArrayBuffer.isView(value)) viewed.add(value.buffer);
+    walk.enter(contentsOf(value, encoder));
+  } while (walk.next());
   return null;
 }
 
-/** Whether `child` is one of its own ancestors, and not inside a function, where objects always keep their identity. */
-function isCycleInTree(stack: readonly Visit[][], child: unknown): boolean {
-  const ancestors = stack.map(([visit]) => visit?.object);
-  return ancestors.includes(child) && !ancestors.some(object => typeof object === "function");
+function foundAt(walk: Walk, encoder: EncodeContext, reason: string | null = null): Found {
+  const { value, parents } = walk;
+  const isRepairable =
+    isUnknownError(value) || parents.some(parent => hiddenKeyOf(parent) !== undefined || isUnknownError(parent.object));
+  const holder = parents.find(({ object }) => typeof object === "object" && needsAllMembers(object, encoder))?.object;
+  return { value, path: walk.path(), reason, isRepairable, holder };
 }
 
-function mayOmitChild([visit]: Visit[]): boolean {
-  return visit?.hiddenAt?.(visit.next - 1) !== undefined || isUnknownError(visit?.object);
-}
-
-function stepOf([visit]: Visit[]): string {
-  const { step, next, children } = visit as Visit;
-  return step(next - 1, children[next - 2]);
-}
-
-export function isReference(value: object): boolean {
-  return (value as { [REFERENCE_MARK]?: unknown })[REFERENCE_MARK] === true;
+/** Whether `value` is one of its own ancestors, and not inside a function, where objects always keep their identity. */
+function isCycleInTree(parents: readonly Parent[], value: unknown): boolean {
+  return parents.some(({ object }) => object === value) && !parents.some(({ object }) => typeof object === "function");
 }

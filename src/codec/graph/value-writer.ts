@@ -27,7 +27,8 @@ import { isBareBuffer } from "../types/views.ts";
 import * as c from "../wire/constants.ts";
 import type { Destination } from "../wire/parts.ts";
 import { writeIteratively } from "./iterative-writer.ts";
-import { explainUnsupported, isReference } from "./unsupported-value.ts";
+import { explainUnsupported } from "./unsupported-value.ts";
+import { isReference } from "./walk.ts";
 
 const objectPrototype = Object.prototype;
 

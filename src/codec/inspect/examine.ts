@@ -3,9 +3,10 @@ import { isObject } from "../classes/intrinsics.ts";
 import type { Encoder } from "../encoder.ts";
 import { Bindings, captured } from "../functions/environment.ts";
 import { lossOf } from "../graph/losses.ts";
-import { type Contents, contentsOf, isReference, unsupportedReason } from "../graph/unsupported-value.ts";
+import { unsupportedReason } from "../graph/unsupported-value.ts";
+import { type Contents, contentsOf, isReference, stepOf, Walk } from "../graph/walk.ts";
 import { EncodeError } from "../wire/errors.ts";
-import { formatPath, memberStep } from "../wire/path.ts";
+import { memberStep } from "../wire/path.ts";
 import { FailTuple } from "./failure.ts";
 
 /** The result of checking a value and its children. */
@@ -19,14 +20,6 @@ export interface Examined {
   readonly passing: Examined[];
   /** Total number of encodable children. */
   passingCount: number;
-}
-
-interface Level {
-  readonly examined: Examined;
-  readonly contents: readonly Contents[];
-  readonly step: string;
-  contentsIndex: number;
-  next: number;
 }
 
 const MAX_SHOWN_PASSING = 10;
@@ -54,94 +47,66 @@ class Thrown {
 /** Checks a whole value, continuing after failures. Visits each object once. */
 export function examine(
   root: unknown,
-  name: string,
+  rootName: string,
   encoder: Encoder,
 ): { tree: Examined; failures: FailTuple[]; losses: FailTuple[] } {
-  const examiner = new Examiner(encoder);
-  const tree = examiner.enter(root, name, "");
-  while (examiner.advance());
-  return { tree, failures: examiner.failures, losses: examiner.losses };
-}
-
-class Examiner {
-  readonly failures: FailTuple[] = [];
-  readonly losses: FailTuple[] = [];
-  private readonly seen = new Set<unknown>();
-  private readonly stack: Level[] = [];
-
-  constructor(private readonly encoder: Encoder) {}
-
-  /** Visits the next child. Returns false when the traversal is complete. */
-  advance(): boolean {
-    const top = this.stack.at(-1);
-    if (top === undefined) return false;
-    const contents = top.contents[top.contentsIndex];
-    if (contents === undefined || this.failures.length >= MAX_FAILURES) {
-      this.leave(this.stack.pop() as Level);
-    } else if (!(top.next < contents.children.length)) {
-      top.contentsIndex++;
-      top.next = 0;
-    } else {
-      const index = top.next++;
-      const child = contents.children[index];
-      const step = contents.step(index, contents.children[index - 1]);
-      if (typeof child === "symbol" || (isObject(child) && !this.seen.has(child)))
-        this.enter(child, nameOf(step), step);
-    }
-    return true;
-  }
-
-  enter(value: unknown, name: string, step: string): Examined {
-    if (isObject(value)) this.seen.add(value);
-    const { reason, contents } = this.check(value);
+  const failures: FailTuple[] = [];
+  const losses: FailTuple[] = [];
+  const seen = new Set<unknown>();
+  const walk = new Walk(root);
+  // The results for the walk's parents and its latest value, whose children may not all be checked yet.
+  const open: Examined[] = [];
+  const closeFrom = (depth: number) => {
+    while (open.length > depth) addChild(open.at(-2)!, open.pop()!);
+  };
+  do {
+    const { value, parents } = walk;
+    if (seen.has(value)) continue;
+    if (isObject(value)) seen.add(value);
+    closeFrom(parents.length);
+    const name = parents.length === 0 ? rootName : nameOf(stepOf(parents.at(-1)!));
     const shown = Thrown.is(value) ? undefined : value;
-    const failure = reason === null ? null : this.record(this.failures, shown, name, step, reason);
-    const { encoder, losses } = this;
+    const { reason, contents } = check(value, encoder);
+    const failure = reason === null ? null : failureAt(walk, name, shown, reason);
+    if (failure !== null) failures.push(failure);
     const mayLose = reason === null && typeof value === "object" && value !== null && !isReference(value);
     const loss = mayLose && losses.length < MAX_FAILURES ? lossOf(value, encoder) : null;
-    if (loss !== null) this.record(losses, value, name, step, loss);
-    const examined: Examined = { name, value: shown, failure, failing: [], passing: [], passingCount: 0 };
-    this.stack.push({ examined, contents, step, contentsIndex: 0, next: 0 });
-    return examined;
-  }
+    if (loss !== null) losses.push(failureAt(walk, name, value, loss));
+    open.push({ name, value: shown, failure, failing: [], passing: [], passingCount: 0 });
+    walk.enter(contents);
+  } while (failures.length < MAX_FAILURES && walk.next());
+  closeFrom(1);
+  return { tree: open[0]!, failures, losses };
+}
 
-  private check(value: unknown): { reason: string | null; contents: Contents[] } {
-    const { encoder } = this;
-    if (Thrown.is(value)) return { reason: readingThrows(value.error), contents: [] };
-    let reason: string | null = null;
-    let threw = false;
-    try {
-      reason = unsupportedReason(value, encoder);
-      if (reason === null) {
-        return { reason, contents: isObject(value) && !isReference(value) ? contentsOf(value, encoder) : [] };
-      }
-    } catch (error) {
-      reason = readingThrows(error);
-      threw = true;
-    }
-    const contents = isObject(value) ? childrenOfRejected(value, encoder, threw) : [];
-    // If a getter threw, report the failure for that property only, not for the object too.
-    const blamed = contents.some(({ children }) => children.some(child => Thrown.is(child)));
-    return { reason: blamed ? null : reason, contents };
+function check(value: unknown, encoder: Encoder): { reason: string | null; contents: Contents[] } {
+  if (Thrown.is(value)) return { reason: readingThrows(value.error), contents: [] };
+  let reason: string | null = null;
+  let threw = false;
+  try {
+    reason = unsupportedReason(value, encoder);
+    if (reason === null) return { reason, contents: contentsOf(value, encoder) };
+  } catch (error) {
+    reason = readingThrows(error);
+    threw = true;
   }
+  const contents = isObject(value) ? childrenOfRejected(value, encoder, threw) : [];
+  // If a getter threw, report the failure for that property only, not for the object too.
+  const blamed = contents.some(({ children }) => children.some(child => Thrown.is(child)));
+  return { reason: blamed ? null : reason, contents };
+}
 
-  private record(list: FailTuple[], value: unknown, name: string, step: string, reason: string): FailTuple {
-    const parent = this.stack.findLast(level => !(level.examined.value instanceof Bindings))?.examined.value;
-    const path = formatPath([...this.stack.map(level => level.step), step]);
-    const failure = new FailTuple(name, path, value, parent, reason);
-    list.push(failure);
-    return failure;
-  }
+function failureAt(walk: Walk, name: string, value: unknown, reason: string): FailTuple {
+  const parent = walk.parents.findLast(({ object }) => !(object instanceof Bindings));
+  return new FailTuple(name, walk.path(), value, parent?.object, reason);
+}
 
-  private leave({ examined }: Level): void {
-    const parent = this.stack.at(-1)?.examined;
-    if (parent === undefined) return;
-    if (examined.failure !== null || examined.failing.length > 0) {
-      parent.failing.push(examined);
-    } else {
-      parent.passingCount++;
-      if (parent.passing.length < MAX_SHOWN_PASSING) parent.passing.push({ ...examined, passing: [], passingCount: 0 });
-    }
+function addChild(parent: Examined, child: Examined): void {
+  if (child.failure !== null || child.failing.length > 0) {
+    parent.failing.push(child);
+  } else {
+    parent.passingCount++;
+    if (parent.passing.length < MAX_SHOWN_PASSING) parent.passing.push({ ...child, passing: [], passingCount: 0 });
   }
 }
 

@@ -1,7 +1,7 @@
 import * as types from "node:util/types";
 import { isSerialized } from "../../codec/classes/serializers.ts";
 import { stringsExceed } from "../../codec/graph/string-bytes.ts";
-import { isReference } from "../../codec/graph/unsupported-value.ts";
+import { isReference } from "../../codec/graph/walk.ts";
 import { isPlainArray } from "../../codec/registry/select.ts";
 import { Memo } from "../../codec/tables/memo.ts";
 import { isOrdinaryMember } from "../../codec/types/builtin-objects.ts";
