@@ -47,8 +47,8 @@ function typesOf(message: Uint8Array): number[] {
   while (bytes.p < message.length) {
     const lead = message[bytes.p]!;
     if ((lead >= 0xc7 && lead <= 0xc9) || (lead >= 0xd4 && lead <= 0xd8)) {
-      const header = new Bytes(message, bytes.p + 1);
-      header.extSize(lead);
+      const header = new Bytes(message, bytes.p);
+      header.token();
       found.push(header.int(1));
       // A graph consists of its version and its value.
       if (found.at(-1) === 127) {

@@ -1,6 +1,7 @@
 import * as c from "../wire/constants.ts";
 import { DecodeError } from "../wire/errors.ts";
 import { readText } from "../wire/text.ts";
+import { bigEndian, type Token, tokenAt } from "../wire/token.ts";
 
 /** A cursor over a message, for tools that display it without decoding it. */
 export class Bytes {
@@ -27,10 +28,7 @@ export class Bytes {
 
   /** Reads a big-endian unsigned integer of 0, 1, 2, 4 or 8 bytes. */
   uint(width: number): number {
-    let value = 0;
-    const start = this.skip(width);
-    for (let i = 0; i < width; i++) value = value * 0x100 + this.bytes[start + i]!;
-    return value;
+    return bigEndian(this.bytes, this.skip(width), width);
   }
 
   int(width: number): number {
@@ -63,36 +61,28 @@ export class Bytes {
     return this.fail("expected a count", this.p - 1);
   }
 
-  /** Reads an array or map header and returns its count; -1 if the next item has another type. */
-  sizeOf(map: boolean): number {
-    const lead = this.bytes[this.p] ?? -1;
-    const fix = map ? c.FIXMAP : c.FIXARRAY;
-    const lead16 = map ? c.MAP16 : c.ARRAY16;
-    if (lead >= fix && lead < fix + 16) return this.uint(1) - fix;
-    if (lead !== lead16 && lead !== lead16 + 1) return -1;
-    this.p++;
-    return this.uint(lead === lead16 ? 2 : 4);
+  /** Reads an item's first byte and its length field. */
+  token(): Token {
+    const token = tokenAt(this.bytes, this.skip(1));
+    this.skip(token.body - this.p);
+    return token;
+  }
+
+  /** Whether the next item is of this kind. */
+  isAt(kind: Token["kind"]): boolean {
+    return this.p < this.bytes.length && tokenAt(this.bytes, this.p).kind === kind;
   }
 
   /** Reads a UTF-8 or UTF-16 string. */
   string(): string {
-    const lead = this.uint(1);
-    if (lead >= c.FIXSTR && lead < c.NIL) return this.text(lead & 0x1f);
-    if (lead >= c.STR8 && lead <= c.STR32) return this.text(this.uint(1 << (lead - c.STR8)));
-    if (c.isExt(lead)) {
-      const size = this.extSize(lead);
-      if (this.uint(1) === c.EXT_WIDE_TEXT) return this.wide(size);
-    }
-    return this.fail("expected a string", this.p - 1);
+    if (this.isAt("string")) return this.text(this.token().size);
+    if (!this.isAt("extension")) this.fail("expected a string", this.skip(1));
+    const { size } = this.token();
+    return this.uint(1) === c.EXT_WIDE_TEXT ? this.wide(size) : this.fail("expected a string", this.p - 1);
   }
 
   wide(size: number): string {
     const start = this.skip(size);
     return Buffer.prototype.ucs2Slice.call(this.bytes, start, this.p);
-  }
-
-  /** Reads an extension's payload size, given its first byte. */
-  extSize(lead: number): number {
-    return lead >= c.FIXEXT1 ? 1 << (lead - c.FIXEXT1) : this.uint(1 << (lead - c.EXT8));
   }
 }

@@ -90,25 +90,21 @@ function container(type: string, count: number, step: Step, end = -1, how: How =
 
 /** Reads the next item; for a container, only its header. `tables` is null in format 1. */
 export function readItem(bytes: Bytes, tables: Tables | null = null): Item {
-  const arrayCount = bytes.sizeOf(false);
-  if (arrayCount >= 0) return container(plural(arrayCount, "array", "element"), arrayCount, elementStep);
-  const mapCount = bytes.sizeOf(true);
-  if (mapCount >= 0)
-    return { ...container(plural(mapCount, "object", "property"), mapCount * 2, memberStep), firstKey: 0 };
-  const lead = bytes.uint(1);
+  const lead = bytes.bytes[bytes.p]!;
+  const { kind, size } = bytes.token();
+  if (kind === "array") return container(plural(size, "array", "element"), size, elementStep);
+  if (kind === "map") return { ...container(plural(size, "object", "property"), size * 2, memberStep), firstKey: 0 };
+  if (kind === "string") return text(bytes.text(size));
+  if (kind === "binary") return skipped(bytes, size, "Uint8Array");
+  if (kind === "extension") return readExtension(bytes, size, bytes.uint(1), tables);
   const shape = tables?.readShape(bytes, lead);
   if (shape !== undefined) return container(shape.type, shape.keys.length, index => memberStep(1, shape.keys[index]));
   if (lead < 0x80) return number(lead);
   if (lead >= 0xe0) return number(lead - 0x100);
-  if (lead < c.NIL) return text(bytes.text(lead & 0x1f));
-  if (c.isExt(lead)) return readExtension(bytes, bytes.extSize(lead), bytes.uint(1), tables);
   if (lead <= c.TRUE) return leaf(String(WORDS[lead - c.NIL]), null, null);
-  if (lead <= c.BIN32) return skipped(bytes, bytes.uint(1 << (lead - c.BIN8)), "Uint8Array");
-  if (lead <= c.FLOAT64) return number(bytes.float(lead === c.FLOAT32 ? 4 : 8));
-  if (lead === c.UINT64 || lead === c.INT64) return integer(bytes.int64(lead === c.INT64));
-  if (lead <= c.UINT64) return number(bytes.uint(1 << (lead - c.UINT8)));
-  if (lead <= c.INT64) return number(bytes.int(1 << (lead - c.INT8)));
-  return text(bytes.text(bytes.uint(1 << (lead - c.STR8))));
+  if (lead <= c.FLOAT64) return number(bytes.float(size));
+  if (size === 8) return integer(bytes.int64(lead === c.INT64));
+  return number(lead < c.INT8 ? bytes.uint(size) : bytes.int(size));
 }
 
 /** Previews show the digits only of BigInts up to this size. */
@@ -247,8 +243,9 @@ function readPayload(bytes: Bytes, size: number, code: number, name: string, how
   const type = compositeOf(code);
   if (type === undefined) return leaf(name, null, undefined, how);
   const end = bytes.p + size;
-  const fields = bytes.sizeOf(type.pairs);
-  if (fields < 0) bytes.fail(`${name} must contain ${type.pairs ? "a map" : "an array"}`);
+  if (!bytes.isAt(type.pairs ? "map" : "array"))
+    bytes.fail(`${name} must contain ${type.pairs ? "a map" : "an array"}`);
+  const fields = bytes.token().size;
   const count = type.pairs ? fields * 2 : fields;
   const label = code === c.EXT_MAP || code === c.EXT_SET ? `${name}(${fields})` : name;
   return { ...container(label, count, type.step, end, how), firstKey: type.firstKey };
@@ -273,8 +270,8 @@ function readSplit(bytes: Bytes, name: string, end: number): Item {
 }
 
 function readRecords(bytes: Bytes, name: string, end: number): Item {
-  const count = bytes.sizeOf(false);
-  if (count < 0) bytes.fail("expected record keys");
+  if (!bytes.isAt("array")) bytes.fail("expected record keys");
+  const count = bytes.token().size;
   const keys: string[] = [];
   for (let i = 0; i < count; i++) keys.push(bytes.string());
   const type = plural(bytes.count(), name, "element");

@@ -89,8 +89,7 @@ function openGraph(bytes: Bytes): boolean {
   const start = bytes.p;
   const lead = bytes.bytes[start] ?? 0;
   if (lead < c.EXT8 || lead > c.EXT32) return false;
-  bytes.p++;
-  const size = bytes.extSize(lead);
+  const { size } = bytes.token();
   const available = bytes.bytes.length - bytes.p - 1;
   if (bytes.bytes[bytes.p] !== c.EXT_GRAPH) {
     bytes.p = start;

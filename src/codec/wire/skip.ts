@@ -1,12 +1,5 @@
 import * as c from "./constants.ts";
-
-/** By first byte, from `NIL` on: the size of the length field, and the size of the other fixed bytes. */
-export const LENGTH_BYTES = [
-  0, 0, 0, 0, 1, 2, 4, 1, 2, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4,
-];
-export const FIXED_BYTES = [
-  0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17, 0, 0, 0, 0, 0, 0, 0,
-];
+import { FIXED_BYTES, LENGTH_BYTES } from "./token.ts";
 
 /** In format 2, the number of keys of each shape, and of the shape in each slot. */
 interface Shapes {
@@ -21,6 +14,7 @@ export function skipValue(bytes: Uint8Array, p: number, format: number): number 
   return skip(bytes, p, 1, 0, format === 1 ? undefined : { sizes: [], slots: [], longReferences: 0 });
 }
 
+// A cache calls this for each entry that it sweeps or loads. With `tokenAt`, it took twice as long.
 function skip(bytes: Uint8Array, p: number, count: number, depth: number, shapes: Shapes | undefined): number {
   for (; count > 0; count--) {
     if (p >= bytes.length || depth > c.MAX_RECURSION) return Infinity;
