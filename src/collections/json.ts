@@ -1,5 +1,5 @@
-// `formats/to-json.ts` writes the same JSON as text, but is in a higher layer. spec/collections/other-tools.spec.ts checks
-// that the two agree.
+// What `JSON.stringify` writes for a collection. `formats/to-json.ts` applies the same rules, but writes text, because
+// JavaScript values would reorder integer keys and round decimals.
 
 import * as types from "node:util/types";
 import { REDUCE } from "../codec/classes/serializers.ts";
@@ -9,6 +9,9 @@ const { rawJSON, isRawJSON } = JSON as unknown as {
   isRawJSON(value: unknown): boolean;
 };
 
+/** Returns the string that represents a value in JSON, if one does. */
+type StringOf = (value: unknown) => string | undefined;
+
 /** A Tensor or an Arrow table. Matched by shape, because this layer can't import their modules. */
 interface Tabular {
   readonly schema?: unknown;
@@ -17,8 +20,8 @@ interface Tabular {
 
 /** Returns the JSON form of a Map or SharedMap: an object if the keys are distinct names, otherwise a list of pairs. */
 export function mapJson(map: ReadonlyMap<unknown, unknown>, ancestors = new Set<object>()): object {
-  const names = Array.from(map.keys(), nameOf);
-  if (names.includes(undefined) || new Set(names).size < names.length) return listJson(map, ancestors);
+  const names = namesOf(map, stringOf);
+  if (names === undefined) return listJson(map, ancestors);
   return Object.fromEntries(Array.from(map.values(), (value, i) => [names[i], jsonOf(value, ancestors)]));
 }
 
@@ -26,11 +29,37 @@ export function listJson(members: Iterable<unknown>, ancestors = new Set<object>
   return Array.from(members, member => jsonOf(member, ancestors));
 }
 
-function nameOf(key: unknown): string | undefined {
+/** Returns the names of a map's keys in a JSON object, or undefined if the map must be a list of pairs. */
+export function namesOf(map: ReadonlyMap<unknown, unknown>, stringOf: StringOf): string[] | undefined {
+  const names = Array.from(map.keys(), key => nameOf(key, stringOf));
+  return names.includes(undefined) || new Set(names).size < names.length ? undefined : (names as string[]);
+}
+
+export function nameOf(key: unknown, stringOf: StringOf): string | undefined {
   if (typeof key === "bigint") return Number.isSafeInteger(Number(key)) ? undefined : String(key);
-  if (typeof key === "number") return undefined;
+  return typeof key === "number" ? undefined : stringOf(key);
+}
+
+function stringOf(key: unknown): string | undefined {
   const json = hasToJson(key) ? key.toJSON("") : (textOf(key) ?? key);
   return typeof json === "string" ? json : undefined;
+}
+
+/** Adds an object to those that enclose the value being converted. @throws TypeError if it is one of them */
+export function addAncestor(ancestors: Set<object>, value: object): void {
+  if (ancestors.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
+  ancestors.add(value);
+}
+
+/** Returns the value that stands for a buffer, a boxed primitive or an error in JSON, and undefined for other objects. */
+export function standInOf(value: object, ancestors: ReadonlySet<object>): unknown {
+  if (value instanceof ArrayBuffer) return new Uint8Array(value);
+  if (value instanceof DataView) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  if (types.isBoxedPrimitive(value)) return value.valueOf();
+  if (!(value instanceof Error)) return undefined;
+  const { name, message, cause, errors } = value as AggregateError;
+  // A chain of causes may be circular. Cut it off rather than throwing.
+  return { name, message, ...(value as object), cause: ancestors.has(cause as object) ? undefined : cause, errors };
 }
 
 /** Replaces the parts of a value that `JSON.stringify` would reject, or write without their contents. */
@@ -40,8 +69,7 @@ function jsonOf(value: unknown, ancestors: Set<object>): unknown {
     return Number.isSafeInteger(Number(value)) ? Number(value) : rawJSON(String(value));
   const text = textOf(value);
   if (text !== undefined || typeof value !== "object" || value === null) return text ?? value;
-  if (ancestors.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
-  ancestors.add(value);
+  addAncestor(ancestors, value);
   const json = objectJson(value, ancestors);
   ancestors.delete(value);
   return json;
@@ -50,16 +78,10 @@ function jsonOf(value: unknown, ancestors: Set<object>): unknown {
 function objectJson(value: object, ancestors: Set<object>): unknown {
   if (Array.isArray(value) || value instanceof Set) return listJson(value, ancestors);
   if (value instanceof Map) return mapJson(value, ancestors);
-  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)];
-  if (value instanceof DataView) return [...new Uint8Array(value.buffer, value.byteOffset, value.byteLength)];
   if (types.isTypedArray(value)) return Array.from<unknown, unknown>(value, elementJson);
-  if (types.isBoxedPrimitive(value)) return jsonOf(value.valueOf(), ancestors);
   if (isTabular(value)) return value.schema ? jsonOf(value.toArray(), ancestors) : elementJson(value.toArray());
-  if (value instanceof Error) {
-    const { name, message, cause, errors } = value as AggregateError;
-    const next = ancestors.has(cause as object) ? undefined : cause;
-    return jsonOf({ name, message, ...(value as object), cause: next, errors }, ancestors);
-  }
+  const standIn = standInOf(value, ancestors);
+  if (standIn !== undefined) return jsonOf(standIn, ancestors);
   if (value instanceof Date || isRawJSON(value)) return value;
   // This covers refs and nested collections.
   const own = hasToJson(value) ? value.toJSON("") : value;
@@ -73,7 +95,7 @@ function elementJson(element: unknown): unknown {
   return typeof element === "number" || Number.isSafeInteger(Number(element)) ? Number(element) : String(element);
 }
 
-function textOf(value: unknown): string | undefined {
+export function textOf(value: unknown): string | undefined {
   const isText = typeof value === "symbol" || typeof value === "function" || value instanceof RegExp;
   return isText ? String(value) : undefined;
 }

@@ -1,7 +1,7 @@
-import { types } from "node:util";
 import { shortName } from "../codec/automatic/name.ts";
 import { OpaqueValue } from "../codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { addAncestor, nameOf, namesOf, standInOf, textOf } from "../collections/json.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { Tensor } from "../tensor/index.ts";
 import { isTable } from "./arrow.ts";
@@ -43,7 +43,7 @@ export function* collectionJson(collection: Collection): Generator<string> {
     yield "{";
     for (const [key, value] of collection) {
       if (value === undefined) continue;
-      yield `${separator}${JSON.stringify(propertyNameOf(key))}:${toJson(value)}`;
+      yield `${separator}${JSON.stringify(nameOf(key, stringOf))}:${toJson(value)}`;
       separator = ",";
     }
     yield "}";
@@ -81,7 +81,7 @@ export function* collectionLines(
 
 function hasDistinctNames(map: SharedMap): boolean {
   return map.keys().every(key => {
-    const name = propertyNameOf(key);
+    const name = nameOf(key, stringOf);
     return name === key || (name !== undefined && !map.has(name));
   });
 }
@@ -113,8 +113,7 @@ class Writer {
     const text = isPlain(value) ? undefined : stringOf(value);
     if (text !== undefined) return JSON.stringify(text);
     if (typeof value !== "object" || value === null) return JSON.stringify(value);
-    if (this.#ancestors.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
-    this.#ancestors.add(value);
+    addAncestor(this.#ancestors, value);
     const json = this.#object(value);
     this.#ancestors.delete(value);
     return json;
@@ -125,24 +124,16 @@ class Writer {
     if (isPlain(value)) return this.#properties(value);
     if (isTable(value)) return this.#cell(rowsOf(value));
     if (value instanceof Tensor) return this.#tensor(value, 0, 0);
-    if (value instanceof ArrayBuffer) return this.#elements(new Uint8Array(value));
-    if (value instanceof DataView)
-      return this.#elements(new Uint8Array(value.buffer, value.byteOffset, value.byteLength));
+    const standIn = standInOf(value, this.#ancestors);
+    if (standIn !== undefined) return this.value(standIn);
     if (ArrayBuffer.isView(value)) return this.#elements(value as Uint8Array);
     if (value instanceof SharedList) return this.#sequence(value.length, value.values());
     if (value instanceof Set || value instanceof SharedSet) return this.#sequence(value.size, value.values());
     if (value instanceof Map || value instanceof SharedMap) return this.#map(value);
     if (value instanceof OpaqueValue)
       return this.#properties({ class: shortName(value.class), value: opaqueFields(value) });
-    if (value instanceof Error) {
-      const { name, message, cause, errors } = value as AggregateError;
-      // A chain of causes may be circular. Cut it off rather than throwing.
-      const next = this.#ancestors.has(cause as object) ? undefined : cause;
-      return this.#properties({ name, message, ...(value as object), cause: next, errors });
-    }
     if (value instanceof Blob)
       return this.#properties({ name: (value as File).name, type: value.type, size: value.size });
-    if (types.isBoxedPrimitive(value)) return this.value(value.valueOf());
     const { toJSON } = value as { toJSON?: unknown };
     return typeof toJSON === "function" ? this.value(toJSON.call(value)) : this.#properties(value);
   }
@@ -155,9 +146,8 @@ class Writer {
   /** Writes a Map as an object if its keys are distinct strings, otherwise as an array of pairs. */
   #map(map: ReadonlyMap<unknown, unknown>): string {
     this.#checkValues(map.size);
-    const keys = Array.from(map.keys(), propertyNameOf);
-    if (keys.includes(undefined) || new Set(keys).size < keys.length) return this.#sequence(map.size, map.entries());
-    return this.#sequence(map.size, map.values(), keys as string[]);
+    const names = namesOf(map, stringOf);
+    return this.#sequence(map.size, names === undefined ? map.entries() : map.values(), names);
   }
 
   /** Takes the members from an iterator, so that a shared collection is decoded one entry at a time. */
@@ -228,17 +218,11 @@ class Writer {
   }
 }
 
-/** Returns the name that a map's key has in a JSON object, or undefined if it can't be one. */
-function propertyNameOf(key: unknown): string | undefined {
-  return typeof key === "bigint" && !Number.isSafeInteger(Number(key)) ? String(key) : stringOf(key);
-}
-
 /** Returns the string that represents a value in JSON, or undefined if it is not represented as a string. */
 function stringOf(value: unknown): string | undefined {
   if (typeof value === "string") return value;
-  if (typeof value === "symbol" || typeof value === "function") return String(value);
-  if (typeof value !== "object" || value === null) return undefined;
-  if (value instanceof RegExp || Symbol.for("plasmid.ref") in value) return String(value);
+  if (typeof value !== "object" || value === null || value instanceof RegExp) return textOf(value);
+  if (Symbol.for("plasmid.ref") in value) return String(value);
   if (value instanceof Date || value instanceof URL || isTemporal(value)) return (value as Date).toJSON() ?? undefined;
   return undefined;
 }
