@@ -305,6 +305,7 @@ describe("an invalid message is refused with offset and path", () => {
     ["ddffffffff01", 4, "$", "4294967295 elements"],
     ["df80000000", 4, "$", "4294967296 elements"],
     ["91a5616263", 2, "$[0]", "cut off"],
+    ["94a3616161d9", 6, "$[1]", "cut off"],
     ["c6ffffffff00", 5, "$", "cut off"],
     ["92c0a2ff61", 3, "$[1]", "invalid UTF-8"],
     ["91d40002", 3, "$[0]", "unknown constant 2"],

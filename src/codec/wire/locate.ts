@@ -57,7 +57,8 @@ export function locate(bytes: Uint8Array, start: number, end: number, at: number
     top.next++;
     top.key = top.last;
     const item = readItem(bytes, p, end, context);
-    if (item === null || at < item.next) break;
+    // An item that is cut off inside its length has no end: `next` is NaN.
+    if (item === null || !(at >= item.next)) break;
     top.last = item.value;
     if (item.level !== undefined) stack.push(item.level);
     p = item.next;
