@@ -95,17 +95,19 @@ export declare class Cache<T = unknown> implements Disposable {
   update(key: string, change: (old: T | undefined) => T, options?: SetOptions<T>): T;
   /**
    * Returns the value of a key, calling `compute` on a miss. Only one caller across all processes and threads computes
-   * the value; the others wait and receive its result or error. If the computing process dies, another one takes over.
+   * the value; the others wait and receive its result or error. If the computing process dies, or its error cannot
+   * be copied without loss, another one takes over. A cache without a type argument has the result type of `compute`.
    *
    * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if
    * `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
-  getOrSet(
+  getOrSet<F, C>(
+    this: C,
     key: string,
-    compute: (context: ComputeContext<T>) => T | Promise<T>,
-    options?: GetOrSetOptions<T>,
-  ): Promise<T>;
+    compute: ((context: ComputeContext<T>) => T | Promise<T>) & F,
+    options?: GetOrSetOptions<T & NoInfer<InferredValue<C, F>>>,
+  ): Promise<T & InferredValue<C, F>>;
   /**
    * Deletes a value. The result of a computation in progress will not be stored. Returns false if the key had no value.
    *
@@ -280,6 +282,20 @@ export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
   /** Aborts this caller's wait with an AbortedError. Default: none. */
   signal?: AbortSignal;
 }
+
+/** What the function `F` computes, if the cache `C` has no type argument. Otherwise `unknown`. */
+export type InferredValue<C, F> = [C, F] extends [
+  {
+    get(key: string): infer T;
+  },
+  (...args: never) => infer R,
+]
+  ? unknown extends T
+    ? [Awaited<R>] extends [never]
+      ? unknown
+      : Awaited<R>
+    : unknown
+  : unknown;
 
 /** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;

@@ -104,7 +104,7 @@ describe("a missing value", () => {
     }
   });
 
-  test("rejects with the name and message of an error that cannot be stored", async () => {
+  test("is computed by a waiting thread if the error of another cannot be stored", async () => {
     const cache = freshCache<number>();
     class Odd extends Error {
       override name = "Odd";
@@ -116,7 +116,7 @@ describe("a missing value", () => {
     });
     const waiting = sameCache(cache).getOrSet("key", () => 5);
     await expect(failing).rejects.toBeInstanceOf(Odd);
-    await expect(waiting).rejects.toThrow("no");
+    expect(await waiting).toBe(5);
   });
 
   test("rejects with the error of its function, even if the cache was closed meanwhile", async () => {

@@ -1,8 +1,9 @@
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
-import { register, unregister } from "../../src/index.ts";
+import { register, TimedOutError, unregister } from "../../src/index.ts";
 import { KeyvPlasmid } from "../../src/keyv/index.ts";
 import { plasmidDriver } from "../../src/unstorage/index.ts";
-import { cleanUpAfterEach, directory, freshCache, freshName, sameCache } from "./caches.ts";
+import { cleanUpAfterEach, directory, freshCache, freshName, sameCache, startUser } from "./caches.ts";
+import { NotFoundError } from "./not-found.ts";
 
 cleanUpAfterEach();
 afterEach(() => void mock.restore());
@@ -24,35 +25,59 @@ class HttpError extends Error {
   }
 }
 
+class Local extends NotFoundError {}
+
 describe("errors", () => {
-  test("later and waiting callers get the properties of the error, and its class in the same thread", async () => {
+  const unique = Symbol("unique");
+  const THROWN: [name: string, create: () => unknown, isShared: boolean][] = [
+    ["a built-in error", () => Object.assign(new TypeError("a", { cause: new Error("b") }), { at: new Date(0) }), true],
+    ["an error of an exported class", () => new NotFoundError({ ids: new Set([1]) }), true],
+    ["an error of this package", () => new TimedOutError("late", {}), true],
+    ["an AggregateError", () => new AggregateError([new NotFoundError(1), "text"]), true],
+    ["a DOMException", () => new DOMException("late", "TimeoutError"), true],
+    ["plain data", () => ({ status: 404 }), true],
+    ["undefined", () => undefined, true],
+    ["an error with private fields", () => new HttpError(404), false],
+    ["an error whose class is not exported", () => new Local(1), false],
+    ["an error with such a cause", () => new Error("a", { cause: new Local(1) }), false],
+    ["an object with a method", () => ({ status: 404, retry: mock }), false],
+    ["a Response", () => new Response(null, { status: 404 }), false],
+    ["a symbol", () => unique, false],
+  ];
+
+  test.each(THROWN)("waiting and later callers get an equivalent of %s, or their own", async (_, create, isShared) => {
     const cache = freshCache({ errorTtl: "1h" });
-    const other = sameCache(cache);
-    const { promise, reject } = Promise.withResolvers<never>();
-    const get = (from: typeof cache) => from.getOrSet("key", () => promise).then(String, error => error);
+    const other = sameCache(cache, { errorTtl: "1h" });
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const thrown: unknown[] = [];
+    const compute = () => promise.then(() => Promise.reject(thrown[thrown.push(create()) - 1]));
+    const get = (from: typeof cache) => from.getOrSet("key", compute).then(String, error => error);
     const [first, waiting] = [get(cache), get(other)];
-    await Bun.sleep(0);
-    reject(new HttpError(404, { cause: new AggregateError([new HttpError(500), "text"]) }));
-    expect((await first).status).toBe(404);
-    for (const error of [await waiting, await get(cache), await get(other)]) {
-      const { message, status, code, cause } = error;
-      expect([message, status, code, cause.errors[0].status, cause.errors[1]]).toEqual([
-        "not found",
-        404,
-        "E_HTTP",
-        500,
-        "text",
-      ]);
+    resolve();
+    expect(await first).toBe(thrown[0]);
+    const errors = [await get(cache), await waiting, await get(other)];
+    expect(thrown).toHaveLength(isShared ? 1 : 2);
+    for (const [i, error] of errors.entries()) {
+      if (isShared)
+        expect([error, error?.constructor]).toEqual([thrown[0], Object(thrown[0] ?? Object.create(null)).constructor]);
+      else expect(error).toBe(thrown[Math.min(i, 1)]);
     }
-    expect(await get(cache)).toBeInstanceOf(HttpError);
-    expect(cache.stats().total).toMatchObject({ runs: 1, errors: 1 });
+    cache.delete("key");
+    expect(await other.getOrSet("key", () => "value")).toBe("value");
   });
 
-  test("a thrown non-error object keeps its storable properties", async () => {
+  test("a process that has not loaded the class of the error runs its own function", async () => {
     const cache = freshCache({ errorTtl: "1h" });
-    const get = () => cache.getOrSet("key", () => Promise.reject({ status: 404, retry() {} })).catch(error => error);
-    await get();
-    expect(await get()).toEqual({ status: 404 });
+    await expect(cache.getOrSet("key", () => Promise.reject(new NotFoundError(1)))).rejects.toThrow(NotFoundError);
+    const child = startUser(async ({ say }, module, name, directory) => {
+      const { Cache } = await import(module);
+      say(
+        await Cache.open(name, { directory })
+          .getOrSet("key", () => "own")
+          .catch(String),
+      );
+    }, cache);
+    expect(await child.line()).toBe("own");
   });
 
   test("a caller that cannot decode the stored error runs its own function", async () => {

@@ -87,5 +87,7 @@ async function check(cache: Cache, kind: string, key: string, now: Known | undef
     );
   }
   if (kind === "compute")
-    expect(await cache.getOrSet(key, async () => "computed")).toEqual((fresh ?? { value: "computed" }).value);
+    expect(await cache.getOrSet(key, async (): Promise<unknown> => "computed")).toEqual(
+      (fresh ?? { value: "computed" }).value,
+    );
 }

@@ -39,6 +39,12 @@ export async function useCache(made: Date) {
   using cache = Cache.open<Features>("features", { capacity: "64MiB", ttl: "1m", jitter: 0.1 });
   const compute = async () => ({ rows: new Float64Array(10), made });
   expectType<Features>()(await cache.getOrSet("latest", compute, { grace: "10m", tags: ["features"] }));
+  // @ts-expect-error: the cache's type argument still applies
+  await cache.getOrSet("latest", () => 1);
+  expectType<number | null>()(await Cache.open<number | null>("counts").getOrSet("none", () => null));
+  expectType<Date>()(await Cache.open("any").getOrSet("made", async () => made, { ttl: date => date.getTime() }));
+  await cache.getOrSet("latest", () => new Promise(resolve => resolve(compute())));
+  cache satisfies Cache;
   expectType<Features | undefined>()(cache.get("latest"));
   expectType<Cache<Date>>()(cache.namespace<Date>("times"));
   expectType<CacheStats>()(cache.stats());

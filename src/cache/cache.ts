@@ -58,6 +58,16 @@ export interface CachedEntry<T> {
   readonly remainingTtl: number;
 }
 
+// It tests the cache instead of its type argument, because a condition on that would make `Cache` invariant.
+/** What the function `F` computes, if the cache `C` has no type argument. Otherwise `unknown`. */
+export type InferredValue<C, F> = [C, F] extends [{ get(key: string): infer T }, (...args: never) => infer R]
+  ? unknown extends T
+    ? [Awaited<R>] extends [never]
+      ? unknown
+      : Awaited<R>
+    : unknown
+  : unknown;
+
 /**
  * A cache that all processes and Workers of this user share. A missing value is computed once for all callers.
  *
@@ -221,12 +231,19 @@ export class Cache<T = unknown> implements Disposable {
 
   /**
    * Returns the value of a key, calling `compute` on a miss. Only one caller across all processes and threads computes
-   * the value; the others wait and receive its result or error. If the computing process dies, another one takes over.
+   * the value; the others wait and receive its result or error. If the computing process dies, or its error cannot
+   * be copied without loss, another one takes over. A cache without a type argument has the result type of `compute`.
    *
    * @throws (rejects) the error of `compute`; TimedOutError after `hardTimeout`; AbortedError; DeadlockError if
    * `compute` waits for its own value.
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
+  getOrSet<F, C>(
+    this: C,
+    key: string,
+    compute: ((context: ComputeContext<T>) => T | Promise<T>) & F,
+    options?: GetOrSetOptions<T & NoInfer<InferredValue<C, F>>>,
+  ): Promise<T & InferredValue<C, F>>;
   async getOrSet(
     key: string,
     compute: (context: ComputeContext<T>) => T | Promise<T>,

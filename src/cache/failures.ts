@@ -1,6 +1,6 @@
 import { showValue } from "../base/arguments.ts";
 import { StoreError } from "../base/errors.ts";
-import { encodableError } from "../codec/encodable-error.ts";
+import { losslessError, withAllClasses } from "../codec/encodable-error.ts";
 import { DecodeError, EncodeError } from "../codec/wire/errors.ts";
 import { now } from "../runtime/time/clock.ts";
 import { type Entry, packEntry, unpackEntry } from "./entry.ts";
@@ -8,8 +8,8 @@ import type { Invalidations } from "./invalidations.ts";
 import { failedName, isHashed } from "./names.ts";
 import { ERROR_TTL_MS, REFRESH_WARNING_INTERVAL_MS } from "./timeouts.ts";
 
-/** Maximum number of error classes that a thread remembers. */
-const MAX_CLASSES = 1024;
+/** Maximum number of errors that a thread retains for their `errorTtl`. */
+const MAX_OWN_ERRORS = 1024;
 
 /** What `Failures` needs of `Entries`, which owns it. */
 interface EntryStore {
@@ -17,15 +17,19 @@ interface EntryStore {
   clock(): number;
   peek(name: string): unknown;
   read(name: string, key: string, levels: readonly number[]): Entry | undefined;
+  validEntry(stored: unknown, name: string, key: string, levels: readonly number[]): Entry | undefined;
   put(name: string, packed: unknown[], life: number): boolean;
 }
 
-/** The errors of failed computations. Each is stored as a separate entry, beside the key's value. */
+/**
+ * The errors of failed computations. Each is stored as a separate entry, beside the key's value. A caller that handles
+ * errors by class must not get a lesser copy, so a thread that cannot get an equivalent one computes the value itself.
+ */
 export class Failures {
   readonly #entries: EntryStore;
   readonly #cache: string;
-  /** By entry name, the prototype of the last error that this thread stored, and when it was stored. */
-  readonly #classes = new Map<string, { createdAt: number; prototype: object }>();
+  /** By entry name, this thread's packed errors, oldest first. With them, `errorTtl` also holds for unshared ones. */
+  readonly #own = new Map<string, unknown[]>();
   #nextWarningAt = -Infinity;
 
   constructor(entries: EntryStore, cache: string) {
@@ -43,9 +47,12 @@ export class Failures {
     const slots = [...tagSlots, this.#entries.invalidations.slotOfKey(name)];
     const createdAt = this.#entries.clock();
     const entryKey = isHashed(entryName) ? key : undefined;
-    this.#rememberClass(name, createdAt, error);
+    this.#own.delete(name);
+    if (errorTtl > 0) this.#retain(name, packEntry(error, createdAt, errorTtl, 0, since, slots, entryKey), createdAt);
+    const lossless = losslessError(error);
+    if (lossless === undefined) return;
     try {
-      const packed = packEntry(encodableError(error), createdAt, errorTtl, grace, since, slots, entryKey);
+      const packed = packEntry(lossless.copy, createdAt, errorTtl, grace, since, slots, entryKey);
       this.#entries.put(entryName, packed, errorTtl + grace);
     } catch (failure) {
       // The caller should get the computation's error, even if the cache was closed or destroyed meanwhile.
@@ -55,7 +62,14 @@ export class Failures {
 
   /** Returns a key's stored error if it occurred after time `since`, or is still within its `errorTtl`. */
   read(name: string, key: string, levels: readonly number[], since: number): Entry | undefined {
-    const entry = this.#errorEntry(name, key, levels);
+    const entryName = failedName(name);
+    return (
+      this.#ifCurrent(this.#sharedEntry(entryName, key, levels), name, since) ??
+      this.#ifCurrent(this.#entries.validEntry(this.#own.get(name), entryName, key, levels), name, since)
+    );
+  }
+
+  #ifCurrent(entry: Entry | undefined, name: string, since: number): Entry | undefined {
     // Under fake timers the error's timestamp can equal `since`. Such an error counts as having occurred before.
     if (entry === undefined || entry.createdAt > since) return entry;
     if (!entry.isFresh) return undefined;
@@ -64,14 +78,9 @@ export class Failures {
     return value !== undefined && value.createdAt >= entry.createdAt ? undefined : entry;
   }
 
-  // Restores the class of the error, if this thread stored it.
-  #errorEntry(name: string, key: string, levels: readonly number[]): Entry | undefined {
+  #sharedEntry(entryName: string, key: string, levels: readonly number[]): Entry | undefined {
     try {
-      const entry = this.#entries.read(failedName(name), key, levels);
-      const known = this.#classes.get(name);
-      if (known?.createdAt === entry?.createdAt && Error.isError(entry?.value))
-        Reflect.setPrototypeOf(entry.value, known!.prototype);
-      return entry;
+      return withAllClasses(() => this.#entries.read(entryName, key, levels));
     } catch (error) {
       // The error's class is not registered in this process. Report no error, so this thread computes the value itself.
       if (error instanceof DecodeError) return undefined;
@@ -79,12 +88,12 @@ export class Failures {
     }
   }
 
-  // Decoding loses the class of an error, unless it is registered with the codec.
-  #rememberClass(name: string, createdAt: number, error: unknown): void {
-    this.#classes.delete(name);
-    if (!Error.isError(error)) return;
-    if (this.#classes.size >= MAX_CLASSES) this.#classes.delete(this.#classes.keys().next().value!);
-    this.#classes.set(name, { createdAt, prototype: Object.getPrototypeOf(error) as object });
+  #retain(name: string, packed: unknown[], time: number): void {
+    for (const [oldest, entry] of this.#own) {
+      if (this.#own.size < MAX_OWN_ERRORS && unpackEntry(entry)!.freshUntil > time) break;
+      this.#own.delete(oldest);
+    }
+    this.#own.set(name, packed);
   }
 
   /** Warns about a failed refresh. Callers get the stale value, so the error would otherwise go unnoticed. */

@@ -68,8 +68,17 @@ export function constantHintOf(value: object, allowsAutomatic: boolean): string 
   return name !== undefined && allowsAutomatic ? formatName(name) : undefined;
 }
 
+/** How many objects have stayed plain in this thread, because it lacked their class. */
+export const missedHints = { count: 0 };
+
 /** Gives a plain copy the class that it had. Returns false if this process lacks that. */
 export function applyClassHint(object: object, text: string, decoder: DecodeContext): boolean {
+  const isApplied = setHintedClass(object, text, decoder);
+  if (!isApplied) missedHints.count++;
+  return isApplied;
+}
+
+function setHintedClass(object: object, text: string, decoder: DecodeContext): boolean {
   const type = loadedValue(text, decoder.options);
   const prototype: unknown = typeof type === "function" ? type.prototype : undefined;
   if (!isObject(prototype)) return false;
