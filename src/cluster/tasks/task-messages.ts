@@ -5,6 +5,7 @@ import {
   type ActorPlan,
   type ActorStatus,
   isActorDetails,
+  isActorMembers,
   isActorPlan,
   isActorStatus,
   isJobOptions,
@@ -227,7 +228,12 @@ export const checkStates = validator("states of calls", is.array(isCallState));
 const isDisplaced = is.object({ id: is.string, type: is.string, name: is.optional(is.string), isDetached: is.boolean });
 export const checkDisplaced = validator("a list of actors", is.array(isDisplaced));
 
-const isFoundActor = is.object({ number: is.count, hasWith: is.optional(is.boolean), details: isActorDetails });
+const isFoundActor = is.object({
+  number: is.count,
+  hasWith: is.optional(is.boolean),
+  members: is.optional(isActorMembers),
+  details: isActorDetails,
+});
 /** An older server replies with the actor's number only. */
 export const checkFoundActors = validator(
   "a list of actors",

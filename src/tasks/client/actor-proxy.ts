@@ -7,6 +7,7 @@ import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import { ActorDiedError } from "../protocol/errors.ts";
 import type { ActorAddress, ActorId } from "../protocol/messages.ts";
 import { type ActorCallOptions, type CallLimits, callWithin, checkCallOptions } from "./actor-call.ts";
+import { mayHaveMethod } from "./actor-members.ts";
 import type { PoolClient } from "./client.ts";
 import { currentContext } from "./context.ts";
 import { findPool } from "./current.ts";
@@ -148,10 +149,13 @@ export function createProxy(actor: ActorId, pool: PoolClient, limits?: CallLimit
       if (name === "with" && !actor.hasWith)
         return (options?: ActorCallOptions) =>
           createProxy(actor, pool, { ...limits, ...checkCallOptions(options) }, creator);
-      if (typeof name !== "string") return Reflect.get(target, name);
-      // `await` and JSON.stringify probe for these names, so they must not be treated as remote methods.
-      if (name === "then" || name === "toJSON" || name === "constructor") return undefined;
-      return promiseMethod(name);
+      const isRemote = typeof name === "string" && !Object.hasOwn(target, name) && mayHaveMethod(actor.members, name);
+      return isRemote ? promiseMethod(name) : Reflect.get(target, name);
     },
+    has: (target, name) =>
+      name in target ||
+      name === "call" ||
+      name === "with" ||
+      (actor.members?.names.includes(name as string) === true && mayHaveMethod(actor.members, name as string)),
   });
 }

@@ -269,7 +269,11 @@ export class Actor<C extends ActorType> {
   #proxyOf(pool: ActorPool, actor: ActorId): ActorProxy<InstanceType<C>> {
     // The host knows about `with` only once the actor is constructed, and not at all if it is of an earlier release.
     const id = this.type.prototype?.with === undefined ? actor : { ...actor, hasWith: true };
-    return createProxy(id, pool, undefined, currentCaller()) as ActorProxy<InstanceType<C>>;
+    // An actor that runs outdated code gets the methods of this version when it restarts.
+    const { members } = actor;
+    const own = Object.getOwnPropertyNames(this.type.prototype ?? {}).filter(name => name !== "constructor");
+    const all = members && { members: { ...members, names: [...new Set([...members.names, ...own])] } };
+    return createProxy({ ...id, ...all }, pool, undefined, currentCaller()) as ActorProxy<InstanceType<C>>;
   }
 }
 

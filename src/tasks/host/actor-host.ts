@@ -166,6 +166,10 @@ export class ActorHost {
     return this.#traits?.hasWith === true;
   }
 
+  get members(): ActorTraits["members"] {
+    return this.#traits?.members;
+  }
+
   get isStarting(): boolean {
     return this.#traits === undefined;
   }
@@ -397,7 +401,8 @@ export class ActorHost {
     this.#isRunning = true;
     this.#traits = traits;
     this.#hasWarned = false;
-    this.settings.guest?.onStatus({ pid: this.#pid, restarts: this.#state.restarts, hasWith: this.hasWith });
+    const { hasWith, members } = this;
+    this.settings.guest?.onStatus({ pid: this.#pid, restarts: this.#state.restarts, hasWith, members });
     this.#constructed.resolve();
     if (this.#isPaused || this.#process?.child.hasEnded) return;
     this.#state.open(target, now());
@@ -490,13 +495,13 @@ export class ActorHost {
       plan: { restarts, concurrency, detached, name, id: this.id, usedRestarts, isRestart: !this.isStarting },
       host: () => this.start(),
       evict: () => this.onEnd(),
-      onStatus: ({ pid, restarts, hasWith }) => {
+      onStatus: ({ pid, restarts, hasWith, members }) => {
         if (pid === 0 && this.#isRunning) this.#noteLoss("actor died", `process ${this.#pid} died`, true);
         this.#pid = pid;
         this.#node = this.#job?.node && this.#services.nameOf(this.#job.node);
         this.#state.restarts = restarts;
         if (hasWith === undefined) return;
-        this.#open("node", { hasWith });
+        this.#open("node", { hasWith, members });
         if (this.isAbandoned) this.abandon();
       },
       onUnsent: number => this.#state.markUnsent(number),

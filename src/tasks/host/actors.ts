@@ -379,10 +379,11 @@ function isAwaited({ isAbandoned, queue }: ActorHost): boolean {
   return !isAbandoned && queue.state.calls.values().some(({ request }) => !request.origin?.isInterrupted());
 }
 
-function idOf({ number, hasWith, settings: { concurrency, placement } }: ActorHost): ActorId {
+function idOf({ number, hasWith, members, settings: { concurrency, placement } }: ActorHost): ActorId {
   return {
     number,
     ...(hasWith && { hasWith }),
+    ...(members && { members }),
     ...(concurrency > 1 && { concurrency }),
     ...(placement && { isPlaced: true }),
   };

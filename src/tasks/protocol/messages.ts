@@ -197,14 +197,28 @@ export const isActorPlan = is.object({
   isRestart: is.boolean,
 });
 
+/** The names under which an actor has a method, or may get one. Releases before 0.7 neither send nor read them. */
+export type ActorMembers = is.Shape<typeof isActorMembers>;
+export const isActorMembers = is.object({
+  names: is.array(is.string),
+  /** It may also get methods with other names. */
+  isDynamic: is.boolean,
+});
+
 /** Sent to an actor's owner node when its process has died, or (with `hasWith`) its constructor has returned. */
 export type ActorStatus = is.Shape<typeof isActorStatus>;
-export const isActorStatus = is.object({ pid: is.count, restarts: is.count, hasWith: is.optional(is.boolean) });
+export const isActorStatus = is.object({
+  pid: is.count,
+  restarts: is.count,
+  hasWith: is.optional(is.boolean),
+  members: is.optional(isActorMembers),
+});
 
 /** What an actor's process writes into `made`. Earlier releases write `true`. */
 export interface ActorTraits {
   /** See `ActorId`. */
   readonly hasWith?: boolean;
+  readonly members?: ActorMembers | undefined;
   /** Whether the actor has a dispose method, and so needs a `dispose` message before its process is stopped. */
   readonly isDisposable?: boolean;
 }
@@ -405,6 +419,8 @@ export interface ActorId extends ActorAddress {
   readonly token?: ObjectRef;
   /** True if the actor has a method named `with`, which then takes precedence over the proxy's own. */
   readonly hasWith?: boolean;
+  /** Missing if the actor was found before its constructor had returned. */
+  readonly members?: ActorMembers | undefined;
   /** Default: 1. */
   readonly concurrency?: number;
   /** Set if it has `cpus`, `resources` or `near`. */

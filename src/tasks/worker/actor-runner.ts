@@ -7,6 +7,7 @@ import { nextTurn, now, startTimeout, type Timeout } from "../../runtime/time/cl
 import { pendingOf, refsOf, valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { actorProcess, definedActors } from "../client/actor.ts";
+import { membersOf } from "../client/actor-members.ts";
 import { Cancellation, contextOf, runInContext } from "../client/context.ts";
 import { isIterator } from "../client/returned.ts";
 import { freeArguments, isPending, resolveArguments } from "../protocol/arguments.ts";
@@ -145,6 +146,7 @@ export class ActorRunner {
       this.#object = object;
       const traits: ActorTraits = {
         hasWith: typeof object.with === "function",
+        members: attempt(() => membersOf(object, Type)),
         isDisposable: disposerOf(object) !== undefined,
       };
       pendingOf(this.#store).fulfil(refAt(made), traits);
