@@ -231,6 +231,8 @@ export interface ConnectOptions extends OpenOptions {
   progress?: boolean;
   /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
+  /** With false, the pool keeps its process alive only while calls are pending, and need not be closed. Default: true. */
+  keepAlive?: boolean;
   /**
    * How long a call waits for a stopped server to come back: milliseconds, or a string like `"1m"`. With 0, calls throw
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
@@ -549,6 +551,8 @@ export interface PoolOptions extends OpenOptions {
   maxMemory?: Size;
   /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
+  /** With false, the pool keeps its process alive only while calls are pending, and need not be closed. Default: true. */
+  keepAlive?: boolean;
 }
 
 /** A pool's task counts. */

@@ -1,3 +1,4 @@
+import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
 
 /** The protocol name in the `Upgrade` header. The request's path selects the framing. */
@@ -47,6 +48,11 @@ export class Connection {
   /** Sends data to the peer. No-op once the connection is closed. */
   write(data: Uint8Array | string): void {
     if (!this.#output.destroyed) this.#output.write(data);
+  }
+
+  /** Lets the process exit while the connection is open. Only for one that `connect` has opened. */
+  unref(): void {
+    (this.#output as Socket).unref();
   }
 
   close(): void {

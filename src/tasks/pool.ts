@@ -21,7 +21,7 @@ import { PoolClient } from "./client/client.ts";
 import { currentCaller, currentContext } from "./client/context.ts";
 import { currentPool, enterPool } from "./client/current.ts";
 import { type Progress, ProgressBar } from "./client/progress.ts";
-import type { CloseOptions } from "./client/shutdown.ts";
+import type { Closable, CloseOptions } from "./client/shutdown.ts";
 import { checkRef, checkResources } from "./client/submit-options.ts";
 import { registerPool } from "./host/reloads.ts";
 import type { TaskHost } from "./host/task-host.ts";
@@ -94,6 +94,8 @@ export interface PoolOptions extends OpenOptions {
   maxMemory?: Size;
   /** Draws a progress bar while tasks run, if stderr is a terminal. Default: false. */
   progress?: boolean;
+  /** With false, the pool keeps its process alive only while calls are pending, and need not be closed. Default: true. */
+  keepAlive?: boolean;
 }
 
 const OPEN_OPTION_NAMES = STORE_OPTION_NAMES.extend<PoolOptions>("Pool.open", {
@@ -104,6 +106,7 @@ const OPEN_OPTION_NAMES = STORE_OPTION_NAMES.extend<PoolOptions>("Pool.open", {
   maxTasksPerWorker: 1,
   maxMemory: 1,
   progress: 1,
+  keepAlive: 1,
 });
 
 const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("Pool.connect", {
@@ -111,6 +114,7 @@ const CONNECT_OPTION_NAMES = STORE_OPTION_NAMES.extend<ConnectOptions>("Pool.con
   queue: 1,
   progress: 1,
   logs: 1,
+  keepAlive: 1,
   reconnectTimeout: "or Ms",
   timeout: "or Ms",
   signal: 1,
@@ -138,6 +142,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
   readonly #bar: ProgressBar | undefined;
   readonly #leave: () => void;
   readonly #unregister: () => void;
+  readonly #closable: Closable = { store: () => this.store, isIdle: () => this.#host.isIdle, stop: () => this.#stop() };
   #isClosed = false;
 
   private constructor(
@@ -151,7 +156,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     // Loaded late, so that the workers load meanwhile. They import this file too, and never need a host.
     const { TaskHost } = require("./host/task-host.ts") as typeof import("./host/task-host.ts");
     const { min: minWorkers, max: workers, idleMs } = range;
-    const { queue = 100_000, resources, maxTasksPerWorker, code } = options;
+    const { queue = 100_000, resources, maxTasksPerWorker, code, keepAlive } = options;
     this.queueLimit = queue;
     this.store = store;
     importClasses(store);
@@ -164,7 +169,9 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
       inlineStore: store,
       code,
       spawned,
+      keepAlive,
     });
+    if (keepAlive === false) this.shutdown.keepAliveWhileBusy(this.#closable);
     this.#host.onEnd = () => this.wake(1);
     this.#host.onAllowance = (owner, count) => owner === SELF && this.allow(count);
     if (options.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
@@ -353,8 +360,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * ```
    */
   close(options?: CloseOptions): Promise<void> {
-    const isIdle = () => this.#host.isIdle;
-    return this.shutdown.close({ store: () => this.store, isIdle, stop: () => this.#stop() }, options);
+    return this.shutdown.close(this.#closable, options);
   }
 
   async #stop(): Promise<void> {

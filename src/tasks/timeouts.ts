@@ -150,6 +150,9 @@ export const MAP_POLL_MS = 10;
 /** How often a draining pool checks whether its work has finished. */
 export const DRAIN_POLL_MS = 10;
 
+/** How often a busy pool with `keepAlive: false` checks whether it may let its process exit. */
+export const KEEP_ALIVE_POLL_MS = 100;
+
 /** How often a worker measures its memory. */
 export const MEMORY_SAMPLE_INTERVAL_MS = 100;
 

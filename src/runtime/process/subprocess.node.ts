@@ -39,7 +39,11 @@ export function spawnWithIpc([file, ...args]: string[], options: SpawnOptions): 
     child.off("message", ipc);
     onExit(subprocess);
   });
-  const subprocess = Object.assign(child, { exited }) as unknown as Subprocess;
+  const [ref, unref] = (["ref", "unref"] as const).map(name => {
+    const ofProcess = child[name].bind(child);
+    return () => [ofProcess(), child.channel?.[name]()];
+  });
+  const subprocess = Object.assign(child, { exited, ref, unref }) as unknown as Subprocess;
   return subprocess;
 }
 
@@ -57,6 +61,6 @@ export function readToEnd(fd: number, onData: (chunk: Uint8Array) => void, onClo
     onClose();
     socket.destroy();
   };
-  socket.on("data", onData).on("end", cancel).on("error", cancel);
+  socket.on("data", onData).on("end", cancel).on("error", cancel).unref();
   return { ended, cancel };
 }

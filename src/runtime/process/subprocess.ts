@@ -9,6 +9,9 @@ export interface Subprocess {
   /** May throw ERR_IPC_CHANNEL_CLOSED. */
   send(message: object): void;
   disconnect(): void;
+  /** Whether the child and its channel keep this process alive, as they do at first. */
+  ref(): void;
+  unref(): void;
 }
 
 export interface SpawnOptions {
@@ -44,18 +47,21 @@ export interface DescriptorReader {
 }
 
 /**
- * Reads a socket until it ends, then closes it. `onClose` is called before the descriptor can be reused. While the writer
- * keeps the socket full, Bun does not return to the event loop, unless `onData` returns a promise that does.
+ * Reads a socket until it ends, then closes it. `onClose` is called before the descriptor can be reused. It does not keep
+ * the process alive.
  */
-export function readToEnd(fd: number, onData: (chunk: Uint8Array) => unknown, onClose: () => void): DescriptorReader {
-  const reader = Bun.file(fd).stream().getReader();
-  const copy = async () => {
-    try {
-      for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) await onData(chunk.value);
-    } finally {
-      onClose();
-      closeSync(fd);
-    }
+export function readToEnd(fd: number, onData: (chunk: Uint8Array) => void, onClose: () => void): DescriptorReader {
+  const { promise: ended, resolve } = Promise.withResolvers<void>();
+  const close = () => {
+    onClose();
+    resolve();
   };
-  return { ended: copy(), cancel: () => void reader.cancel() };
+  const socket = {
+    open: (opened: Bun.Socket) => opened.unref(),
+    data: (_: unknown, chunk: Uint8Array) => onData(chunk),
+    close,
+  };
+  // A stream of `Bun.file` cannot be unref'd.
+  const connected = Bun.connect({ fd, socket } as unknown as Bun.TCPSocketConnectOptions).catch(close);
+  return { ended, cancel: () => void connected.then(opened => opened?.terminate()) };
 }

@@ -4,9 +4,10 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import type { Duration } from "../../base/units/duration.ts";
 import { ignore } from "../../rpc/dispatch.ts";
+import { inEmptyContext } from "../../runtime/context/empty-context.ts";
 import type { Store } from "../../store/store.ts";
 import { timeoutOf } from "../../store/wait/wait-options.ts";
-import { DRAIN_POLL_MS } from "../timeouts.ts";
+import { DRAIN_POLL_MS, KEEP_ALIVE_POLL_MS } from "../timeouts.ts";
 import { taskContext } from "./context.ts";
 import { UnreadFailures } from "./unread-failures.ts";
 
@@ -46,9 +47,21 @@ export class Shutdown {
   #drain: AbortController | undefined;
   #stopped: { readonly done: void | Promise<void> } | undefined;
   #isClosed = false;
+  readonly #stopping = new AbortController();
+  /** Set if nothing but `#holdUntilIdle` keeps the process alive for the pool. */
+  #unreferenced: Closable | undefined;
+  #isHolding = false;
+  #hasNewCalls = false;
 
-  /** Tasks that run in this process may still submit subtasks. @throws InvalidArgumentError during a drain */
+  /** From each call on, keeps the process alive for as long as a drain would wait. */
+  keepAliveWhileBusy(pool: Closable): void {
+    this.#unreferenced = pool;
+  }
+
+  /** Begins every call. Tasks that run in this process may still submit subtasks. @throws InvalidArgumentError during a drain */
   checkAccepts(pool: { readonly store: Store }): void {
+    this.#hasNewCalls = true;
+    if (this.#unreferenced !== undefined && !this.#isHolding) void inEmptyContext(this.#holdUntilIdle);
     if (this.#drain === undefined || this.#stopped !== undefined || taskContext() !== undefined) return;
     const advice = "stop the code that makes calls before you close the pool";
     throw new InvalidArgumentError("the pool is closing", { store: pool.store.name }, advice);
@@ -94,7 +107,21 @@ export class Shutdown {
     await race(poll(), { timeoutMs, signal, onAbort: ignore });
   }
 
+  // Whenever this waits, its timer or its wait for the server keeps the process alive.
+  readonly #holdUntilIdle = async (): Promise<void> => {
+    const [pool, { signal }] = [this.#unreferenced!, this.#stopping];
+    this.#isHolding = true;
+    for (let isIdle = false; (!isIdle || this.#hasNewCalls) && !signal.aborted; ) {
+      this.#hasNewCalls = false;
+      await pause(KEEP_ALIVE_POLL_MS, signal);
+      if (this.#hasNewCalls || signal.aborted) continue;
+      isIdle = pool.store().closed || (this.#pendingCount === 0 && (await pool.isIdle(signal)));
+    }
+    this.#isHolding = false;
+  };
+
   #stop(pool: Closable): void | Promise<void> {
+    this.#stopping.abort();
     this.#drain?.abort();
     this.unread.onStop();
     this.#stopped ??= { done: pool.stop(!this.#isClosed) };

@@ -48,7 +48,7 @@ export class ActorProcess {
   #isDisposable = false;
 
   constructor(store: Store, workers: ActorProcesses, message: Omit<ActorMessage, "made">, events: ProcessEvents) {
-    const { program, open, inlineStore, onOutput } = workers;
+    const { program, open, inlineStore, onOutput, keepAlive } = workers;
     const gate = gateOf(store);
     const made = pendingOf(store).promise();
     this.#type = message.type;
@@ -66,6 +66,7 @@ export class ActorProcess {
     this.child = isInProcess()
       ? new InlineActor(inlineStore!, onMessage, onExit)
       : new Child(program, { onOutput, directory: open.directory }).open(open, onMessage, onExit);
+    if (keepAlive === false && this.child instanceof Child) this.child.unref();
     this.child.send({ actor: { ...message, made: wordsOf(made) } });
     const { signal } = this.#exit;
     this.constructing = gate

@@ -58,6 +58,8 @@ export interface HostOptions extends SchedulerOptions {
   readonly forwardsLines?: boolean;
   /** See `WorkerSettings`. */
   readonly onOutput?: OutputListener;
+  /** See `WorkerSettings`. */
+  readonly keepAlive?: boolean | undefined;
   /** Drop the host's refs to finished results. Only safe if all clients are other processes. Default: false. */
   readonly ownsResults?: boolean;
   /** The host's name, if it is a cluster node. */
@@ -167,6 +169,7 @@ export class TaskHost {
       },
       inlineStore,
       onOutput: options.onOutput,
+      keepAlive: options.keepAlive,
       code: served,
       get program() {
         return served?.program;

@@ -15,7 +15,7 @@ import type { Store } from "../../store/store.ts";
 import type { NewActor } from "../client/actor.ts";
 import { enterPool } from "../client/current.ts";
 import { type Progress, ProgressBar } from "../client/progress.ts";
-import type { CloseOptions } from "../client/shutdown.ts";
+import type { Closable, CloseOptions } from "../client/shutdown.ts";
 import { PendingResults } from "../client/signals.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { type ActorAddress, type ActorId, type HostEvents, isResubmittable } from "../protocol/messages.ts";
@@ -37,6 +37,8 @@ export interface ConnectOptions extends OpenOptions {
   progress?: boolean;
   /** Also prints the console output of this client's tasks and actors in this process. Default: true. */
   logs?: boolean;
+  /** With false, the pool keeps its process alive only while calls are pending, and need not be closed. Default: true. */
+  keepAlive?: boolean;
   /**
    * How long a call waits for a stopped server to come back: milliseconds, or a string like `"1m"`. With 0, calls throw
    * while it is away, and no task is resubmitted. The pool keeps trying to reconnect in any case. Default: 30,000.
@@ -55,7 +57,7 @@ export interface ConnectOptions extends OpenOptions {
   signal?: AbortSignal;
 }
 
-interface Settings extends Required<Pick<ConnectOptions, "queue" | "progress" | "logs">> {
+interface Settings extends Required<Pick<ConnectOptions, "queue" | "progress" | "logs" | "keepAlive">> {
   readonly server: ServerAddress;
   readonly reconnectTimeoutMs: number;
 }
@@ -90,20 +92,21 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
     this.#held = new HeldRequests(settings.reconnectTimeoutMs, request => this.#onExpiry(request));
     if (settings.progress && isTerminal(STDERR)) this.#bar = new ProgressBar(process.stderr, () => this.progress());
     this.#flushBeforeBlocking();
+    if (settings.keepAlive === false) this.shutdown.keepAliveWhileBusy(this.#closable);
     this.#leave = enterPool(this);
     this.#attach(link);
   }
 
   /** @internal See `Pool.connect`. */
   static async open(name: string, options: ConnectOptions): Promise<ConnectedPool> {
-    const { socket, queue = 100_000, progress = false, logs = true } = options;
+    const { socket, queue = 100_000, progress = false, logs = true, keepAlive = true } = options;
     const reconnectTimeoutMs =
       wholeMsOption(options, "reconnectTimeout", 0, Infinity, { store: name }) ?? RECONNECT_TIMEOUT_MS;
     const opening = STORE_OPTION_NAMES.pick(options);
     const path = socket ?? join(directoryOf(opening), "serve.sock");
     const server = { path, store: name, opening, resubmits: reconnectTimeoutMs > 0 };
     const link = await awaitServerLink(server, options);
-    return new ConnectedPool(link, { server, queue, progress, logs, reconnectTimeoutMs });
+    return new ConnectedPool(link, { server, queue, progress, logs, keepAlive, reconnectTimeoutMs });
   }
 
   /**
@@ -195,13 +198,17 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
    * ```
    */
   close(options?: CloseOptions): Promise<void> {
-    const isIdle = (signal: AbortSignal) => this.#isIdle(signal);
-    const stop = (hasDrained: boolean) => {
+    return this.shutdown.close(this.#closable, options);
+  }
+
+  readonly #closable: Closable = {
+    store: () => this.store,
+    isIdle: signal => this.#isIdle(signal),
+    stop: hasDrained => {
       const flushed = this.sender.close();
       return flushed === undefined || !this.isConnected ? this.#stop(hasDrained) : this.#stopAfter(flushed, hasDrained);
-    };
-    return this.shutdown.close({ store: () => this.store, isIdle, stop }, options);
-  }
+    },
+  };
 
   // An actor may outlive this client, so it must get the calls that were held. A drain that is over cancels them instead.
   async #stopAfter(flushed: Promise<number>, hasDrained: boolean): Promise<void> {
@@ -340,6 +347,7 @@ export class ConnectedPool extends LinkedPool implements AsyncDisposable {
 
   #attach(link: ServerLink): void {
     this.#connection = link.connection;
+    if (this.#settings.keepAlive === false) link.connection.unref();
     link.onMessage = this.#receive;
     void link.connection.closed.then(() => this.#onDisconnect());
   }

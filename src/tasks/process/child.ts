@@ -54,6 +54,8 @@ export interface WorkerSettings {
   readonly program?: WorkerProgram | undefined;
   /** Receives the stdout and stderr of workers and actors. Default: they go to those of this process, unchanged. */
   readonly onOutput?: OutputListener | undefined;
+  /** Whether workers and actors keep this process alive. Default: true. */
+  readonly keepAlive?: boolean | undefined;
 }
 
 const PROGRAM = join(PACKAGE_ROOT, "src", "tasks", "worker", "main.ts");
@@ -326,9 +328,16 @@ export class Child {
     }
   }
 
+  /** Lets this process exit while the child runs. A child that is being stopped is still waited for. */
+  unref(): void {
+    this.#child.unref();
+  }
+
   /** Kills the process and its subprocesses. */
   kill(): void {
-    if (!this.hasEnded) killGroup(this.pid);
+    if (this.hasEnded) return;
+    this.#child.ref();
+    killGroup(this.pid);
   }
 
   /** Stops the process and waits for its exit. One that is too busy to notice is killed after a grace period. */
@@ -340,6 +349,7 @@ export class Child {
   async #stop(): Promise<void> {
     this.send({ stop: true });
     this.#isEnding = true;
+    this.#child.ref();
     // A task's result can arrive before the `hasStopHooks` message. Wait two event loop turns, so that I/O is polled.
     await nextTurn();
     await nextTurn();

@@ -5,7 +5,6 @@ import { STDERR, STDOUT, writeOutput } from "../../base/system/write-all.ts";
 import { failure } from "../../native/failure.ts";
 import { symbols } from "../../native/symbols.ts";
 import { type DescriptorReader, readToEnd } from "../../runtime/process/subprocess.ts";
-import { nextTurn } from "../../runtime/time/clock.ts";
 import { STDERR_DRAIN_TIMEOUT_MS } from "../timeouts.ts";
 import { LineSplitter } from "./line-splitter.ts";
 
@@ -15,9 +14,6 @@ const TAIL_LENGTH = 10_000;
 
 /** More than a socket buffers, so that one read empties it. */
 const FLUSH_BYTES = 2 ** 20;
-
-/** How much output is passed to a listener before the event loop runs, because a server must keep serving. */
-const BYTES_PER_TURN = 65_536;
 
 /** In cluster mode, PM2 logs what passes through `process.stdout` and `process.stderr`. The descriptors are its daemon's. */
 export const logsStreams: boolean = process.env.exec_mode === "cluster_mode";
@@ -44,7 +40,6 @@ export class OutputRelay {
   readonly #reader: DescriptorReader;
   readonly #decoder = new TextDecoder();
   #tail = "";
-  #bytesSinceTurn = 0;
 
   constructor(stream: "stdout" | "stderr", onLines?: (lines: string[]) => void) {
     this.#stream = stream;
@@ -56,10 +51,7 @@ export class OutputRelay {
     this.#lines = onLines && new LineSplitter(onLines);
     this.#reader = readToEnd(
       this.#source,
-      chunk => {
-        this.#write(chunk);
-        return this.#yieldIfDue(chunk.length);
-      },
+      chunk => this.#write(chunk),
       () => {
         openRelays.delete(this);
         this.#lines?.flush();
@@ -74,7 +66,7 @@ export class OutputRelay {
 
   /** Copies the rest of the output of a child that has exited. */
   finish(): Promise<void> {
-    // A detached subprocess may hold the socket open, which would keep this process alive.
+    // A detached subprocess may hold the socket open for ever.
     return race(this.#reader.ended, { timeoutMs: STDERR_DRAIN_TIMEOUT_MS, onTimeout: () => this.#reader.cancel() });
   }
 
@@ -85,13 +77,6 @@ export class OutputRelay {
     // This throws EAGAIN if the socket is empty.
     attempt(() => this.#write(buffer.subarray(0, readSync(this.#source, buffer))));
     this.#lines?.flush();
-  }
-
-  #yieldIfDue(bytes: number): Promise<void> | undefined {
-    this.#bytesSinceTurn += bytes;
-    if (this.#lines === undefined || this.#bytesSinceTurn < BYTES_PER_TURN) return undefined;
-    this.#bytesSinceTurn = 0;
-    return nextTurn();
   }
 
   #write(chunk: Uint8Array): void {

@@ -478,6 +478,7 @@ export class Scheduler {
       return;
     }
     const spawned = this.#spawned.shift() ?? spawnWorker(open.directory, program, onOutput);
+    if (this.#settings.keepAlive === false) spawned.child.unref();
     this.#executors.set(worker, new WorkerProcess(this.#store, spawned, open, worker, host));
   }
 
