@@ -19,6 +19,17 @@ const app = new AppFolder({
   "typed.mts": `
     import { task } from "plasmid-store/tasks";
     export const count = task(import.meta, "count", function* (end: number) { while (end > 0) yield end--; });`,
+  "uncompiled.cts": 'import "node:fs";',
+  "uncompiled.mts": "module.exports;",
+  "extensionless.mts": 'import "./typed";',
+  "throwing.mjs": 'throw new Error("its own");',
+  "compiled.mjs": `
+    import { Pool, task } from "plasmid-store/tasks";
+    await using pool = await ${OPEN};
+    for (const file of process.argv.slice(2)) {
+      const compiled = task({ filename: import.meta.dirname + "/" + file }, "compiled", () => 1);
+      console.log(await pool.run(compiled).catch(error => /imported: (\\w+)/.exec(error)[1] + " " + /--import tsx/.test(error)));
+    }`,
   "common.cjs": `
     const { actor, Pool, task } = require("plasmid-store/tasks");
     const fail = task(module, "fail", () => require("node:fs").readFileSync("/missing"));
@@ -130,6 +141,17 @@ test("workers get the flags, hooks, variables and directory of their host, but n
   const [host, worker, isHooked] = JSON.parse(stdout);
   expect(host).toMatchObject({ env: ["APP_KEPT"], preloads: ["required", "imported"], hasGc: true, isInspected: true });
   expect([worker, isHooked]).toEqual([{ ...host, isInspected: false }, true]);
+}, 60_000);
+
+test("a module that only its host has compiled, as under ts-jest, fails with the advice to use a loader", async () => {
+  const { stdout } = await run([
+    "compiled.mjs",
+    "uncompiled.cts",
+    "uncompiled.mts",
+    "extensionless.mts",
+    "throwing.mjs",
+  ]);
+  expect(stdout).toBe("SyntaxError true\nReferenceError true\nError true\nError false\n");
 }, 60_000);
 
 test("a thread can open a pool", async () => {

@@ -74,6 +74,15 @@ export async function importFile(path: string): Promise<unknown> {
   return isHooked && !isModule ? load(path) : await import(url.href);
 }
 
+/** Errors of code that was written for a compiler, other than syntax errors. */
+const UNCOMPILED = /MODULE_NOT_FOUND|ERR_UNKNOWN_FILE_EXTENSION|ERR_UNSUPPORTED_|is not defined in ES module scope/;
+
+export function loaderAdvice(error: unknown): string | undefined {
+  const { name, code, message } = Object(error) as NodeJS.ErrnoException;
+  if (name !== "SyntaxError" && !UNCOMPILED.test(`${code} ${message}`)) return undefined;
+  return 'If a tool such as ts-jest compiles this module, workers need a loader of their own: install tsx, and add "--import tsx" to NODE_OPTIONS';
+}
+
 const neverNotified = new Int32Array(new SharedArrayBuffer(4));
 
 export function sleepSync(ms: number): void {

@@ -50,6 +50,11 @@ export function importFile(path: string): Promise<unknown> {
   return import(path);
 }
 
+/** What to do if `importFile` may have failed for lack of a compiler. Bun has its own. */
+export function loaderAdvice(_error: unknown): string | undefined {
+  return undefined;
+}
+
 export function sleepSync(ms: number): void {
   Bun.sleepSync(ms);
 }

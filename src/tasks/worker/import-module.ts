@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { importFile } from "../../runtime/process/process.ts";
+import { importFile, loaderAdvice } from "../../runtime/process/process.ts";
 import { importInReplay } from "./replay.ts";
 
 const NOT_DEPLOYED =
@@ -17,7 +17,11 @@ export async function importModule(file: string): Promise<void> {
     await (importInReplay(file) ?? importFile(file));
   } catch (cause) {
     const { code, message } = Object(cause) as { code?: unknown; message?: unknown };
-    if (typeof code !== "string" || !UNBUNDLED.test(code)) throw cause;
-    throw Object.assign(new Error(`${message}. ${existsSync(file) ? NOT_PLAIN : NOT_DEPLOYED}`, { cause }), { code });
+    const isUnbundled = typeof code === "string" && UNBUNDLED.test(code);
+    const advice = existsSync(file) ? [isUnbundled && NOT_PLAIN, loaderAdvice(cause)] : [isUnbundled && NOT_DEPLOYED];
+    if (!advice.some(Boolean)) throw cause;
+    const Class = cause instanceof SyntaxError ? SyntaxError : cause instanceof ReferenceError ? ReferenceError : Error;
+    const text = [String(message).replace(/\.$/, ""), ...advice].filter(Boolean).join(". ");
+    throw Object.assign(new Class(text, { cause }), code === undefined ? {} : { code });
   }
 }
