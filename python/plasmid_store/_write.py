@@ -38,6 +38,9 @@ plasmid_end_weak_pins expects it.
 _CONCURRENT_PUT_WAIT_S = 5.0
 """How long a put waits for space that the unfinished puts of other threads may be using."""
 
+_MAX_PADDING = 2 * 4096
+"""Large objects start and end at page boundaries, so an extent may have to be this much larger."""
+
 _writers: dict[int, int] = {}
 """The puts in progress: maps each writing thread's id to its store's `Session.client`."""
 
@@ -192,7 +195,12 @@ def _reclaim(session: Session, attempt: Callable[[], int], size: int, timeout: f
     if code != STORE_FULL:
         return code
     what = session.cause(code).split(". ")[0].rstrip(".")
-    what += f": {size:,} bytes requested, {session.stats().largest:,} is the largest free extent"
+    stats = session.stats()
+    what += f": {size:,} bytes requested, {stats.largest:,} is the largest free extent"
+    free, needed = stats.capacity - stats.used, size + _MAX_PADDING
+    if stats.quota == 0 and stats.largest < needed <= free:
+        enough = math.ceil((stats.capacity + size) / 2**20) + 1
+        what += f' ({free:,} are free but fragmented; a capacity of "{enough}MiB" would be enough)'
     if session.acquire(Session.nothing, core.spill, size) == SPILL:
         what += f", and spilling fails: {session.cause(SPILL)}"
     raise StoreFullError(what, session.name)

@@ -456,3 +456,20 @@ pythonTest("refs that an exited process serialized to JSON do not fill the store
   const program = "say(Store.open(name).put(np.zeros(100_000)) is not None)";
   expect(await runPython(program, store.name)).toBe("True");
 });
+
+pythonTest("the error of a fragmented store says so, and names a capacity that works", async () => {
+  const store = freshStore({ capacity: "10MiB" });
+  const first = store.put(new Uint8Array(4_000_000));
+  store.put(new Uint8Array(2_000_000), { pin: true });
+  store.free(first);
+  first[Symbol.dispose]();
+  const program = `
+try:
+    Store.open(name, full_timeout=0).put(np.zeros(5_000_000, np.uint8))
+    say("fits")
+except StoreFullError as error:
+    say(error)`;
+  expect(await runPython(program, store.name)).toContain('fragmented; a capacity of "16MiB"');
+  store.resize("16MiB");
+  expect(await runPython(program, store.name)).toBe("fits");
+});

@@ -3,6 +3,7 @@ import {
   AbortedError,
   InvalidArgumentError,
   type ObjectRef,
+  type Store,
   StoreClosedError,
   StoreFullError,
   TableFullError,
@@ -83,6 +84,34 @@ test("the error of a store that is full of referenced objects names their holder
   expect(full.message).toContain("pinned 2");
   expect(lease.value instanceof Uint8Array && draft.view.length).toBe(400_000);
   store.check();
+});
+
+test("the error of a fragmented store says so, and names a capacity that works", () => {
+  const replaceBeside = (store: Store) => {
+    for (let i = 0; i < 6; i++) {
+      store.put(new Uint8Array(4_100_000), { name: "matrix", replace: true, pin: "name" })[Symbol.dispose]();
+      // The first one lands in the place of the old version.
+      if (i > 0) store.put("x".repeat(10_000), { pin: true });
+    }
+  };
+  const store = freshStore({ capacity: "10MiB", fullTimeoutMs: 0 });
+  const advice =
+    /6\.1 MiB is available but fragmented, and a capacity of "15MiB" .* 3\.9 MiB requested, the largest free extent is slightly too small/;
+  expect(() => replaceBeside(store)).toThrow(advice);
+  expect(() => store.put(new Uint8Array(7_000_000))).toThrow("is full (capacity 10.0 MiB):");
+  replaceBeside(freshStore({ capacity: "15MiB", fullTimeoutMs: 0 }));
+  if (!store.shared) return;
+  store.resize("15MiB");
+  replaceBeside(store);
+});
+
+test("evictable objects between scattered pins count as fragmented space", () => {
+  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  for (let i = 0; i < 7; i++) {
+    store.put(new Uint8Array(500_000))[Symbol.dispose]();
+    store.put(new Uint8Array(20_000), { pin: true });
+  }
+  expect(() => store.put(new Uint8Array(2_000_000))).toThrow("fragmented");
 });
 
 test("values that exceed the capacity, alone or together, are refused", async () => {

@@ -257,9 +257,7 @@ export class StoreFullError extends StoreError {
     super(
       "ERR_PLASMID_STORE_FULL",
       // `bytes` is 0 if a fetch from another node failed, because only the server knows that object's size.
-      bytes === 0
-        ? what
-        : `${what}: ${formatBytes(bytes)} requested, ${formatBytes(largest)} is the largest free extent`,
+      bytes === 0 ? what : `${what}: ${describeShortage(formatBytes(bytes), formatBytes(largest))}`,
       context,
       `${describeHolders(holders)}${ADVICE.ERR_PLASMID_STORE_FULL.api}`,
     );
@@ -269,6 +267,10 @@ export class StoreFullError extends StoreError {
     this.quota = share?.quota;
     this.charged = share?.charged;
   }
+}
+
+function describeShortage(requested: string, largest: string): string {
+  return `${requested} requested, ${largest === requested ? "the largest free extent is slightly too small" : `${largest} is the largest free extent`}`;
 }
 
 /** The store has reached its object limit, and nothing can be evicted. */

@@ -329,20 +329,34 @@ export class SpaceReclaimer {
     if (failed !== undefined && this.#spillCode !== Code.SPILL_LIMIT) return failed;
     if (code === Code.NO_SPACE) return this.#segment.failure(code);
     const { name } = this.#segment;
-    const holders = holdersOf(holderRows(this.#segment));
-    const { largest, quota, charged, capacity, maxObjects } = statsOf(this.#segment);
+    const rows = holderRows(this.#segment);
+    const { largest, quota, charged, capacity, used, maxObjects } = statsOf(this.#segment);
     if (code === Code.TABLE_FULL) {
       const what = `the store's object table is full: its limit is ${maxObjects} objects (maxObjects)`;
-      return new TableFullError(what, { store: name }, holders);
+      return new TableFullError(what, { store: name }, holdersOf(rows));
     }
+    // The drafts of the first row are the evictable objects.
+    const available = capacity - used + rows[0]!.draft.bytes;
     // With a quota or a full disk, only the core's detail message says which limit was hit.
     const detailed = quota > 0 || code === Code.SPILL_LIMIT;
     const reason = detailed
       ? String(this.#segment.core.plasmid_detail())
-      : `the store is full (capacity ${formatBytes(capacity)})`;
+      : `the store is full (capacity ${formatBytes(capacity)}${fragmentation(bytes, capacity, available, largest)})`;
     const spilled = failed === undefined ? "" : `, and nothing more can be spilled (${this.#spillReason})`;
     const what = `${reason}${spilled}${this.#privateLimit && `; ${this.#privateLimit} (option privateViews)`}`;
     const share = quota > 0 ? { quota, charged } : undefined;
-    return new StoreFullError(what, { store: name }, bytes, largest, holders, share);
+    return new StoreFullError(what, { store: name }, bytes, largest, holdersOf(rows), share);
   }
+}
+
+/** Large objects start and end at page boundaries, so an extent may have to be this much larger than its object. */
+const MAX_PADDING = 2 * 4096;
+
+/** Explains that `bytes` would fit if the free and evictable space were contiguous. Otherwise empty. */
+function fragmentation(bytes: number, capacity: number, available: number, largest: number): string {
+  const needed = bytes + MAX_PADDING;
+  if (bytes === 0 || available < needed || largest >= needed) return "";
+  // The space that a resize adds is contiguous. The extra MiB covers the padding for any page size.
+  const enough = Math.ceil((capacity + bytes) / 2 ** 20) + 1;
+  return `; ${formatBytes(available)} is available but fragmented, and a capacity of "${enough}MiB" would be enough`;
 }
