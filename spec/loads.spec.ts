@@ -52,14 +52,17 @@ test("the errors for stores and refs of another copy of the package suggest a wo
     try { again.peek(ref); } catch (error) { tell(error); }
     try { again.put([ref]); } catch (error) { tell(error); }
     try { new second.Counter(store, "n"); } catch (error) { tell(error); }
+    await using pool = await (await import("plasmid-store/tasks")).Pool.open("pool", { workers: 0, capacity: "4MiB", lifetime: "last-close" });
+    try { (await import("${copy}/tasks/index.ts")).Pool.current; } catch (error) { tell(error); }
     console.log(again.peek(String(ref)).id, again.peek(again.put([again.parse(String(ref))]))[0].equals(ref));`,
   );
   expect(ended).toEqual(well);
-  const [target, inside, given, solved] = stdout.split("\n");
+  const [target, inside, given, noPool, solved] = stdout.split("\n");
   expect(target).toMatch(
-    /^true plasmid:\S+ is a ref from another copy of plasmid-store .* Pass it as a string: String\(ref\)\.$/,
+    /^true plasmid:\S+ is a ref from another copy of plasmid-store .* Pass it as a string: String\(ref\)\. pnpm .* peer dependencies, .*\.$/,
   );
   expect(inside).toContain("a ref of another copy of plasmid-store");
   expect(given).toContain("another copy of plasmid-store. Open it again with Store.open() of this copy");
+  expect(noPool).toMatch(/^true No pool is open in .*, but another copy has one\. .* peer dependencies/);
   expect(solved).toBe("7 true");
 });

@@ -65,6 +65,7 @@ test("tasks and actors of a release with its own copy of the package fail with a
   const { result } = await app.run(["next/main.ts"]);
   const explained = expect.stringContaining(`in ${copy}, but this process runs the one in ${root}. Install one copy`);
   expect(result).toEqual([explained, explained]);
+  for (const message of result) expect(message).toContain("peer dependencies");
 }, 60_000);
 
 test("a bundle that contains the package runs its tasks and actors without it", async () => {

@@ -23,3 +23,7 @@ export function hideOwnFrames(error: Error): void {
   // After an await, the stack may contain no application frames; keep it unchanged then.
   if (others.some(line => /^\s+at /.test(line))) error.stack = others.join("\n");
 }
+
+/** For errors that two installed copies of this package cause. */
+export const PEERS_ADVICE =
+  "pnpm installs a copy for each set of peer dependencies, so use the same versions of plasmid-store, apache-arrow and @uwdata/flechette in all your packages";

@@ -1,5 +1,6 @@
 import { showValue, warnOnce } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
+import { PEERS_ADVICE } from "../base/package-root.ts";
 import { Code } from "../native/code.ts";
 import { isGone } from "../native/failure.ts";
 import { type RefId, writeRef } from "../native/ref-id.ts";
@@ -261,7 +262,11 @@ export class Refs {
     if (isRef(ref)) return ref;
     if (isOfOtherCopy(ref, ObjectRef.prototype)) {
       const what = `${ref} is a ref from another copy of plasmid-store`;
-      throw new InvalidArgumentError(what, { store: this.#segment.name }, "pass it as a string: String(ref)");
+      throw new InvalidArgumentError(
+        what,
+        { store: this.#segment.name },
+        `pass it as a string: String(ref). ${PEERS_ADVICE}`,
+      );
     }
     throw new InvalidArgumentError(
       `neither an ObjectRef nor a name: ${showValue(ref)}`,

@@ -46,6 +46,14 @@ export function keptAcrossReloads<T>(name: string, create: () => T): T {
   return shared[key];
 }
 
+/** Returns what other installed copies of the package keep under `name`. */
+export function keptByOtherCopies<T>(name: string): T[] {
+  const prefix = `plasmid.${name} `;
+  return Object.getOwnPropertySymbols(globalThis)
+    .filter(({ description }) => description?.startsWith(prefix) && description !== prefix + import.meta.path)
+    .map(key => Reflect.get(globalThis, key));
+}
+
 /** Whether `bun --hot` reloads this thread. */
 const isHot = process.execArgv.includes("--hot") && isMainThread();
 

@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from "../../base/errors.ts";
+import { PACKAGE_ROOT, PEERS_ADVICE } from "../../base/package-root.ts";
 import type { ObjectRef } from "../../object/ref.ts";
-import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import { keptAcrossReloads, keptByOtherCopies } from "../../runtime/modules/hot-reload.ts";
 import { storeOfRef } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 
@@ -21,6 +22,10 @@ const closedPools = new WeakMap<Store, OpenPool>();
 export function currentPool(): OpenPool {
   const pool = pools.at(-1);
   if (pool !== undefined) return pool;
+  if (keptByOtherCopies<OpenPool[]>("pools").some(others => others.length > 0)) {
+    const what = `no pool is open in the copy of plasmid-store in ${PACKAGE_ROOT}, but another copy has one`;
+    throw new InvalidArgumentError(what, {}, `Install one copy for all modules. ${PEERS_ADVICE}`);
+  }
   throw new InvalidArgumentError("no pool is open", {}, 'open one first: await Pool.open("name")');
 }
 

@@ -4,7 +4,7 @@
  * `name#variant-fingerprint`. A process without that fingerprint rejects the call rather than run the wrong code.
  */
 
-import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { PACKAGE_ROOT, PEERS_ADVICE } from "../../base/package-root.ts";
 import type { Callable } from "../../codec/index.ts";
 import { isBundled } from "../../runtime/bundle.ts";
 import { callSite } from "../../runtime/context/call-site.ts";
@@ -197,7 +197,7 @@ function packagingProblem(module: string, name: string): string | undefined {
     return "is or imports a bundle with its own copy of plasmid-store. Start the server with --modules and the bundle's entry file, or bundle with --external plasmid-store";
   const copy = definingCopies.get(module) ?? PACKAGE_ROOT;
   if (copy !== PACKAGE_ROOT)
-    return `imports the copy of plasmid-store in ${copy}, but this process runs the one in ${PACKAGE_ROOT}. Install one copy for all modules, in a node_modules directory above them, or start a server for each release`;
+    return `imports the copy of plasmid-store in ${copy}, but this process runs the one in ${PACKAGE_ROOT}. Install one copy for all modules, in a node_modules directory above them, or start a server for each release. ${PEERS_ADVICE}`;
   if (!isBundled) return undefined;
   return `has not defined "${name}" where it opens its pool. In a bundle, import tasks and actors before that, or lazily with --splitting`;
 }
