@@ -59,7 +59,8 @@ export declare class Actor<C extends ActorType> {
    */
   getOrCreate(options: NamedOptions<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>>;
   /**
-   * Finds a named actor, from any process of the pool. Warns if the actor is detached and runs outdated code.
+   * Finds a named actor, from any process of the pool. Warns if it runs outdated code: after a deployment if it is
+   * detached, or after a reload by `bun --hot`.
    *
    * @throws (rejects) ActorNotFoundError; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`

@@ -172,3 +172,24 @@ test("a kept store sends the closures of reloaded code with their variables", as
     expect(output.lines("").slice(version - 1)).toEqual([`[${version + 1},"a/b",0]`]);
   }
 }, 60_000);
+
+const NAMED = `
+  import { Pool } from "plasmid-store/tasks";
+  import { Versioned } from "./tasks.ts";
+  globalThis.pool ??= await Pool.open("hot", { workers: 0, capacity: "16MiB" });
+  const warnings = [];
+  process.emitWarning = text => warnings.push(text);
+  const named = await Versioned.getOrCreate({ name: "named" });
+  console.log(JSON.stringify([await named.version(), warnings.map(text => /"named".* outdated/.test(text))]));`;
+
+test("a named actor that outlives a reload causes a warning only if its code has changed", async () => {
+  using app = new AppFolder({ "main.ts": NAMED, "tasks.ts": tasksOf(1) });
+  await using child = app.spawn([process.execPath, "--hot", "--no-clear-screen", "main.ts"]);
+  const output = new Transcript(child);
+  await output.has("", 1);
+  saveAtomically(join(app.path, "main.ts"), `${NAMED} // edited`);
+  await output.has("", 2);
+  saveAtomically(join(app.path, "tasks.ts"), tasksOf(2));
+  await output.has("", 3);
+  expect(output.lines("")).toEqual(["[1,[]]", "[1,[]]", "[1,[true]]"]);
+}, 60_000);

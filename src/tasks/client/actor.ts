@@ -5,7 +5,7 @@ import { InvalidArgumentError } from "../../base/errors.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { REDUCE } from "../../codec/classes/serializers.ts";
 import { isRef, type ObjectRef } from "../../object/ref.ts";
-import { keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
+import { hotReloads, keptAcrossReloads } from "../../runtime/modules/hot-reload.ts";
 import { now, sleep } from "../../runtime/time/clock.ts";
 import {
   bundledMetaAdvice,
@@ -129,6 +129,16 @@ function placementOf({ args = [], cpus, resources, near }: ActorOptions): ActorP
   return { options, needs: args.some(isRef) ? args.filter(isRef) : undefined, near };
 }
 
+/**
+ * Under `bun --hot`, the version of its module from which this process started each named actor, by the actor's number.
+ * Hosts know only those of detached actors, because others normally stop before their creator's code changes.
+ */
+const startedVersions = keptAcrossReloads("startedVersions", () => new Map<number, string>());
+
+function versions(): typeof import("../code/version.ts") {
+  return require("../code/version.ts");
+}
+
 /** Whether this is an actor's process that is still importing the actor's module. */
 export const actorProcess = { isImporting: false };
 
@@ -179,7 +189,8 @@ export class Actor<C extends ActorType> {
    * cluster cannot check the name.
    * @example `await using counter = await Counter.create({ name: "visitors", restarts: 2 });`
    */
-  async create(...[options = {}]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
+  async create(...[options]: CreateParameters<ConstructorParameters<C>>): Promise<ActorProxy<InstanceType<C>>> {
+    options ??= {};
     checkOptionsStrict(options, "{ args: [first, second] }", CREATE_OPTION_NAMES);
     checkArgs(options);
     return await this.#create(poolOf(options), options);
@@ -224,7 +235,8 @@ export class Actor<C extends ActorType> {
   }
 
   /**
-   * Finds a named actor, from any process of the pool. Warns if the actor is detached and runs outdated code.
+   * Finds a named actor, from any process of the pool. Warns if it runs outdated code: after a deployment if it is
+   * detached, or after a reload by `bun --hot`.
    *
    * @throws (rejects) ActorNotFoundError; in a cluster, DirectoryUnavailableError, NodeUnavailableError.
    * @example `const again = await Counter.lookup("counter");`
@@ -245,12 +257,14 @@ export class Actor<C extends ActorType> {
     // JSON has no Infinity.
     if (rules.restarts === Infinity) rules.restarts = Number.MAX_SAFE_INTEGER;
     const placement = placementOf(options);
+    const version = rules.name !== undefined && hotReloads() !== undefined && versions().versionOf(this.module);
     const created = await pool.createActor({ module: this.module, type: this.identity.key, args, rules, placement });
+    if (version) startedVersions.set(created.number, version);
     return this.#proxyOf(pool, created);
   }
 
   #attach(pool: ActorPool, name: string, { details, ...actor }: FoundActor): ActorProxy<InstanceType<C>> {
-    if (details !== undefined && this.#isOutdated(details)) {
+    if (details !== undefined && this.#isOutdated(details, actor.number)) {
       const what = `The actor ${JSON.stringify(name)} was started from another version of ${this.module}`;
       const advice = "If its code is outdated, dispose of the actor and create it again";
       warnOnce(`actor ${actor.number}`, () => `${what}. ${advice}.`);
@@ -259,9 +273,10 @@ export class Actor<C extends ActorType> {
   }
 
   // The host only sees edits of the actor's own files, but a new release may be in another directory or on another node.
-  #isOutdated({ isOutdated, module, version, fullVersion }: ActorDetails): boolean {
-    if (isOutdated || version === undefined || basename(module) !== basename(this.module)) return isOutdated;
-    const { relativeHashOf, versionOf } = require("../code/version.ts") as typeof import("../code/version.ts");
+  #isOutdated(details: ActorDetails, number: number): boolean {
+    const { isOutdated, module, version, fullVersion = startedVersions.get(number) } = details;
+    if (isOutdated || !(version ?? fullVersion) || basename(module) !== basename(this.module)) return isOutdated;
+    const { relativeHashOf, versionOf } = versions();
     const own = versionOf(this.module);
     return own !== "" && (fullVersion === undefined ? relativeHashOf(own) !== version : own !== fullVersion);
   }
