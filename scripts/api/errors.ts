@@ -6,6 +6,7 @@ import { basesOf, type DeclaredEntry } from "./reference.ts";
 const INTRODUCTION = `# Errors
 
 Every error of the package is a \`PlasmidError\`. Test for its class or its \`code\`; messages may change between versions.
+The exception is a \`TypeError\` or \`RangeError\` for some wrong arguments, as in \`decode("a")\`. Its code is \`ERR_PLASMID_INVALID\`.
 A \`StoreError\` also has the properties \`store\` and \`object\`, where they are known.`;
 
 /** Returns the page that lists all error classes. */

@@ -36,6 +36,16 @@ export function checkChoice(value: unknown, name: string, choices: readonly stri
   throw new InvalidArgumentError(`${name} is ${showValue(value)}`, context, `use "${choices.join('" or "')}"`);
 }
 
+/** Adds the code of InvalidArgumentError to a TypeError or RangeError, whose class released callers may test. */
+export function asInvalid(error: Error): Error {
+  return Object.assign(error, { code: "ERR_PLASMID_INVALID" });
+}
+
+/** Returns the TypeError for an argument that is not `expected`, such as "a function". */
+export function wrongType(name: string, value: unknown, expected: string): Error {
+  return asInvalid(new TypeError(`${name} is ${showValue(value)}. Pass ${expected}.`));
+}
+
 /** Whether `value` is an integer from `min` to `max`, inclusive. */
 export function isIntegerIn(value: number, min: number, max = Infinity): boolean {
   return Number.isInteger(value) && value >= min && value <= max;

@@ -1,11 +1,11 @@
+import { asInvalid } from "../base/arguments.ts";
 import { isForeign } from "../codec/types/custom.ts";
 import { isRef } from "../object/ref.ts";
 
 /** Installed in place of each mutating method of a value that several callers share. */
 function throwReadOnly(): never {
-  throw new TypeError(
-    'this cached value is shared and cannot be modified: make a copy, or open the cache with decoded: "fresh"',
-  );
+  const advice = 'make a copy, or open the cache with decoded: "fresh"';
+  throw asInvalid(new TypeError(`this cached value is shared and cannot be modified: ${advice}`));
 }
 
 const MUTATORS: ReadonlyMap<object, readonly string[]> = new Map<object, readonly string[]>([

@@ -136,6 +136,7 @@ export class NodeConnection implements Disposable {
  */
 export async function connect(store: string, options: ConnectOptions = {}): Promise<NodeConnection> {
   checkShared("a node of a cluster");
+  options ??= {};
   checkOptions(options, "{ socket: path }", CONNECT_OPTION_NAMES);
   const { socket } = options;
   const opening = STORE_OPTION_NAMES.pick(options);

@@ -1,5 +1,5 @@
 import { isUint8Array } from "node:util/types";
-import { checkOptions } from "../base/arguments.ts";
+import { asInvalid, checkOptions } from "../base/arguments.ts";
 import { DECODER_OPTION_NAMES, Decoder, type DecoderOptions } from "./decoder.ts";
 
 /** The options of `decode`. */
@@ -23,7 +23,7 @@ let cachedDecoder: Decoder | null = null;
  */
 export function decode(bytes: Uint8Array, options?: DecodeOptions): unknown {
   if (!(bytes instanceof Uint8Array || isUint8Array(bytes)))
-    throw new TypeError("decode() needs a Uint8Array; wrap other buffers in one");
+    throw asInvalid(new TypeError("decode() needs a Uint8Array; wrap other buffers in one"));
   if (options !== undefined && options !== null) {
     checkOptions(options, "{ buffers }", OPTION_NAMES);
     return new Decoder(options, true).decode(bytes, options.buffers, options.references);

@@ -1,4 +1,4 @@
-import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { asInvalid, checkOptions, showValue, warnOnce, wrongType } from "../base/arguments.ts";
 import { InvalidArgumentError } from "../base/errors.ts";
 import { OptionNames } from "../base/option-names.ts";
 import { type Duration, tryParseDuration } from "../base/units/duration.ts";
@@ -121,7 +121,7 @@ export class Decoder extends CompositeReader {
     references: ArrayLike<unknown> | null = null,
   ): unknown {
     try {
-      return this.decodeFrom(bytes, 0, bytes.length, buffers, references);
+      return this.decodeFrom(bytes, 0, bytes?.length, buffers, references);
     } finally {
       if (!this.active) this.close();
     }
@@ -146,7 +146,7 @@ export class Decoder extends CompositeReader {
     buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null,
     references: ArrayLike<unknown> | null,
   ): unknown {
-    if (!(end <= source.length)) throw new RangeError(`end offset ${end} is outside the ${source.length}-byte source`);
+    if (!(end <= source?.length)) throw outOfBounds(source, end);
     if (this.active) {
       return new Decoder(this.options, true).decodeFrom(source, start, end, buffers, references);
     }
@@ -552,6 +552,11 @@ export class Decoder extends CompositeReader {
 const MAX_CACHED_KEYS = 256;
 
 const REMEDY = 'register() it before decoding, or decode with { resolve }, or with { unknown: "keep" }';
+
+function outOfBounds(source: Uint8Array, end: number): Error {
+  if (source === undefined || source === null) return wrongType("the message", source, "a Uint8Array");
+  return asInvalid(new RangeError(`end offset ${end} is outside the ${source.length}-byte source`));
+}
 
 type Limit = "maxDepth" | "maxElements" | "maxResizable" | "maxWork" | "maxWorkMs";
 

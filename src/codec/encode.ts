@@ -1,4 +1,4 @@
-import { checkOptions, showValue, warnOnce } from "../base/arguments.ts";
+import { asInvalid, checkOptions, showValue, warnOnce } from "../base/arguments.ts";
 import { OptionNames } from "../base/option-names.ts";
 import type { Size } from "../base/units/size.ts";
 import { Blobs } from "./blobs.ts";
@@ -137,7 +137,9 @@ function encodeWith(value: unknown, options: EncodeOptions, blobs: Blobs | null 
     validateOptions(options);
   if (options.standard === true) {
     if (buffers === undefined && references === undefined && code !== true) return new StandardWriter().encode(value);
-    throw new TypeError("`standard` can't be combined with `buffers`, `references` or `code`, which need extensions");
+    throw asInvalid(
+      new TypeError("`standard` can't be combined with `buffers`, `references` or `code`, which need extensions"),
+    );
   }
   const bufferThreshold = buffers === undefined ? Number.POSITIVE_INFINITY : thresholdOf(options.bufferThreshold);
   const startLength = buffers?.length ?? 0;

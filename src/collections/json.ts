@@ -2,6 +2,7 @@
 // JavaScript values would reorder integer keys and round decimals.
 
 import * as types from "node:util/types";
+import { asInvalid } from "../base/arguments.ts";
 import { REDUCE } from "../codec/classes/serializers.ts";
 
 const { rawJSON, isRawJSON } = JSON as unknown as {
@@ -47,7 +48,7 @@ function stringOf(key: unknown): string | undefined {
 
 /** Adds an object to those that enclose the value being converted. @throws TypeError if it is one of them */
 export function addAncestor(ancestors: Set<object>, value: object): void {
-  if (ancestors.has(value)) throw new TypeError("the value contains itself, which JSON cannot express");
+  if (ancestors.has(value)) throw asInvalid(new TypeError("the value contains itself, which JSON cannot express"));
   ancestors.add(value);
 }
 

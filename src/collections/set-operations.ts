@@ -1,6 +1,7 @@
 // The operations of a Set, for a SharedSet and any other set. Unlike a Set's own, they compare arrays by their elements.
 
 import { isMap, isSet } from "node:util/types";
+import { asInvalid } from "../base/arguments.ts";
 import { identityOf, isArrayKey, type Key, type ScalarKey } from "./keys.ts";
 
 /** The same as `ReadonlySetLike`, which programs with an older `lib` don't have. */
@@ -70,6 +71,11 @@ function comparesByReference(other: SetLike<unknown>): boolean {
 
 /** Returns the size of the argument of a set operation. @throws TypeError, as a Set does, if it is not like a set */
 function sizeOf(other: SetLike<unknown>): number {
-  new Set().isSubsetOf(other);
+  try {
+    new Set().isSubsetOf(other);
+  } catch (error) {
+    // The getter of `size` may have thrown an error of its own.
+    throw error instanceof TypeError && !("code" in error) ? asInvalid(error) : error;
+  }
   return other.size;
 }

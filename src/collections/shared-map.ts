@@ -1,4 +1,5 @@
 import type { InspectOptions } from "node:util";
+import { wrongType } from "../base/arguments.ts";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
@@ -207,6 +208,7 @@ export class SharedMap<K extends Key = Key, V = unknown> implements ReadonlyMap<
    * @example `SharedMap.from({ apple: 3 }).forEach((price, fruit) => console.log(fruit, price));`
    */
   forEach(callback: (value: V, key: K, map: SharedMap<K, V>) => void, thisArg?: unknown): void {
+    if (typeof callback !== "function" && this.size > 0) throw wrongType("the callback", callback, "a function");
     for (const [key, value] of this) callback.call(thisArg, value, key, this);
   }
 

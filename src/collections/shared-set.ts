@@ -1,4 +1,5 @@
 import type { InspectOptions } from "node:util";
+import { wrongType } from "../base/arguments.ts";
 import { DECODES_LAZILY, REDUCE, VIEW_FIELDS, type ViewFields } from "../codec/classes/serializers.ts";
 import type { EncodeContext } from "../codec/context.ts";
 import type { DecoderOptions } from "../codec/decoder.ts";
@@ -177,6 +178,7 @@ export class SharedSet<K extends Key = Key> implements ReadonlySet<K> {
    * @example `SharedSet.from([2, 3]).forEach(prime => console.log(prime));`
    */
   forEach(callback: (member: K, again: K, set: SharedSet<K>) => void, thisArg?: unknown): void {
+    if (typeof callback !== "function" && this.size > 0) throw wrongType("the callback", callback, "a function");
     for (const member of this) callback.call(thisArg, member, member, this);
   }
 

@@ -4,7 +4,7 @@
  * @module
  */
 
-import { checkOptionsStrict, warnOnce } from "../base/arguments.ts";
+import { checkOptionsStrict, warnOnce, wrongType } from "../base/arguments.ts";
 import { Cache, type CacheOptions } from "../cache/index.ts";
 import { OPEN_OPTION_NAMES } from "../cache/options.ts";
 
@@ -93,7 +93,7 @@ export class KeyvPlasmid {
    */
   async getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
     const space = this.#space;
-    return keys.map(key => space.get(key) as Value | undefined);
+    return listOf("keys", keys).map(key => space.get(key) as Value | undefined);
   }
 
   /**
@@ -116,7 +116,7 @@ export class KeyvPlasmid {
    * @example `await adapter.setMany([{ key: "user/1", value: "Ada" }]);`
    */
   async setMany(entries: { key: string; value: unknown; ttl?: number }[]): Promise<boolean[]> {
-    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+    return Promise.all(listOf("entries", entries).map(entry => this.set(entry?.key, entry?.value, entry?.ttl)));
   }
 
   /**
@@ -135,7 +135,7 @@ export class KeyvPlasmid {
    */
   async hasMany(keys: string[]): Promise<boolean[]> {
     const space = this.#space;
-    return keys.map(key => space.has(key));
+    return listOf("keys", keys).map(key => space.has(key));
   }
 
   /**
@@ -155,7 +155,7 @@ export class KeyvPlasmid {
    */
   async deleteMany(keys: string[]): Promise<boolean> {
     const space = this.#space;
-    const results = keys.map(key => space.delete(key));
+    const results = listOf("keys", keys).map(key => space.delete(key));
     if (!results.includes(false)) return true;
     // Keyv 6 reports a boolean for every key alike. The declared type has to stay that of Keyv 5's adapters.
     return this.#isForKeyv6 && results.includes(true) ? (results as never) : false;
@@ -203,4 +203,9 @@ export class KeyvPlasmid {
     this.#instances = this.#isForKeyv6 || this.#namespace !== undefined ? this.#instances + 1 : 1;
     return this;
   }
+}
+
+function listOf<T>(name: string, list: T[]): T[] {
+  if (typeof list?.map === "function") return list;
+  throw wrongType(name, list, "an array");
 }

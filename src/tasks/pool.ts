@@ -205,6 +205,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
    * @example `await using pool = await Pool.open("images", { workers: 1, capacity: "64MiB" });`
    */
   static async open(name: string, options: PoolOptions = {}): Promise<Pool> {
+    options ??= {};
     checkOptionsStrict(options, "{ workers: 8 }", OPEN_OPTION_NAMES);
     const { workers, queue, resources, maxTasksPerWorker, maxProcesses } = options;
     const storeOptions = STORE_OPTION_NAMES.pick(options);
@@ -254,6 +255,7 @@ export class Pool extends PoolClient implements ActorPool, AsyncDisposable {
     if (isWorker) await stopReplay();
     checkNotWorker(name);
     checkShared("Pool.connect");
+    options ??= {};
     checkOptionsStrict(options, "{ queue: 1000 }", CONNECT_OPTION_NAMES);
     checkLimits(name, { queue: options.queue });
     return await ConnectedPool.open(name, options);

@@ -3,8 +3,12 @@ import type { ExceptedFiles, ExceptedTests } from "../../test/exceptions.ts";
 
 export const DIRECTORIES: readonly string[] = ["tasks"];
 
-/** In these specs of other directories, the test's process is a client of a cluster's servers. */
-export const OTHER_SPECS: readonly string[] = ["spec/cluster/follow-anywhere.spec.ts", "spec/cluster/objects.spec.ts"];
+/** Specs of other directories. In those of `cluster`, the test's process is a client of the servers. */
+export const OTHER_SPECS: readonly string[] = [
+  "spec/cluster/follow-anywhere.spec.ts",
+  "spec/cluster/objects.spec.ts",
+  "spec/options/wrong-arguments.spec.ts",
+];
 
 const STATE_MACHINE = "it tests a pure state machine, which uses nothing of the runtime";
 const BUN_BUNDLE = "it runs the output of Bun.build";

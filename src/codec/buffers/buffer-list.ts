@@ -1,3 +1,4 @@
+import { wrongType } from "../../base/arguments.ts";
 import { getOrInsert, getOrInsertComputed } from "../../runtime/values/maps.ts";
 
 /** Indexes a `buffers` list that several messages share, so that a later message can reuse earlier entries. */
@@ -24,6 +25,7 @@ export class BufferList {
     }
     for (; this.length < buffers.length; this.length++) {
       const bytes = buffers[this.length]!;
+      if (bytes?.buffer === undefined) throw wrongType(`buffers[${this.length}]`, bytes, "a list of Uint8Arrays");
       const pieces = getOrInsertComputed(this.indexes, bytes.buffer, () => new Map());
       getOrInsert(pieces, rangeKey(bytes), this.length);
     }

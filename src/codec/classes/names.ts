@@ -161,7 +161,8 @@ export function registerModule(specifier: string, namespace: object): void {
  */
 export function unregisterModule(specifier: string): void {
   const before = valuesByModule.get(specifier);
-  if (before === undefined) return;
+  // The key `null` has the names of `register`.
+  if (before === undefined || specifier === null) return;
   valuesByModule.delete(specifier);
   renameAll(before.values());
 }

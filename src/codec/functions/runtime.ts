@@ -93,6 +93,10 @@ export { mark as capture };
  * ```
  */
 export function scope(captures: Captures, outer?: Captures): Captures {
+  if (Object(captures) !== captures) {
+    const { wrongType } = require("../../base/arguments.ts") as typeof import("../../base/arguments.ts");
+    throw wrongType("the scope", captures, "a function such as () => ({ count })");
+  }
   scopes.add(captures);
   if (outer !== undefined) outers.set(captures, outer);
   return captures;

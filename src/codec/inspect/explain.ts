@@ -72,7 +72,7 @@ export class Explanation {
  */
 export function explain(value: unknown, options: ExplainOptions = {}): Explanation {
   checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
-  const { bufferThreshold = DEFAULT_BUFFER_THRESHOLD, code = false, depth = 4, items = 10 } = options;
+  const { bufferThreshold = DEFAULT_BUFFER_THRESHOLD, code = false, depth = 4, items = 10 } = options ?? {};
   const encoder = new Encoder({ bufferThreshold, acceptReferences: true, code, automaticNames: true });
   const message = encoder.encode(value);
   // Loaded on first use, because every program imports this file.

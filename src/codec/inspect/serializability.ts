@@ -1,4 +1,4 @@
-import { checkOptions } from "../../base/arguments.ts";
+import { checkOptions, wrongType } from "../../base/arguments.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { Encoder } from "../encoder.ts";
 import type { Examined, examine } from "./examine.ts";
@@ -54,12 +54,12 @@ const SHOWN_FAILURES = 20;
  */
 export function inspectSerializability(value: unknown, options: InspectOptions = {}): Serializability {
   checkOptions(options, "{ depth: 1 }", OPTION_NAMES);
-  const { name = "value", depth = 3, code = true, references = true, stream } = options;
+  const { name = "value", depth = 3, code = true, references = true, stream } = options ?? {};
   const { tree, failures, losses } = check(value, name, code, references);
   const failed = new Set(failures.map(({ path }) => path));
   const needsCode = code ? check(value, name, false, references).failures.filter(({ path }) => !failed.has(path)) : [];
   if (stream !== null) {
-    const unstated = options.code === undefined ? needsCode : [];
+    const unstated = options?.code === undefined ? needsCode : [];
     const lines = [
       ...report(tree, failures, depth, unstated.length > 0),
       ...section(
@@ -70,7 +70,8 @@ export function inspectSerializability(value: unknown, options: InspectOptions =
     ];
     const text = `${lines.join("\n")}\n`;
     if (stream === undefined) console.log(text.trimEnd());
-    else stream.write(text);
+    else if (typeof stream.write === "function") stream.write(text);
+    else throw wrongType("stream", stream, "an object with a write method, or null");
   }
   return { ok: failures.length === 0, failures, needsCode, losses };
 }

@@ -1,3 +1,4 @@
+import { asInvalid } from "../../base/arguments.ts";
 import { isAnyBuffer, lengthOfAnyBuffer } from "../buffers/buffer-fields.ts";
 import type { BufferList } from "../buffers/buffer-list.ts";
 import { type Extent, UsedRanges } from "../buffers/used-ranges.ts";
@@ -236,7 +237,9 @@ export abstract class BackReferenceWriter extends ReusableOutput {
     if (this.referenceEncoder === null) return known < 0 ? this.ownReferences.length - 1 : known;
     const index = this.referenceEncoder.index(reference);
     if (index >>> 0 === index) return index;
-    throw new RangeError(`references.index() returned ${index}; it must return an integer from 0 to 2^32 - 1`);
+    throw asInvalid(
+      new RangeError(`references.index() returned ${index}; it must return an integer from 0 to 2^32 - 1`),
+    );
   }
 
   /** @internal Adds an out-of-band buffer and returns its index. */

@@ -1,3 +1,4 @@
+import { wrongType } from "../../base/arguments.ts";
 import { DeferredChunks } from "./deferred-chunks.ts";
 import { Output, type SizeCheck } from "./output.ts";
 
@@ -36,7 +37,8 @@ export class ReusableOutput extends Output {
     this.fixed = true;
     this.deferredChunks = null;
     if (this.bytes === target) return;
-    if (this.target?.bytes !== target) {
+    if (!this.target || this.target.bytes !== target) {
+      if (!ArrayBuffer.isView(target)) throw wrongType("the target", target, "a Uint8Array");
       this.target = { bytes: target, view: new DataView(target.buffer, target.byteOffset, target.byteLength) };
     }
     this.bytes = target;

@@ -152,7 +152,7 @@ export class Updater {
     const last = this.#last?.deref();
     const { byRef, privatized } = this.#deps.segment;
     // After a write through a view, the parts may differ from the store's.
-    const isCurrent = last?.name === name && privatized[0] === 0 && byRef.isBound(last.ref) === 1;
+    const isCurrent = last !== undefined && last.name === name && privatized[0] === 0 && byRef.isBound(last.ref) === 1;
     return isCurrent ? { ref: last.ref, value: last.recreate() } : undefined;
   }
 

@@ -1,4 +1,4 @@
-import { checkOptions } from "../../base/arguments.ts";
+import { checkOptions, wrongType } from "../../base/arguments.ts";
 import { race } from "../../base/async/race.ts";
 import { OptionNames } from "../../base/option-names.ts";
 import { RETAIN_REFERENCE } from "../../codec/wire/constants.ts";
@@ -393,6 +393,7 @@ export abstract class PoolClient implements TaskPool {
    */
   asCompleted<T>(refs: Iterable<ObjectRef<T>>, options?: WaitOptions): AsyncGenerator<ObjectRef<T>, void> {
     checkOptions(options, "{ timeout: 5000 }", AS_COMPLETED_OPTION_NAMES);
+    if (typeof refs?.[Symbol.iterator] !== "function") throw wrongType("refs", refs, "an array of refs");
     return this.#eachCompleted({ ready: [], pending: [...refs] }, AS_COMPLETED_OPTION_NAMES.pick(options ?? {}));
   }
 

@@ -264,19 +264,20 @@ export class Task<A extends unknown[] = never[], R = unknown, N extends number |
    * ```
    */
   with(options: SubmitOptions): BoundTask<A, R, N> {
+    options ??= {};
     checkOptionsStrict(options, "{ timeout: 5000 }", SUBMIT_OPTION_NAMES);
-    if (options?.pool !== undefined && typeof options.pool?.submit !== "function")
+    if (options.pool !== undefined && typeof options.pool?.submit !== "function")
       throw new InvalidArgumentError(
         `pool is ${showValue(options.pool)}`,
         {},
         "pass the result of await Pool.open(name)",
       );
     const self = this as unknown as Task;
-    const pool = () => options?.pool ?? taskPool();
+    const pool = () => options.pool ?? taskPool();
     const bound: BoundTask<A, R, N> & { [BINDING]: TaskWithOptions } = {
       submit: (...args) => pool().submit(self, args, options) as Results<R, N>,
       submitAsync: async (...args) => (await pool().submitAsync(self, args, options)) as Results<R, N>,
-      [BINDING]: { task: self, options: options ?? {} },
+      [BINDING]: { task: self, options },
     };
     return bound;
   }
@@ -327,6 +328,7 @@ export function task(meta: ModuleMeta, name: string, run: (...args: never[]) => 
     );
   if (typeof name !== "string" || name === "" || typeof run !== "function")
     throw new InvalidArgumentError("a task needs a name and a function", {}, usage);
+  options ??= {};
   checkOptionsStrict(options, "{ retries: 3 }", TASK_OPTION_NAMES);
   if (options.retryOn !== undefined && typeof options.retryOn !== "function")
     throw new InvalidArgumentError(`retryOn is ${showValue(options.retryOn)}`, {}, "pass a function");
