@@ -74,7 +74,7 @@ function frames(runtime: "Bun" | "Node.js"): Selection[] {
   const ways = { get: "`get`", "lease.use": "`lease.use`", channel: "a channel", "pool.run": "`pool.run`" };
   const handOffs = [1, 6].flatMap(mib =>
     Object.entries(ways).map(([way, label]) => ({
-      label: `Frames of ${mib} MiB to another process, with ${label}`,
+      label: way === "get" ? `Frames of ${mib} MiB to another process, with ${label}` : `The same with ${label}`,
       bench: `hand-off:${mib}MiB`,
       what: `${way}, ${mib} MiB, ${runtime}`,
       peer: "a ring",

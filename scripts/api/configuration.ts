@@ -4,7 +4,7 @@ import { SETTINGS } from "../../src/server/settings/list.ts";
 import { root } from "../paths.ts";
 import { docstringOf, membersOf, publicSymbols } from "./docstrings.ts";
 import { block, code, page, paragraphs, table, wrap } from "./markdown.ts";
-import { type DeclaredEntry, pageOf, propertyTable } from "./reference.ts";
+import { type DeclaredEntry, propertyTable } from "./reference.ts";
 
 /** The variables that the package reads, other than the server's options. `null` hides one from the page. */
 const VARIABLES: Readonly<Record<string, string | null>> = {
@@ -35,13 +35,9 @@ spill-from = "90%"`;
 /** Returns the page on options, environment variables and the server's configuration file. */
 export function configurationPage(entries: readonly DeclaredEntry[]): string {
   checkVariables();
-  const options = entries
-    .map(({ entry, declarations }) => ({
-      entry,
-      types: publicSymbols(declarations).filter(({ name }) => name.endsWith("Options")),
-    }))
-    .filter(({ types }) => types.length > 0);
-  const { nodes } = options.flatMap(({ types }) => types).find(({ name }) => name === "OpenOptions")!;
+  const { nodes } = entries
+    .flatMap(({ declarations }) => publicSymbols(declarations))
+    .find(({ name }) => name === "OpenOptions")!;
   const variables = Object.entries(VARIABLES).flatMap(([name, text]) => (text === null ? [] : [[code(name), text]]));
   const reloadable = SETTINGS.filter(({ reloads }) => reloads).map(({ name }) => code(name));
   return page("the docstrings and scripts/api/configuration.ts", [
@@ -49,14 +45,7 @@ export function configurationPage(entries: readonly DeclaredEntry[]): string {
     "## Store options",
     ...paragraphs(docstringOf(nodes).text),
     ...propertyTable(nodes.flatMap(membersOf)),
-    "## Other options",
-    table(
-      ["import", "options"],
-      options.map(({ entry, types }) => [
-        code(entry.specifier),
-        types.map(({ name }) => `[${code(name)}](api/${pageOf(entry)}#${name.toLowerCase()})`).join(", "),
-      ]),
-    ),
+    "The options of all other calls are in the [API reference](api/README.md).",
     "## Environment variables",
     table(["variable", "meaning"], variables),
     wrap(`Every option of [\`plasmid serve\`](cli.md#plasmid-serve) is also a variable: \`--spill-from\` is

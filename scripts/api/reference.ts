@@ -24,7 +24,7 @@ export interface DeclaredEntry {
 const SOURCE = "the docstrings";
 
 /** Returns the file name of an entry's page in docs/reference/api/. */
-export function pageOf({ name }: Pick<Entry, "name">): string {
+function pageOf({ name }: Pick<Entry, "name">): string {
   return `${name === "index" ? "store" : name}.md`;
 }
 
