@@ -1473,7 +1473,7 @@ export declare class StoreNotFoundError extends StoreError {
   constructor(what: string, context?: FailureContext, advice?: string);
 }
 
-/** A snapshot of a store's statistics. The fields from `capacity` to `file` are in bytes. */
+/** A store's statistics at one moment. The fields from `capacity` to `file` are in bytes. */
 export interface StoreStats {
   /** The size of the heap. */
   capacity: number;

@@ -27,20 +27,16 @@ const GENERATED = [
 async function generate(): Promise<Map<string, string>> {
   const api = await readApi();
   const { engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { engines: { bun: string } };
-  const loader = "types/needs-bun.js";
-  const files = new Map([[loader, await format(loader, loaderOf(engines.bun.replace(">=", "")))]]);
-  const traced = "types/node/traced.cjs";
-  files.set(traced, await format(traced, tracedOf(applicationFiles(root))));
+  const files = new Map([["types/needs-bun.js", loaderOf(engines.bun.replace(">=", ""))]]);
+  files.set("types/node/traced.cjs", tracedOf(applicationFiles(root)));
   for (const entry of api.entries) {
     const reexported = entry.foreign.filter(({ reexported }) => reexported);
     const isPublic = new Set([...entry.exported, ...reexported].map(({ name }) => name));
     // Import the entry to learn which exports are values. Don't import an entry that exists only for its side effects.
     const values = isPublic.size === 0 ? {} : ((await import(join(root, entry.source))) as object);
     const names = Object.keys(values).filter(name => isPublic.has(name));
-    const path = `types/${entry.name}.js`;
-    files.set(path, await format(path, substituteOf(entry, names)));
-    const forNode = `types/node/${entry.name}.js`;
-    files.set(forNode, await format(forNode, nodeEntryOf(entry, names)));
+    files.set(`types/${entry.name}.js`, substituteOf(entry, names));
+    files.set(`types/node/${entry.name}.js`, nodeEntryOf(entry, names));
   }
   const entries = await Promise.all(
     api.entries.map(async entry => {
