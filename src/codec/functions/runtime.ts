@@ -94,8 +94,9 @@ export { mark as capture };
  */
 export function scope(captures: Captures, outer?: Captures): Captures {
   if (Object(captures) !== captures) {
-    const { wrongType } = require("../../base/arguments.ts") as typeof import("../../base/arguments.ts");
-    throw wrongType("the scope", captures, "a function such as () => ({ count })");
+    // Importing `wrongType` would split a chunk of the bundle, which every program would load as one more file.
+    const error = new TypeError("scope() needs a function that returns the variables. Write scope(() => ({ a, b })).");
+    throw Object.assign(error, { code: "ERR_PLASMID_INVALID" });
   }
   scopes.add(captures);
   if (outer !== undefined) outers.set(captures, outer);
