@@ -97,6 +97,7 @@ describe.skipIf(withoutDirectory)("an actor on another node", () => {
     for (const node of cluster.nodes) {
       await using own = await connect(node);
       const found = await Model.lookup("shared", { pool: own });
+      expect(["place" in found, Reflect.get(found, "onModuleInit")]).toEqual([true, undefined]);
       const before = (await found.get()).length;
       const gate = newFile();
       const calls = [found.apply(gated.with({ cpus: 0 }).submit(gate, -1)), ...range(count).map(i => found.apply(i))];

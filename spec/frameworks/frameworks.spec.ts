@@ -1,4 +1,5 @@
-// Runs the recipes of docs/guides/frameworks.md with the tarball. That of Nitro is in spec/unstorage/nitro.spec.ts.
+// Runs the recipes of docs/guides/frameworks.md with the tarball, through start, request, error, reload and SIGTERM.
+// That of Nitro is in spec/unstorage/nitro.spec.ts.
 import { afterAll, beforeAll, describe, expect, setDefaultTimeout, test } from "bun:test";
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +13,7 @@ import { writeFile } from "../support/sandbox.ts";
 import { FRAMEWORKS_PAGE, filesOf, snippetsOf } from "../support/snippets.ts";
 import { until } from "../support/until.ts";
 import { copyOf, copyWithOwnHandlers, SITE, startOrigin, visit } from "./next-site.ts";
-import { environmentOf, type Server, serve } from "./server.ts";
+import { environmentOf, processesWith, type Server, serve } from "./server.ts";
 
 setDefaultTimeout(600_000);
 
@@ -27,7 +28,16 @@ const RUNTIMES: [name: string, runtime: string[]][] = [
 
 const recipe = (heading: string) => filesOf(FRAMEWORKS_PAGE, heading);
 const ESBUILD = snippetsOf(FRAMEWORKS_PAGE).find(({ text }) => text.startsWith("esbuild "))!.text;
+const ESBUILD_PROGRAM = join(project, "node_modules", "@esbuild", `linux-${process.arch}`, "bin", "esbuild");
 const tool = (name: string) => join(project, "node_modules", ".bin", name);
+
+/** The recipe's tasks, but the square of 13 fails. */
+const FAILING_TASKS = {
+  "lib/tasks.js": recipe("Tasks")["lib/tasks.js"]!.replace(
+    "n => n * n",
+    'n => n === 13 ? Promise.reject(new Error("unlucky")) : n * n',
+  ),
+};
 
 /** Writes files to a directory of the project, and returns its path. */
 function write(directory: string, files: Record<string, string>): string {
@@ -77,7 +87,7 @@ beforeAll(async () => {
 afterAll(() => folder[Symbol.dispose]());
 
 test("every block of the page is a file of a tested recipe", () => {
-  const headings = ["node:cluster", "Tasks", "PM2", "Next.js", "SvelteKit", "Nitro and Nuxt", "Vitest"];
+  const headings = ["node:cluster", "Tasks", "PM2", "Next.js", "SvelteKit", "NestJS", "Nitro and Nuxt", "Vitest"];
   const tested = headings.flatMap(heading => Object.values(recipe(heading)));
   const blocks = snippetsOf(FRAMEWORKS_PAGE).map(({ text }) => text);
   expect(blocks.filter(text => text !== ESBUILD)).toEqual(tested);
@@ -85,18 +95,26 @@ test("every block of the page is a file of a tested recipe", () => {
 
 test.each(RUNTIMES)("the processes of node:cluster share a cache on %s", async (_, runtime) => {
   using stores = new TestFolder();
-  await using server = await serve([...runtime, "cluster.js"], write("cluster", recipe("node:cluster")), stores.path);
+  const failing = '() => request.url === "/fail" ? Promise.reject(new Error("unlucky")) : `';
+  const directory = write("cluster", {
+    "cluster.js": recipe("node:cluster")["cluster.js"]!.replace("() => `", () => failing),
+  });
+  await using server = await serve([...runtime, "cluster.js"], directory, stores.path);
+  expect(await server.statusOf("/fail")).toBe(500);
   const answers = new Set<string>();
   await until(async () => answers.add(await server.get("/")).size > 1);
   const [first, second] = [...answers].map(answer => answer.split(",")[0]);
   expect(second).toBe(first!);
-  expect(await server.stop()).toBe("");
+  expect(await server.terminate()).toContain("unlucky");
+  await using restarted = await serve([...runtime, "cluster.js"], directory, stores.path);
+  expect([await restarted.get("/"), await restarted.stop()]).toEqual([expect.stringContaining(`${first},`), ""]);
 });
 
 test.each(["cluster", "fork"])("PM2 in %s mode logs the output of tasks, and a reload lets them finish", async mode => {
   using stores = new TestFolder();
   // The task for 3 runs until the file "go" exists.
   const body = `async n => {
+    if (n === 13) throw new Error("unlucky");
     console.log("out é", n);
     console.error("error é", n);
     while (n === 3 && !process.getBuiltinModule("node:fs").existsSync("go")) await new Promise(go => setTimeout(go, 10));
@@ -118,10 +136,12 @@ test.each(["cluster", "fork"])("PM2 in %s mode logs the output of tasks, and a r
   const get = async (n: number) => (await fetch(`http://127.0.0.1:${PORT}/${n}`, { keepalive: false })).text();
   const log = (name: string) => (existsSync(join(home, name)) ? readFileSync(join(home, name), "utf8") : "");
 
-  await using _daemon = { [Symbol.asyncDispose]: () => pm2("kill") };
+  await using daemon = new AsyncDisposableStack();
+  daemon.defer(() => pm2("kill"));
   const instances = mode === "cluster" ? ["-i", "2"] : [];
   await pm2("start", "server.js", ...instances, "--kill-timeout", "120000", "--merge-logs");
   await until(async () => (await get(2).catch(String)) === "4");
+  expect((await fetch(`http://127.0.0.1:${PORT}/13`, { keepalive: false })).status).toBe(500);
   const slow = get(3);
   await until(
     () => log("logs/server-out.log").includes("out é 3") && log("logs/server-error.log").includes("error é 3"),
@@ -135,14 +155,13 @@ test.each(["cluster", "fork"])("PM2 in %s mode logs the output of tasks, and a r
   // Each task ran once: the new processes use the cache of the old ones.
   expect(log("logs/server-out.log").match(/out é \d/g)).toEqual(["out é 2", "out é 3"]);
   expect(log("pm2.log")).not.toContain("é");
+  await daemon.disposeAsync();
+  await until(() => processesWith(`PM2_HOME=${home}`).length === 0);
 });
 
 describe("esbuild", () => {
-  const writeApp = () => write("esbuild", { ...recipe("Tasks"), ...recipe("PM2") });
-  const esbuild = (command: string) => {
-    const program = join(project, "node_modules", "@esbuild", `linux-${process.arch}`, "bin", "esbuild");
-    return succeed([program, ...command.trim().split(" ").slice(1)], writeApp());
-  };
+  const writeApp = () => write("esbuild", { ...FAILING_TASKS, ...recipe("PM2") });
+  const esbuild = (command: string) => succeed([ESBUILD_PROGRAM, ...command.trim().split(" ").slice(1)], writeApp());
 
   test.each([ESBUILD, `${ESBUILD.trim()} --minify`])(
     "a server runs its tasks without their sources: %s",
@@ -152,7 +171,8 @@ describe("esbuild", () => {
       for (const [, runtime] of RUNTIMES) {
         using stores = new TestFolder();
         await using server = await serve([...runtime, "dist/server.js"], join(project, "esbuild"), stores.path);
-        expect([await server.get("/7"), await server.stop()]).toEqual(["49", ""]);
+        expect([await server.statusOf("/13"), await server.get("/7")]).toEqual([500, "49"]);
+        expect(await server.terminate()).toContain("unlucky");
       }
     },
   );
@@ -244,7 +264,7 @@ test.each(RUNTIMES)("Vitest runs the recipe and the tests of the testing guide o
 describe("SvelteKit", () => {
   const writeApp = () =>
     write("svelte", {
-      ...recipe("Tasks"),
+      ...FAILING_TASKS,
       ...recipe("SvelteKit"),
       "package.json": readFileSync(join(project, "package.json"), "utf8"),
       "vite.config.js": `import adapter from "@sveltejs/adapter-node";
@@ -255,15 +275,23 @@ describe("SvelteKit", () => {
       "src/routes/fresh/+server.js": `import { roundTrip } from "../../../lib/point.js";
         import { openPool, square } from "../../../lib/tasks.js";
         export const GET = async () => Response.json([await (await openPool()).run(square, 2), roundTrip()]);`,
+      "src/routes/fail/+server.js": `import { openPool, square } from "../../../lib/tasks.js";
+        export const GET = async () => Response.json(await (await openPool()).run(square, 13));`,
+      // What SvelteKit's error() throws is no Error, and the build inlines its class.
+      "src/routes/missing/+server.js": `import { error } from "@sveltejs/kit";
+        import { Cache } from "plasmid-store/cache";
+        export const GET = () => Cache.open("squares", { errorTtl: "1h" }).getOrSet("missing", () => error(404));`,
     });
 
   test("a build runs on Node.js and on Bun", async () => {
     const app = writeApp();
     await build("vite", app);
+    using stores = new TestFolder();
     for (const [, runtime] of RUNTIMES) {
-      using stores = new TestFolder();
       await using server = await serve([...runtime, "build/index.js"], app, stores.path);
-      expect([await server.get("/square"), await server.stop()]).toEqual(["49", ""]);
+      expect([await server.get("/square"), await server.statusOf("/fail")]).toEqual(["49", 500]);
+      expect([await server.statusOf("/missing"), await server.get("/fresh")]).toEqual([404, "[4,true]"]);
+      expect(await server.terminate()).toContain("unlucky");
     }
   });
 
@@ -272,12 +300,48 @@ describe("SvelteKit", () => {
     const dev = [...runtime, tool("vite"), "dev", "--host", "127.0.0.1", "--port", "$PORT"];
     await using server = await serve(dev, writeApp(), stores.path);
     expect([await server.get("/square"), await server.get("/fresh")]).toEqual(["49", "[4,true]"]);
-    write("svelte", {
-      "lib/point.js": POINT.replace("=== 1", "+ 1"),
-      "lib/tasks.js": recipe("Tasks")["lib/tasks.js"]!.replace("n * n", "n * n * n"),
+    expect(await server.statusOf("/fail")).toBe(500);
+    write("svelte", { "lib/tasks.js": "a syntax error" });
+    await until(async () => (await server.statusOf("/fresh")) === 500);
+    write("svelte", { "lib/point.js": POINT.replace("=== 1", "+ 1") });
+    await until(async () => {
+      // Vite's watcher drops a change that follows another within 50 ms, so save until it has noticed.
+      write("svelte", { "lib/tasks.js": recipe("Tasks")["lib/tasks.js"]!.replace("n * n", "n * n * n") });
+      return (await server.statusOf("/fresh")) === 200;
     });
-    await until(async () => (await server.get("/fresh")) === "[8,2]");
+    await until(async () => (await (await fetch(`${server.url}/fresh`)).text()) === "[8,2]");
+    await server.terminate();
   });
+});
+
+test("NestJS injects an actor, and its processes on Node.js and Bun share a 404", async () => {
+  const { "src/main.ts": main, "src/hits.ts": hits } = recipe("NestJS");
+  const routes = `@Get("fail") fail() { return this.hits.fail(); }
+    @Get("missing") missing() {
+      return Cache.open("pages", { capacity: "4MiB", errorTtl: "1h" }).getOrSet("missing", () => {
+        console.error("computed");
+        throw new NotFoundException();
+      });
+    }`;
+  const directory = write("nest", {
+    "tsconfig.json": JSON.stringify({ compilerOptions: { experimentalDecorators: true } }),
+    "src/hits.ts": hits!.replace("add() {", 'fail() { throw new Error("unlucky"); } $&'),
+    "src/main.ts": `import { NotFoundException } from "@nestjs/common"; import { Cache } from "plasmid-store/cache";
+      ${main!.replace('@Get("hits")', `${routes} $&`)}`,
+  });
+  await succeed([ESBUILD_PROGRAM, "src/main.ts", "src/hits.ts", "--outdir=dist"], directory);
+  using stores = new TestFolder();
+  // The second server is a restart, as with `nest start --watch`, and gets the error that the first one has stored.
+  for (const [i, [, runtime]] of RUNTIMES.entries()) {
+    await using server = await serve([...runtime, "dist/main.js"], directory, stores.path);
+    expect([await server.get("/hits"), await server.statusOf("/fail"), await server.get("/hits")]).toEqual([
+      "1",
+      500,
+      "2",
+    ]);
+    expect(await server.statusOf("/missing")).toBe(404);
+    expect((await server.terminate()).includes("computed")).toBe(i === 0);
+  }
 });
 
 describe("a bundle for Node.js that inlines the package", () => {
@@ -338,7 +402,7 @@ describe("the standalone output of Next.js, without its project", () => {
     const modules = join(project, "node_modules");
     cpSync(join(modules, "plasmid-store"), join(modules, "inlined"), { recursive: true });
     write(".", {
-      ...recipe("Tasks"),
+      ...FAILING_TASKS,
       ...recipe("Next.js"),
       ...SITE,
       // Unlike cacheComponents, this allows "use cache" beside the older ways to cache, so one build has them all.
@@ -366,6 +430,10 @@ describe("the standalone output of Next.js, without its project", () => {
       "app/undeployed/route.js": route(
         'import { Counter } from "../../lib/counter.js"; import { openPool } from "../../lib/tasks.js";',
         "await openPool().then(() => Counter.create()).catch(String)",
+      ),
+      "app/fail/route.js": route(
+        'import { openPool, square } from "../../lib/tasks.js";',
+        "await (await openPool()).run(square, 13)",
       ),
       "app/path/route.js": route('import { revalidatePath } from "next/cache";', 'revalidatePath("/") ?? 0'),
       "app/tag/route.js": route('import { revalidateTag } from "next/cache";', 'revalidateTag("data", "max") ?? 0'),
@@ -529,7 +597,10 @@ describe("the standalone output of Next.js, without its project", () => {
       await until(async () => (await pageOf(to)).every((part, i) => part !== before[i]));
       await untilShared();
     }
-    expect(await onNode.stop()).toBe("");
-    expect(withoutSourceMaps(await onBun.stop())).toBe("");
+    for (const server of [onNode, onBun]) {
+      expect([await server.statusOf("/fail"), await server.get("/square")]).toEqual([500, "49"]);
+      // Next.js starts each error with this mark. Nothing precedes that of the task, and none follows.
+      expect(withoutSourceMaps(await server.terminate())).toMatch(/^⨯ [^⨯]*unlucky[^⨯]*$/);
+    }
   });
 });

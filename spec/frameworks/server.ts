@@ -1,9 +1,15 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { attempt } from "../../src/base/attempt.ts";
 import { freePort } from "../support/directory.ts";
+import { until } from "../support/until.ts";
 
 export interface Server extends AsyncDisposable {
   readonly url: string;
   /** Returns the body of the response. */
   get(path: string): Promise<string>;
+  statusOf(path: string): Promise<number>;
+  /** Sends SIGTERM, waits until the server and all processes that it started have exited, and returns its stderr. */
+  terminate(): Promise<string>;
   /** Kills the server, and returns what it wrote to stderr. */
   stop(): Promise<string>;
 }
@@ -67,9 +73,28 @@ export async function serve(command: string[], cwd: string, stores: string, env 
       if (!response.ok) throw new Error(`${path} has the status ${response.status}: ${body}\n${await stop()}`);
       return body;
     },
+    async statusOf(path) {
+      const response = await request(path);
+      await response.arrayBuffer();
+      return response.status;
+    },
+    async terminate() {
+      child.kill("SIGTERM");
+      await until(() => processesWith(`PLASMID_DIRECTORY=${stores}`, `PORT=${PORT}`).length === 0);
+      await child.exited;
+      return await errors;
+    },
     stop,
     [Symbol.asyncDispose]: async () => void (await stop()),
   };
+}
+
+/** The live processes that have these variables. Workers inherit them, but have process groups of their own. */
+export function processesWith(...variables: string[]): string[] {
+  return readdirSync("/proc").filter(pid => {
+    const environment = /^\d+$/.test(pid) && attempt(() => readFileSync(`/proc/${pid}/environ`, "utf8").split("\0"));
+    return environment && variables.every(variable => environment.includes(variable));
+  });
 }
 
 async function isListening(port: number): Promise<boolean> {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { run } from "../../scripts/command.ts";
 import { installNode } from "../../scripts/node/install.ts";
 import { Cache } from "../../src/cache/index.ts";
-import { serve } from "../frameworks/server.ts";
+import { processesWith, serve } from "../frameworks/server.ts";
 import { TestFolder } from "../server/serve.ts";
 import { pack } from "../support/package.ts";
 import { temporaryFolder } from "../support/program.ts";
@@ -31,6 +31,7 @@ const ROUTES = {
     });`,
   packaged: `import { openPool, square } from "jobs";
     export default defineEventHandler(async () => [await (await openPool()).run(square, 7)]);`,
+  missing: "export default defineCachedEventHandler(() => { throw createError({ statusCode: 404 }); });",
   merged: 'export default defineEventHandler(() => import("../lib/tasks.ts").then(() => "", String));',
 };
 
@@ -82,16 +83,32 @@ test.each([
     expect([await second.get("/cached"), await second.get("/store")]).toEqual([value, "[42]"]);
     expect(await second.get("/packaged")).toBe("[49]");
     expect(await second.get("/merged")).toMatch(/Nitro and Nuxt merge.*package in node_modules/);
-    expect([await first.stop(), await second.stop()]).toEqual(["", ""]);
+    expect([await first.statusOf("/missing"), await second.statusOf("/missing")]).toEqual([404, 404]);
+    expect([await first.terminate(), await second.terminate()]).toEqual(["", ""]);
   },
   600_000,
 );
 
-test("the development server uses the real driver on Node.js", async () => {
+test("the development server uses the real driver on Node.js, and stops the workers of its old code", async () => {
   using stores = new TestFolder();
   const dev = [node, "node_modules/.bin/nitro", "dev", "--host", "127.0.0.1", "--port", "$PORT"];
   await using server = await serve(dev, project, stores.path);
-  expect(await server.get("/cached")).toHaveLength(36);
+  const value = await server.get("/cached");
+  expect(value).toHaveLength(36);
   using cache = Cache.open("site", { directory: stores.path });
   await until(() => [...cache.keys()].some(key => key.includes("cached")));
+  const processes = () => processesWith(`PLASMID_DIRECTORY=${stores.path}`);
+  const before = processes();
+  expect([await server.get("/packaged"), await server.statusOf("/missing")]).toEqual([
+    expect.stringContaining("49"),
+    404,
+  ]);
+  const workers = processes().filter(pid => !before.includes(pid));
+  expect(workers).not.toEqual([]);
+  // Nitro replaces the thread that runs the application.
+  await Bun.write(join(project, "routes", "packaged.js"), ROUTES.packaged.replace("7", "8"));
+  await until(async () => /^\[\s*64\s*]$/.test(await (await fetch(`${server.url}/packaged`)).text()));
+  expect(await server.get("/cached")).toBe(value);
+  await until(() => !processes().some(pid => workers.includes(pid)));
+  await server.terminate();
 }, 600_000);
