@@ -18,13 +18,27 @@ export interface MemoryWatch {
 /** Decoding stops at three quarters of what is available, well before the kernel would kill a process. */
 const MAX_USED_PER_AVAILABLE = 3;
 
+/** Measuring takes several percent of a core, so a process skips one poll for each this many bytes that it has left. */
+const BYTES_PER_SKIPPED_POLL = 64 * 2 ** 20;
+const MAX_SKIPPED_POLLS = 15;
+
 const { bounds, exitCode, message } = workerData as MemoryWatch;
 const available = availableMemoryGauge();
 
+let skips = 0;
+let measuredFrom: number | undefined;
+
 startInterval(() => {
-  const used = privateMemory() - bounds[0]!;
+  // Another input may have a lower limit.
+  if (skips-- > 0 && measuredFrom === bounds[0]) return;
+  measuredFrom = bounds[0]!;
+  const used = privateMemory() - measuredFrom;
+  if (used <= 0) return;
   // Measure what is left each time, because other converters and the store take from the same memory.
-  if (used <= 0 || used <= Math.min(bounds[1]!, MAX_USED_PER_AVAILABLE * available())) return;
+  const left = Math.min(bounds[1]!, MAX_USED_PER_AVAILABLE * available()) - used;
+  // What is allocated also reduces what is available.
+  skips = Math.min(MAX_SKIPPED_POLLS, Math.floor(left / (1 + MAX_USED_PER_AVAILABLE) / BYTES_PER_SKIPPED_POLL));
+  if (left >= 0) return;
   try {
     writeSync(2, message);
   } finally {
