@@ -47,7 +47,6 @@ test("the packed tarball runs the README's tour in an empty project without inst
 
   await runExample(tour(), { project, env: packedEnvironment() });
 
-  // The pre-bundled code must find the CSV parser, which is a dependency.
   await Bun.write(join(project, "ids.csv"), "id\n007\n");
   const put = ["put", "ids", "ids.csv", "--key", "id", "--store", freshStore().name, "--directory", directory];
   await bun([join(installed, manifest.bin.plasmid), ...put], project);

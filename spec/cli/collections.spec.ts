@@ -79,8 +79,32 @@ describe("put --key", () => {
     expect(store.peek<unknown>("bytes")).toEqual(new Uint8Array(readFileSync(file)));
     await output([...put, "set", "--lines", "--as", "set"], "a.com\r\n007\r\n");
     expect([...store.peek<SharedSet>("set")!]).toEqual(["a.com", "007"]);
-    for (const flags of ["--columns a:number", "--csv --columns a:date", "--lines --key a"])
+    for (const flags of [
+      "--columns a:number",
+      "--csv --columns a:date",
+      "--lines --key a",
+      "--no-header",
+      "--csv --delimiter ab",
+      "--csv --encoding x",
+    ])
       expect((await run([...put, "refused", file, ...flags.split(" ")])).code).toBe(2);
+  });
+
+  test("takes the options for CSV, believes .tsv, and warns about a merge that loses types", async () => {
+    using folder = temporaryFolder("csv");
+    const store = freshStore();
+    const put = ["put", "--store", store.name];
+    const flags =
+      "--csv --no-header --columns k,n:number --delimiter : --encoding cp1252 --no-quotes --null NA --ragged";
+    await output([...put, "map", "--key", "k", ...flags.split(" ")], Buffer.from('"\x80:NA\nb:1\nc\n', "latin1"));
+    expect([...store.peek<SharedMap>("map")!.values()]).toEqual([{ k: '"€', n: null }, { k: "b", n: 1 }, { k: "c" }]);
+    expect((await run([...put, "map", "--key", "k", "--csv", "--merge"], "k,n\nd,2\n")).err).toContain(
+      "--columns n:number",
+    );
+    const file = join(folder.path, "names.tsv");
+    writeFileSync(file, "name\nSmith, Ann\n");
+    expect(await run([...put, "set", file, "--as", "set", "--header"])).toMatchObject({ code: 0, err: "" });
+    expect([...store.peek<SharedSet>("set")!]).toEqual(["Smith, Ann"]);
   });
 
   test("suggests a shell command for Parquet that can be pasted as is", async () => {

@@ -45,6 +45,15 @@ test("by default, put accepts word counts, which take 35 times their size, and s
   expect(store.peek("a")).toHaveLength(200_000);
 });
 
+test("a row of 30 MB is refused for its width, within 128 MiB", async () => {
+  const put = ["put", "a", "--csv", "--store", freshStore().name, "--max-expansion", "1"];
+  for (const [header, cause] of [
+    ["a,b\n", "the header names 2 columns"],
+    ["", "more than the limit of 1048576 cells"],
+  ] as const)
+    expect((await run(put, Bun.gzipSync(header + "12,".repeat(10_000_000)))).err).toContain(cause);
+});
+
 test("the keys of an object that becomes a map raise the limit", async () => {
   let counted = 0;
   const request = { as: "map", sorted: false, onDecompress: (bytes: number) => (counted += bytes) };

@@ -106,6 +106,11 @@ describe("a PUT of records", () => {
       [["a", 1], "as=set", '"a"\n1'],
       [ENTRIES, "key=id&columns=id:number", "id\n1279631239892172800\n1\n", "text/csv"],
       [["€"], "as=set", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=windows-1252"],
+      [["\x80"], "as=set", Buffer.from("sign\n\x80\n", "latin1"), "text/csv; charset=iso-8859-1"],
+      [["€"], "as=set&no-header&encoding=cp1252", Buffer.of(0x80), "text/csv; charset=utf-8"],
+      [[["DE", "Germany"]], "as=map", "DE,Germany\n", "text/csv; header=absent"],
+      [["Lee, Bo"], "as=set&header=false", "Lee, Bo\n", "text/tab-separated-values"],
+      [[{ a: '"', b: null }, { a: "1" }], "as=list&delimiter=:&no-quotes&null=NA&ragged", 'a:b\n":NA\n1', "text/csv"],
       [RECORDS, "", LINES],
     ] as [unknown[], ...Parameters<typeof send>][]) {
       expect((await send(...request)).status).toBe(201);
@@ -114,6 +119,15 @@ describe("a PUT of records", () => {
     expect(await (await send("key=id", LINES + LINES)).json()).toMatchObject({
       warning: expect.stringContaining("2 of 4"),
     });
+  });
+
+  test("reports what it assumed about CSV", async () => {
+    const guess = await send("as=set", "alice\nbob\n", "text/csv");
+    expect(await guess.json()).toMatchObject({ warning: expect.stringContaining("?no-header") });
+    await send("key=id", '{"id":"a","on":true}');
+    const body = { method: "PUT", body: "id,on\na,false\n", headers: { "content-type": "text/csv" } };
+    const merge = await server.fetch("/v1/stores/main/objects/built?key-field=id&merge", body);
+    expect(await merge.json()).toMatchObject({ warning: expect.stringContaining("?columns=on%3Aboolean") });
   });
 
   test("replaces nothing if it is empty, invalid, too large, or meant for one entry", async () => {
@@ -127,7 +141,10 @@ describe("a PUT of records", () => {
       [400, "cannot change one entry", "key=id", '{"id":1}', "application/json"],
       [400, "line 3, column", "key=id&columns=id:number", "id\n1\nx\n", "text/csv"],
       [400, "add ?allow-empty", "key=id", "", "text/csv"],
-      [400, "needs a header", "as=map", "DE,Germany\n", "text/csv; header=absent"],
+      [400, "?encoding=windows-1252", "as=set", Buffer.of(0x80), "text/csv"],
+      [400, "?encoding needs a name", "as=set&encoding=x", "a\nb", "text/csv"],
+      [400, "?header does not go with ?no-header", "as=set&header&no-header", "a\nb", "text/csv"],
+      [415, "the charset x is unknown", "as=set", "a\nb", "text/csv; charset=x"],
       [400, "records need a Content-Type", "key-field=id", "id,a\n1,2\n", "application/vnd.ms-excel"],
       [415, "?as=list", "", "id,a\n1,2\n", "text/csv"],
       [400, "expected map, set, list", "as=tree", LINES],

@@ -1,17 +1,23 @@
 /** Converts the cells of the CSV columns whose type the user has declared. */
 import { showValue } from "../base/arguments.ts";
+import type { CsvOptions } from "./csv-dialect.ts";
 import { RecordError } from "./json-records.ts";
 
-export const COLUMN_TYPES: readonly string[] = ["string", "number", "decimal", "boolean"];
+export const COLUMN_TYPES: readonly string[] = ["string", "trimmed", "number", "decimal", "boolean"];
 
+/** A longer cell is not repeated in the advice for it. */
+const MAX_MARKER_LENGTH = 40;
 const NUMBER = /^[+-]?(?=[.,]?\d)\d*(?:([.,])\d*)?(?:e[+-]?\d+)?$/i;
 /** Matches a number whose point or comma could separate thousands. */
 const MAYBE_GROUPED = /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/;
 
-/** Parses lists such as `price:number,active:boolean`. Names may contain commas and colons. Types are not checked. */
-export function columnTypesOf(lists: readonly string[]): Map<string, string> {
-  const items = lists.flatMap(list => list.split(/(?<=: ?\w{1,9} ?),/)).map(item => item.split(/:(?=[^:]*$)/));
-  return new Map(items.map(([name, type = ""]) => [name!.trim(), type.trim()]));
+/**
+ * Parses lists such as `price:number,active:boolean`. Types are not checked, and a missing one is empty. Names may
+ * contain colons. They may also contain commas if there is a header, because then each has a type.
+ */
+export function columnsOf({ columns = [], header }: CsvOptions): [name: string, type: string][] {
+  const items = columns.flatMap(list => list.split(header === false ? "," : /(?<=: ?\w{1,9} ?),/));
+  return items.map(item => item.split(/:(?=[^:]*$)/)).map(([name, type = ""]) => [name!.trim(), type.trim()]);
 }
 
 export class Column {
@@ -22,36 +28,55 @@ export class Column {
   constructor(
     readonly name: string,
     readonly type: string,
-    readonly delimiter: string,
+    readonly hasDecimalPoint: boolean,
+    readonly option: CsvOptions["option"],
   ) {}
+
+  get isText(): boolean {
+    return this.type === "string" || this.type === "trimmed";
+  }
 
   /** @throws RecordError if the cell does not have the column's type */
   convert(cell: string, line: number): unknown {
     if (this.type === "string") return cell;
     const text = cell.trim();
+    if (this.type === "trimmed") return text;
     if (text === "") return null;
     if (this.type !== "boolean") return this.#number(text, line);
     if (/^(?:true|yes|[ty1])$/i.test(text)) return true;
     if (/^(?:false|no|[fn0])$/i.test(text)) return false;
-    throw this.#error(text, line, "is not a boolean: write true or false, yes or no, or 1 or 0");
+    throw this.#error(text, line, `is not a boolean: write true or false, yes or no, or 1 or 0${this.#advice(text)}`);
   }
 
   #number(text: string, line: number): number | bigint {
     const [match, mark] = NUMBER.exec(text) ?? [];
     const number = Number(match?.replace(",", "."));
     if (!Number.isFinite(number))
-      throw this.#error(text, line, "is not a number: omit units and thousands separators, or leave it empty");
+      throw this.#error(text, line, `is not a number: omit units and thousands separators${this.#advice(text)}`);
     if (mark === undefined) return Number.isSafeInteger(number) || /e/i.test(text) ? number : BigInt(text);
     this.#decimalMark ??= mark;
     if (mark !== this.#decimalMark)
-      throw this.#error(text, line, `is ambiguous after numbers with "${this.#decimalMark}": use one decimal mark`);
-    const isDecimal = this.type === "decimal" || (mark === "." && this.delimiter === ",") || !MAYBE_GROUPED.test(text);
+      throw this.#error(
+        text,
+        line,
+        `is ambiguous after numbers with "${this.#decimalMark}": use one decimal mark, or ${this.#asType("string")}`,
+      );
+    const isDecimal = this.type === "decimal" || (mark === "." && this.hasDecimalPoint) || !MAYBE_GROUPED.test(text);
     if (isDecimal) this.ambiguity = null;
     else if (this.ambiguity === undefined) {
-      const advice = `remove thousands separators, or use the type decimal if it means ${number}`;
+      const advice = `remove thousands separators, or use ${this.#asType("decimal")} if it means ${number}`;
       this.ambiguity = this.#error(text, line, `is ambiguous: ${advice}`);
     }
     return number;
+  }
+
+  #advice(text: string): string {
+    const marker = text.length > MAX_MARKER_LENGTH ? undefined : text;
+    return `. If it marks a missing value, add ${this.option("null", marker)}. To keep the text, use ${this.#asType("string")}`;
+  }
+
+  #asType(type: string): string {
+    return this.option("columns", `${this.name}:${type}`);
   }
 
   #error(text: string, line: number, problem: string): RecordError {

@@ -1,77 +1,132 @@
-/** Splits CSV into rows of strings. */
-import { countLineBreaks, decodeTextStream } from "../base/text/text-file.ts";
-import type { Chunks } from "./chunks.ts";
-import { DELIMITERS, delimiterOf } from "./file-formats.ts";
+/**
+ * Splits CSV into rows of strings. The fast parsers on npm cannot do this for us: they accept only one kind of line
+ * break, report no lines, and parse an unfinished row again with each chunk. udsv also joins a short row to the next.
+ */
+import { countLineBreaks } from "../base/text/text-file.ts";
 import { MAX_RECORD_LENGTH } from "./json-records.ts";
+import { fail, type MemberOptions } from "./members.ts";
+
+/** A cell takes far more memory than its text, so the length of a row is not limit enough. Excel allows 2^14. */
+const MAX_CELLS = 2 ** 20;
+const [LF, CR, SPACE, QUOTE] = [0x0a, 0x0d, 0x20, 0x22];
+/** The states within a cell. The quote before `AFTER_QUOTE` closes the cell, unless another one follows. */
+const [START, UNQUOTED, QUOTED, AFTER_QUOTE, CLOSED] = [0, 1, 2, 3, 4];
 
 export interface Row {
   readonly cells: string[];
+  /** True at the index of each quoted cell. Undefined if there is none. */
+  quoted: boolean[] | undefined;
   readonly line: number;
 }
 
-interface Dialect {
+export interface Syntax {
   readonly delimiter: string;
-  readonly headerLine: number;
+  readonly hasQuotes: boolean;
   /** Whether a space follows each delimiter, as in a file that was typed. */
   readonly isSpaced: boolean;
+  readonly firstLine: number;
 }
 
-/** Detects the dialect from the start of a file. A title is skipped only if the column `names` identify the header. */
-export function dialectOf(head: string, names: readonly string[]): Dialect {
-  const rows = [...head.matchAll(/(?:"[^"]*"|[^\r\n])+/g)].filter(([row]) => /[^\s",;|]/.test(row));
-  // Excel reads the delimiter from such a line, so some programs write it.
-  const declared = /^"?sep=(.)"?$/i.exec(rows[0]?.[0] ?? "")?.[1];
-  if (declared !== undefined) rows.shift();
-  const candidates = (declared === undefined ? Object.keys(DELIMITERS) : [declared]).map(delimiter => {
-    const cell = new RegExp(`(?:"[^"]*"|[^${RegExp.escape(delimiter)}])+`, "g");
-    const filled = rows.map(([row]) => row.match(cell)?.flatMap(text => text.replaceAll('"', "").trim() || []) ?? []);
-    const found = filled.findIndex(cells => names.every(name => cells.includes(name)));
-    const at = found > 0 && filled.slice(0, found).every(cells => cells.length < filled[found]!.length) ? found : 0;
-    const table = rows.slice(at).map(([row]) => row.replace(/"[^"]*"/g, "_").split(delimiter));
-    const [header = []] = table;
-    const fitting = header.length > 1 ? table.filter(cells => cells.length === header.length).length : 0;
-    const isSpaced = delimiter !== "\t" && fitting > 0 && header.slice(1).every(name => name.startsWith(" "));
-    return { delimiter, at, isSpaced, fitting, hasNames: Number(found === at) };
-  });
-  const best = candidates.sort((a, b) => b.hasNames - a.hasNames || b.fitting - a.fitting)[0]!;
-  // A first row that nothing splits may be a title. Splitting the other rows then reports it. If the user has named
-  // it, it is the only column, and its commas are text or decimal marks.
-  const fallback = declared ?? (names.length === 0 ? (delimiterOf(head) ?? ",") : head.includes(",") ? "\t" : ",");
-  const headerLine = 1 + countLineBreaks(head.slice(0, rows[best.at]?.index ?? 0).replaceAll("\r\n", "\n"));
-  return { delimiter: best.fitting > 0 ? best.delimiter : fallback, headerLine, isSpaced: best.isSpaced };
-}
+/** Takes linear time, wherever the text is cut into pieces. CRLF must have been converted to LF. */
+export class RowReader {
+  /** The row that the next piece continues, with its finished cells. */
+  row: Row;
+  #cell = "";
+  #state = START;
+  #line: number;
+  /** The number of characters that `row` has in earlier pieces. */
+  #length = 0;
 
-/** Yields the rows that are not empty, in batches. @throws SyntaxError; TypeError for an invalid encoding */
-export async function* readRows(chunks: Chunks, { delimiter, headerLine, isSpaced }: Dialect): AsyncGenerator<Row[]> {
-  const { Parser } = await import("csv-parse");
-  const rows: Row[] = [];
-  let line = headerLine;
-  const parser = new Parser({
-    delimiter,
-    record_delimiter: ["\n", "\r"],
-    from_line: headerLine,
-    ltrim: isSpaced,
-    max_record_size: MAX_RECORD_LENGTH,
-    relax_column_count: true,
-    relax_quotes: true,
-    raw: true,
-    on_record(parsed, { lines }) {
-      const { record: cells, raw } = parsed as unknown as { record: string[]; raw: string };
-      // `relax_quotes` allows 5" in a cell, but also text after a closing quote, which hides a lost quote.
-      if (cells.some(cell => cell[0] === '"' && !raw.includes(`"${cell.replaceAll('"', '""')}"`))) throw new Error();
-      if (cells.some(cell => cell.trim() !== "") || raw.trim() === '""') rows.push({ cells, line });
-      line = lines + 1;
-      return null;
-    },
-  });
-  // The callbacks of `write` and `end` receive the errors.
-  parser.on("error", () => {});
-  async function parsed(feed: (done: (error?: unknown) => void) => void): Promise<Row[]> {
-    const cause = await new Promise(feed);
-    if (!cause) return rows.splice(0);
-    const advice = 'end it with a quote, and write "" for a quote within it';
-    throw new SyntaxError(`line ${line}: a quoted cell is not closed properly, or is too long: ${advice}`, { cause });
+  constructor(
+    readonly syntax: Syntax,
+    readonly option: MemberOptions["option"],
+  ) {
+    this.#line = syntax.firstLine;
+    this.row = { cells: [], quoted: undefined, line: this.#line };
   }
-  for await (const text of decodeTextStream(chunks)) yield await parsed(done => parser.write(text, done));
-  yield await parsed(done => parser.end(done));
+
+  /** Returns the rows that end in `text`, except for empty ones. @throws RecordError */
+  read(text: string): Row[] {
+    const { hasQuotes, isSpaced } = this.syntax;
+    const delimiter = this.syntax.delimiter.charCodeAt(0);
+    const find = (mark: string, from: number) => (text.indexOf(mark, from) + 1 || text.length + 1) - 1;
+    // Each is searched for again only once it has been passed, so that a rare one costs no scan per cell.
+    let [nextDelimiter, nextLf, nextCr] = [-1, -1, -1];
+    const rows: Row[] = [];
+    let { row } = this;
+    let cell = this.#cell;
+    let state = this.#state;
+    let rowStart = -this.#length;
+    for (let at = 0; at < text.length; at++) {
+      const start = at;
+      let code = text.charCodeAt(at);
+      if (nextLf < at) nextLf = find("\n", at);
+      if (nextCr < at) nextCr = find("\r", at);
+      if (state === QUOTED) {
+        let hasEscapes = false;
+        for (at = find('"', at); at + 1 < text.length && text.charCodeAt(at + 1) === QUOTE; at = find('"', at + 2))
+          hasEscapes = true;
+        if (nextLf < at || nextCr < at) this.#line += countLineBreaks(text.slice(start, at));
+        cell += hasEscapes ? text.slice(start, at).replaceAll('""', '"') : text.slice(start, at);
+        if (at < text.length) state = AFTER_QUOTE;
+        continue;
+      }
+      if (code !== delimiter && code !== LF && code !== CR) {
+        if (code === QUOTE && hasQuotes && (state === START || state === AFTER_QUOTE)) {
+          if (state === AFTER_QUOTE) cell += '"';
+          row.quoted ??= [];
+          row.quoted[row.cells.length] = true;
+          state = QUOTED;
+          continue;
+        }
+        if (state >= AFTER_QUOTE) {
+          // Text after a closing quote hides a lost quote.
+          if (code !== SPACE) this.#failQuote(row, "is not closed properly");
+          state = CLOSED;
+          continue;
+        }
+        if (isSpaced && state === START && text[at]!.trim() === "") continue;
+        if (nextDelimiter < at) nextDelimiter = find(this.syntax.delimiter, at);
+        at = Math.min(nextDelimiter, nextLf, nextCr);
+        cell += text.slice(start, at);
+        state = UNQUOTED;
+        if (at === text.length) break;
+        code = text.charCodeAt(at);
+      }
+      if (row.cells.push(cell) > MAX_CELLS) fail(row, `the row has more than the limit of ${MAX_CELLS} cells`);
+      cell = "";
+      state = START;
+      if (code === delimiter) continue;
+      checkLength(row, at - rowStart, "row");
+      if (row.cells.some(isFilled) || (row.quoted && row.cells.length === 1 && row.cells[0] === "")) rows.push(row);
+      row = { cells: [], quoted: undefined, line: ++this.#line };
+      rowStart = at + 1;
+    }
+    [this.row, this.#cell, this.#state, this.#length] = [row, cell, state, text.length - rowStart];
+    if (state === QUOTED && this.#length > MAX_RECORD_LENGTH)
+      this.#failQuote(row, `is not closed within the limit of ${MAX_RECORD_LENGTH} characters for a row`);
+    checkLength(row, this.#length, "row");
+    return rows;
+  }
+
+  /** Returns the last row, if no line break follows it. @throws RecordError */
+  end(): Row[] {
+    if (this.#state === QUOTED) this.#failQuote(this.row, "is not closed");
+    return this.read("\n");
+  }
+
+  #failQuote(row: Row, problem: string): never {
+    const options = `If quotes are ordinary text, add ${this.option("no-quotes")}, or else check ${this.option("delimiter")}`;
+    fail(row, `a quoted cell ${problem}: end it with a quote, and write "" for a quote within it. ${options}`);
+  }
+}
+
+export function isFilled(cell: string): boolean {
+  return cell.trim() !== "";
+}
+
+/** @throws RecordError if a row or line is too long */
+export function checkLength(place: { line: number }, length: number, what: string): void {
+  if (length > MAX_RECORD_LENGTH)
+    fail(place, `the ${what} is longer than the limit of ${MAX_RECORD_LENGTH} characters`);
 }

@@ -1,5 +1,5 @@
 import { attempt } from "../base/attempt.ts";
-import { decodeText, encodingOf } from "../base/text/text-file.ts";
+import { decoderOf, decodeText, encodingOf } from "../base/text/text-file.ts";
 import { DecodeError } from "../codec/wire/errors.ts";
 import type { DataFormat } from "./data-formats.ts";
 import { isJsonText, startsAsJsonLines } from "./parse-json.ts";
@@ -165,9 +165,9 @@ function formatOf(bytes: Uint8Array, given: OwnFormat | undefined): FileFormat |
   return isText ? textFormatOf(bytes, text, given) : binaryFormatOf(bytes.subarray(0, SNIFF_BYTES));
 }
 
-export function startOfText(bytes: Uint8Array): string {
+export function startOfText(bytes: Uint8Array, encoding?: string): string {
   // Streaming mode, so that a truncated last character is not treated as invalid.
-  return new TextDecoder(encodingOf(bytes)).decode(bytes.subarray(0, SNIFF_BYTES), { stream: true });
+  return decoderOf(encodingOf(bytes, encoding)).decode(bytes.subarray(0, SNIFF_BYTES), { stream: true });
 }
 
 function binaryFormatOf(head: Uint8Array): FileFormat | undefined {

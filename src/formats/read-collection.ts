@@ -2,22 +2,27 @@
 
 import type { Table } from "@uwdata/flechette";
 import { isPlainObject } from "../base/arguments.ts";
-import { decodeTextStream } from "../base/text/text-file.ts";
-import { type Key, SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { decodeTextStream, EncodingError, encodingNamed } from "../base/text/text-file.ts";
+import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
+import { Builder } from "../collections/write/builder.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
 import { type Input, readAll } from "./chunks.ts";
-import { COLUMN_TYPES } from "./csv-columns.ts";
+import { COLUMN_TYPES, columnsOf } from "./csv-columns.ts";
+import { type CsvOptions, delimiterNamed } from "./csv-dialect.ts";
+import { CsvReader } from "./csv-records.ts";
+import { checkLength } from "./csv-rows.ts";
 import { explainRecords, isArrow, type RecordAdvice, reasonOf, startOfText } from "./file-formats.ts";
 import { setOwn } from "./json-parser.ts";
 import { type InputRecord, JsonRecordReader, MAX_RECORD_LENGTH, RecordError } from "./json-records.ts";
 import { Members } from "./members.ts";
 import { parseText } from "./parse-json.ts";
 import { Scalar } from "./scalars.ts";
-import { type CsvOptions, readCsv, readLines } from "./text-records.ts";
 
 export const COLLECTION_KINDS = ["map", "set", "list"] as const;
+/** Their constructors take a layout, and are private only to keep them out of the public API. */
+const CLASSES = { map: SharedMap, set: SharedSet, list: SharedList };
 const FORMAT_NAMES = { json: "JSON", jsonLines: "JSON", arrow: "Arrow", csv: "CSV", lines: "text" };
 /** Matches an object, an array, or a number on its own line. A CSV header is none of these. */
 const JSON_START = /^\s*(?:\{\s*["}]|\[\s*[[\]{"\d-]|-?[\d.]+(?:[\r\n]|$))/;
@@ -28,6 +33,8 @@ export interface CollectionRequest extends CsvOptions, RecordAdvice {
   readonly format: keyof typeof FORMAT_NAMES | undefined;
   /** Without a `format`, the input is then CSV, unless it starts as JSON. */
   readonly hasCsvExtension?: boolean;
+  /** The encoding of CSV or lines without a byte-order mark, as `encodingNamed` returns it. Default: UTF-8. */
+  readonly encoding?: string | undefined;
   /** Builds an array instead of a SharedList. */
   readonly isArray?: boolean;
   /** Names the input in messages. */
@@ -45,16 +52,27 @@ export interface ReadValue {
   /** Whether the input is one JSON value, which was taken as the only record. */
   readonly isOneValue?: boolean;
   readonly warning?: string;
+  /** Returns the `warning` for a merge into `old`. */
+  mergeWarning?(old: unknown): string | undefined;
 }
 
 /** Returns what is wrong with a combination of options, if anything. */
 export function requestProblem(
-  { as, key, sorted, format, columns = new Map(), option }: CollectionRequest,
-  { merge, replace }: { merge?: boolean; replace?: boolean },
+  request: CollectionRequest,
+  { merge, replace, encoding }: { merge?: boolean; replace?: boolean; encoding?: string | undefined },
 ): string | undefined {
-  for (const [name, type] of columns)
-    if (!COLUMN_TYPES.includes(type))
+  const { as, key, sorted, format, header, delimiter, option } = request;
+  const names = new Set<string>();
+  for (const [name, type] of columnsOf(request)) {
+    if (!COLUMN_TYPES.includes(type) && (type !== "" || header !== false))
       return `${option("columns")} needs NAME:TYPE for ${JSON.stringify(name)}, with one of ${COLUMN_TYPES.join(", ")}`;
+    if (header === false && names.has(name)) return `${option("columns")} repeats the name ${JSON.stringify(name)}`;
+    if (name !== "") names.add(name);
+  }
+  if (delimiter !== undefined && delimiterNamed(delimiter) === undefined)
+    return `${option("delimiter")} needs the word tab, or one character other than a quote or a line break, not ${JSON.stringify(delimiter)}`;
+  if (encoding !== undefined && encodingNamed(encoding) === undefined)
+    return `${option("encoding")} needs a name such as windows-1252, iso-8859-2, shift_jis or utf-16le, not ${JSON.stringify(encoding)}`;
   if (format === "lines" && as === "map") return `lines have no keys: use ${option("as", "set")}, or a list`;
   if (merge && replace)
     return `${option("merge")} keeps the other entries, so it does not go with ${option("replace")}`;
@@ -76,14 +94,15 @@ export function pathOf(steps: readonly string[]): string | undefined {
 
 /** @throws RecordError with a complete message if the input is invalid; any error of the input's chunks */
 export async function readCollection(input: Input, request: CollectionRequest): Promise<ReadValue> {
-  const { as, path, sorted, source } = request;
-  const head = startOfText(input.head);
-  const isCsv = request.hasCsvExtension && !JSON_START.test(head);
+  const { as, path, sorted, source, encoding, option } = request;
+  const head = startOfText(input.head, encoding);
+  const startsAsJson = request.header === undefined && JSON_START.test(head);
+  const isCsv = request.hasCsvExtension && !startsAsJson;
   const format = isArrow(input.head) ? "arrow" : (request.format ?? (isCsv ? "csv" : "json"));
   const isJson = format === "json" || format === "jsonLines";
   const isText = format === "csv" || format === "lines";
   const isBinary = head.includes("\0");
-  const warnings: string[] = [];
+  const csv = format === "csv" ? new CsvReader(head, request) : undefined;
   const allowsObject = as === "map" && request.key === undefined;
   const reader = new JsonRecordReader({ path, allowsObject, holdsRecords: first => holdsRecords(request, first) });
   const members = new Members(request);
@@ -99,32 +118,47 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     if (path !== undefined) throw new RecordError(`only JSON needs a path: omit ${request.option("path")}`);
     if (!isText) return readTable();
     if (isBinary) throw new SyntaxError("it has zero bytes, so it is not in UTF-8");
-    if (format === "lines") return readLines(input);
-    if (JSON_START.test(head)) throw new SyntaxError("it starts with a JSON value instead of a header");
-    return readCsv(input, request, warnings);
+    const texts = decodeTextStream(input.chunks, encoding);
+    if (csv === undefined) return readLines(texts);
+    if (!startsAsJson) return csv.read(texts);
+    const advice = `if it is CSV, add ${option("header")} or ${option("no-header")}`;
+    throw new SyntaxError(`it starts with a JSON value instead of a header: ${advice}`);
   }
-  async function* stream<Member>(): AsyncGenerator<Member> {
-    try {
-      for await (const records of batches()) {
-        for (const record of records) yield members.of(record) as Member;
+  function explained(error: unknown): unknown {
+    const isSyntax = error instanceof SyntaxError || error instanceof TypeError;
+    if (!isSyntax && !(error instanceof RecordError)) return error;
+    // The first cell of a CSV file can be valid JSON.
+    const isKnown = isArrow(input.head) || members.count > 1 || (isText && !isBinary);
+    const advice = isText ? { ...request, key: undefined } : request;
+    const explanation = isKnown ? undefined : explainRecords(input.head, input.isCompressed, advice);
+    const problem = isSyntax || explanation !== undefined ? ` is not valid ${FORMAT_NAMES[format]}:` : ",";
+    const isUtf16 = isBinary && (explanation?.includes("UTF-16") ?? true);
+    const example = isUtf16 ? `utf-16${input.head[0] === 0 ? "be" : "le"}` : "windows-1252";
+    const remedy =
+      isText && (isUtf16 || error instanceof EncodingError)
+        ? `, or name its encoding, as in ${option("encoding", example)}`
+        : "";
+    return new RecordError(`${source}${problem} ${reasonOf(error, explanation)}${remedy}`, { cause: error });
+  }
+  // `fromAsync` would await each member, which takes longer than parsing it.
+  const builder = new Builder();
+  const array: unknown[] = [];
+  try {
+    for await (const records of batches()) {
+      for (const record of records) {
+        const member = members.of(record);
+        if (as === "map") builder.addEntry(member);
+        else if (as === "set") builder.addKey(member);
+        else if (request.isArray) array.push(member);
+        else builder.addElement(member);
       }
-    } catch (error) {
-      const isSyntax = error instanceof SyntaxError || error instanceof TypeError;
-      if (!isSyntax && !(error instanceof RecordError)) throw error;
-      // The first cell of a CSV file can be valid JSON.
-      const isKnown = isArrow(input.head) || members.count > 1 || (isText && !isBinary);
-      const advice = isText ? { ...request, key: undefined } : request;
-      const explanation = isKnown ? undefined : explainRecords(input.head, input.isCompressed, advice);
-      const problem = isSyntax || explanation !== undefined ? ` is not valid ${FORMAT_NAMES[format]}:` : ",";
-      throw new RecordError(`${source}${problem} ${reasonOf(error, explanation)}`, { cause: error });
     }
+  } catch (error) {
+    throw explained(error);
   }
-  const build = {
-    map: () => SharedMap.fromAsync(stream<[Key, unknown]>(), { sorted }),
-    set: () => SharedSet.fromAsync(stream<Key>(), { sorted }),
-    list: () => (request.isArray ? Array.fromAsync(stream()) : SharedList.fromAsync(stream())),
-  };
-  const collection = await build[as]();
+  const collection: unknown = request.isArray
+    ? array
+    : Reflect.construct(CLASSES[as], [as === "list" ? builder.finishList() : await builder.finishKeyedAsync(sorted)]);
   if (as === "list" && path === undefined && reader.arrays > 0 && reader.values > 1)
     throw new RecordError(
       `${source} has an array among several values: to make each value one element, ${request.howToRead("jsonLines")}`,
@@ -135,11 +169,18 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   const warning = mayBeLines
     ? `${source} has several arrays, whose elements were read as records: for keys that are arrays, ${request.howToRead("jsonLines")}`
     : members.warning(collection instanceof SharedMap ? collection.size : members.count);
+  const allWarnings = () =>
+    [members.count === 0 ? `${source} has no records` : (warning ?? []), csv?.warnings ?? []].flat().join("; ") ||
+    undefined;
   return {
     value: collection,
     isBlank: isJson ? reader.values === 0 : members.count === 0 && !isWholeTable,
     isOneValue: reader.values === 1 && reader.arrays === 0,
-    warning: members.count === 0 ? `${source} has no records` : warnings.concat(warning ?? []).join("; ") || undefined,
+    warning: allWarnings(),
+    mergeWarning(old) {
+      csv?.checkMerge(old, collection);
+      return allWarnings();
+    },
   };
 }
 
@@ -155,6 +196,21 @@ function holdsRecords({ as, key, format }: CollectionRequest, first: string): bo
 async function* readJson({ chunks }: Input, reader: JsonRecordReader): AsyncGenerator<Iterable<InputRecord>> {
   for await (const text of decodeTextStream(chunks)) yield reader.read(text);
   yield reader.read("", true);
+}
+
+/** Yields the lines that are not blank. They are trimmed, because an invisible space would make a lookup miss. */
+async function* readLines(texts: AsyncIterable<string>): AsyncGenerator<InputRecord[]> {
+  let [rest, line] = ["", 0];
+  const records = (lines: string[]) =>
+    lines.map(text => ({ value: text.trim(), line: ++line })).filter(({ value }) => value !== "");
+  for await (const text of texts) {
+    const lines = text.split(/[\r\n]/);
+    lines[0] = rest + lines[0];
+    checkLength({ line: line + 1 }, lines[0].length, "line");
+    rest = lines.pop()!;
+    yield records(lines);
+  }
+  yield records([rest]);
 }
 
 /** If the input is a single object (a map's JSON form), yields its `[key, value]` pairs. Other input is unchanged. */

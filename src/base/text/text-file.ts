@@ -1,6 +1,16 @@
 import { toHex } from "../../runtime/values/hex.ts";
+import { attempt } from "../attempt.ts";
 
-type Encoding = "utf-8" | "utf-16le" | "utf-16be";
+/** A name that `encodingNamed` returns, or "latin1", which TextDecoder would take for Windows-1252. */
+type Encoding = string;
+
+/** The bytes are not valid in the encoding that was assumed. */
+export class EncodingError extends TypeError {}
+
+/** Returns the standard name of an encoding such as "cp1252", or undefined if it is unknown. */
+export function encodingNamed(label: string): Encoding | undefined {
+  return attempt(() => new TextDecoder(label as Bun.Encoding).encoding);
+}
 
 /**
  * Decodes a text file in UTF-8, or in UTF-16 with a byte-order mark. Strips the mark and converts CRLF to LF, so the
@@ -9,64 +19,82 @@ type Encoding = "utf-8" | "utf-16le" | "utf-16be";
  * @throws TypeError with the line, if the bytes are not valid text
  */
 export function decodeText(bytes: Uint8Array): string {
-  return decode(bytes, checkedEncodingOf(bytes), 1, true);
+  const encoding = checkedEncodingOf(bytes);
+  return decode(decoderOf(encoding, { fatal: true }), bytes, 1, false);
 }
 
-/** Like `decodeText`, for a file that arrives in chunks. The first chunk must contain the whole byte-order mark. */
-export async function* decodeTextStream(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  let encoding: Encoding | undefined;
+/**
+ * Like `decodeText`, for a file that arrives in chunks. The first chunk must contain the whole byte-order mark.
+ *
+ * @param declared the encoding of a file without such a mark
+ */
+export async function* decodeTextStream(
+  chunks: AsyncIterable<Uint8Array>,
+  declared?: Encoding,
+): AsyncGenerator<string> {
+  let decoder: Decoder | undefined;
   let held: Uint8Array = new Uint8Array(0);
   let line = 1;
   let isStart = true;
   for await (const chunk of chunks) {
-    encoding ??= checkedEncodingOf(chunk);
+    decoder ??= decoderOf(checkedEncodingOf(chunk, declared), { fatal: true, ignoreBOM: true });
     const bytes = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
-    const end = completeLength(bytes, encoding);
-    const text = decode(bytes.subarray(0, end), encoding, line, isStart);
+    const end = completeLength(bytes, decoder.encoding);
+    // UTF is cut between characters, so it needs no streaming mode, which is slower.
+    const text = decode(decoder, bytes.subarray(0, end), line, !decoder.encoding.startsWith("utf-"));
     held = bytes.subarray(end);
     line += countLineBreaks(text);
+    yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
     isStart &&= end === 0;
-    yield text;
   }
-  yield decode(held, encoding ?? "utf-8", line, isStart);
+  const text = decoder === undefined ? "" : decode(decoder, held, line, false);
+  yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
+}
+
+interface Decoder {
+  readonly encoding: Encoding;
+  decode(bytes: Uint8Array, options: { stream: boolean }): string;
+}
+
+export function decoderOf(encoding: Encoding, options?: { fatal?: boolean; ignoreBOM?: boolean }): Decoder {
+  if (encoding !== "latin1") return new TextDecoder(encoding as Bun.Encoding, options);
+  return { encoding, decode: bytes => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1") };
 }
 
 /** Returns the length of a chunk without a last character that the next chunk may continue, such as the CR of a CRLF. */
 function completeLength(bytes: Uint8Array, encoding: Encoding): number {
   const { length } = bytes;
-  if (encoding === "utf-8") {
+  if (encoding === "utf-8")
     for (let at = length - 1; at >= length - 3 && bytes[at]! >= 0x80; at--) if (bytes[at]! >= 0xc0) return at;
-    return bytes[length - 1] === 0x0d ? length - 1 : length;
-  }
+  if (!encoding.startsWith("utf-16")) return bytes[length - 1] === 0x0d ? length - 1 : length;
   const end = length - (length % 2);
   const [high, low] = encoding === "utf-16be" ? [bytes[end - 2], bytes[end - 1]] : [bytes[end - 1], bytes[end - 2]];
   return (high === 0 && low === 0x0d) || (high! & 0xfc) === 0xd8 ? end - 2 : end;
 }
 
-function decode(bytes: Uint8Array, encoding: Encoding, line: number, isStart: boolean): string {
+function decode(decoder: Decoder, bytes: Uint8Array, line: number, stream: boolean): string {
   try {
-    return new TextDecoder(encoding, { fatal: true, ignoreBOM: !isStart }).decode(bytes).replaceAll("\r\n", "\n");
+    return decoder.decode(bytes, { stream }).replaceAll("\r\n", "\n");
   } catch (error) {
-    throw error instanceof TypeError ? invalidText(bytes, encoding, line) : error;
+    throw error instanceof TypeError ? invalidText(bytes, decoder.encoding, line) : error;
   }
 }
 
 /** Returns the error for bytes that are not valid in `encoding`. They start on the line `firstLine` of their file. */
 export function invalidText(bytes: Uint8Array, encoding: Encoding, firstLine = 1): TypeError {
-  const text = new TextDecoder(encoding, { ignoreBOM: true }).decode(bytes);
+  const text = decoderOf(encoding, { ignoreBOM: true }).decode(bytes, { stream: false });
   // The decoder writes U+FFFD for invalid bytes, but the file may also contain that character itself.
   const replacement = { "utf-8": [0xef, 0xbf, 0xbd], "utf-16le": [0xfd, 0xff], "utf-16be": [0xff, 0xfd] }[encoding];
   let [index, offset] = [0, 0];
   for (const match of text.matchAll(/\ufffd/g)) {
     offset += Buffer.byteLength(text.slice(index, match.index), encoding === "utf-8" ? "utf8" : "utf16le");
     index = match.index;
-    if (replacement.some((byte, i) => bytes[offset + i] !== byte)) break;
+    if (replacement?.some((byte, i) => bytes[offset + i] !== byte) ?? true) break;
   }
   const line = firstLine + countLineBreaks(text.slice(0, index).replaceAll("\r\n", "\n"));
   const byte = toHex(bytes.subarray(offset, offset + 1)).toUpperCase();
-  return new TypeError(
-    `it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has the byte 0x${byte})`,
-  );
+  const what = replacement === undefined ? "an invalid byte" : `the byte 0x${byte}`;
+  return new EncodingError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has ${what})`);
 }
 
 export function countLineBreaks(text: string): number {
@@ -75,14 +103,15 @@ export function countLineBreaks(text: string): number {
   return count;
 }
 
-function checkedEncodingOf(head: Uint8Array): Encoding {
+function checkedEncodingOf(head: Uint8Array, declared?: Encoding): Encoding {
   if (isUtf32(head)) throw new TypeError("it is in UTF-32: save it as UTF-8");
-  return encodingOf(head);
+  return encodingOf(head, declared);
 }
 
-/** Detects the encoding from the byte-order mark. Defaults to UTF-8. */
-export function encodingOf([a, b]: Uint8Array): Encoding {
-  return a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : "utf-8";
+/** Detects the encoding from the byte-order mark. Defaults to `declared`. */
+export function encodingOf([a, b, c]: Uint8Array, declared: Encoding = "utf-8"): Encoding {
+  if (a === 0xef && b === 0xbb && c === 0xbf) return "utf-8";
+  return a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : declared;
 }
 
 /** Detects a UTF-32 byte-order mark. Check it before UTF-16, because the UTF-32LE mark starts with the UTF-16LE one. */

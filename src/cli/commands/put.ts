@@ -37,7 +37,7 @@ import { openStore, type StoreOptions, storeNameOf, updateName } from "../shared
 const KINDS = {
   json: "the file is JSON: put its value",
   jsonLines: "the file is JSON Lines: put an array of its values",
-  csv: "the file is CSV or TSV with a header: put an array of its records",
+  csv: "the file is CSV or TSV: put an array of its records",
   lines: "the file has a string on each line: put an array of them",
   text: "the file is text: put a string",
   npy: "the file is a NumPy array: put a Tensor",
@@ -77,6 +77,7 @@ export const put = command("put", {
     "plasmid put catalog products.jsonl --key sku --store main --replace --pin-name",
     "plasmid put catalog changes.jsonl --key sku --merge --store main",
     "plasmid put prices prices.csv --key sku --columns price:number,active:boolean --store main",
+    "plasmid put titles titles.tsv --key tconst --no-quotes --null '\\N' --store main",
     "plasmid put places places.geojson --path features --key id --store main",
     "plasmid put copy catalog.jsonl --as map --store main",
     "echo '{\"rate\":3}' | plasmid put config --json --store main --replace",
@@ -96,6 +97,14 @@ put
   )
   .option("--path <PATH>", "with --key or --as: the records are in this array, such as data or result.items", collect)
   .option("--columns <TYPES>", "convert these CSV columns from strings, as in price:number,active:boolean", collect)
+  .option("--header", "the CSV has a header, even if it looks like data or repeats a name")
+  .option("--no-header", "the CSV has no header: --columns lists all names, as in date,payee,amount:number")
+  .option("--delimiter <CHARACTER>", "the character between CSV cells, or the word tab (default: detected)")
+  .option("--encoding <NAME>", "the encoding of CSV or lines, such as windows-1252 (default: UTF-8)")
+  .option("--quotes", "quotes enclose CSV cells, which is the default: don't warn about them in TSV")
+  .option("--no-quotes", "quotes in CSV are ordinary text")
+  .option("--null <TEXT>", "store CSV cells with this text as null, such as NA; may be repeated", collect)
+  .option("--ragged", "accept CSV rows with fewer or more cells than the header")
   .option("--sorted", "order the map or set by key, for range and prefix queries")
   .option("--merge", "with --key or --as: keep the other entries of the name's map or set, if it has one")
   .option("--replace", "rebind the name if it is already taken")
@@ -139,7 +148,10 @@ put
           // An update may rewrite the whole collection, however small the input is.
           limit.end();
           const changes = read.value as SharedMap | SharedSet;
-          const change = (old: unknown) => merged(old, changes, { store: store.name, name });
+          const change = (old: unknown) => {
+            warning = read.mergeWarning?.(old);
+            return merged(old, changes, { store: store.name, name });
+          };
           return await updateName(store, name, change, { pin: putOptions.pin, signal });
         }
         // Empty bytes and an empty string are valid values, so a script may pass them on purpose.

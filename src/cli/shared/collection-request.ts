@@ -1,6 +1,6 @@
 /** The options with which `plasmid put` builds a collection. */
 import { basename } from "node:path";
-import { columnTypesOf } from "../../formats/csv-columns.ts";
+import { encodingNamed } from "../../base/text/text-file.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
 import { type CollectionRequest, pathOf, requestProblem } from "../../formats/read-collection.ts";
 import { UsageError } from "./command.ts";
@@ -12,11 +12,18 @@ export interface CollectionFlags {
   as?: CollectionRequest["as"];
   path?: string[];
   columns?: string[];
+  header?: boolean;
+  delimiter?: string;
+  encoding?: string;
+  quotes?: boolean;
+  null?: string[];
+  ragged?: true;
   sorted?: true;
   merge?: true;
   replace?: true;
 }
 
+const CSV_FLAGS = ["columns", "header", "delimiter", "encoding", "quotes", "null", "ragged"] as const;
 /** The flags that a suggested command repeats, by their names in Commander. */
 const REPEATED = ["key", "as", "sorted", "merge", "store", "directory", "create", "replace", "pin", "pinName"];
 
@@ -27,11 +34,15 @@ export function collectionRequestOf(
   kind: Exclude<OwnFormat, "save"> | undefined,
   flags: CollectionFlags,
 ): CollectionRequest | undefined {
-  const { key: keys = [], columns = [], path = [], sorted = false } = flags;
+  const { key: keys = [], path = [], sorted = false, columns, header, delimiter, encoding, quotes, ragged } = flags;
   const key = keys.at(-1);
   const isArray = key === undefined && flags.as === undefined;
   const hasCsvExtension = !isArray && kind === undefined && /\.[ct]sv(?:\.gz)?$/i.test(file);
-  if (columns.length > 0 && kind !== "csv" && !hasCsvExtension) throw new UsageError("--columns needs --csv");
+  const csvFlag = CSV_FLAGS.find(name => flags[name] !== undefined && !(name === "encoding" && kind === "lines"));
+  if (csvFlag !== undefined && kind !== "csv" && !hasCsvExtension)
+    throw new UsageError(
+      `--${flags[csvFlag] === false ? "no-" : ""}${csvFlag} needs --csv${csvFlag === "encoding" ? " or --lines" : ""}`,
+    );
   if (isArray) {
     const stray = (["sorted", "path", "merge"] as const).find(name => flags[name] !== undefined);
     if (stray !== undefined) throw new UsageError(`--${stray} needs --key FIELD or --as KIND`);
@@ -45,7 +56,14 @@ export function collectionRequestOf(
     as: flags.as ?? (isArray ? "list" : "map"),
     isArray,
     hasCsvExtension,
-    columns: columnTypesOf(columns),
+    isTsv: /\.tsv(?:\.gz)?$/i.test(file),
+    columns,
+    header,
+    delimiter,
+    encoding: encoding && encodingNamed(encoding),
+    quotes,
+    nulls: flags.null,
+    ragged,
     key,
     path: pathOf(path),
     sorted,

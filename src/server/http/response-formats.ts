@@ -14,6 +14,7 @@ export const OCTETS = "application/octet-stream";
 export const JSON_TYPE = "application/json";
 export const JSON_LINES = "application/x-ndjson";
 export const CSV = "text/csv";
+export const TSV = "text/tab-separated-values";
 export const NPY = "application/x-npy";
 export const ARROW = "application/vnd.apache.arrow.stream";
 export const ARROW_FILE = "application/vnd.apache.arrow.file";
@@ -79,7 +80,7 @@ export function asBodyOf<T>(type: string, body: Uint8Array, read: () => T): T {
 }
 
 export function formatOfType(type: string): OwnFormat | undefined {
-  if (type === CSV || type === "text/tab-separated-values") return "csv";
+  if (type === CSV || type === TSV) return "csv";
   if (type === JSON_LINES) return "jsonLines";
   return type === ARROW_FILE ? "arrow" : (DATA_FORMATS.find(form => form.type === type)?.name as OwnFormat | undefined);
 }

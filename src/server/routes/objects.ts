@@ -9,7 +9,7 @@ import { checkContent } from "../http/message.ts";
 import { mayNameEntry } from "../http/misspelt.ts";
 import { evaluatePreconditions, isConditional, isCreateOnly } from "../http/preconditions.ts";
 import { entryKeys, flag, seconds } from "../http/query.ts";
-import { BODY_TYPES, CSV, FORM_TYPES, OFFERS, typeOf } from "../http/response-formats.ts";
+import { BODY_TYPES, CSV, FORM_TYPES, OFFERS, TSV, typeOf } from "../http/response-formats.ts";
 import { sendJson } from "../http/send.ts";
 import { REMOTE_OBJECT_TIMEOUT_MS } from "../timeouts.ts";
 import { KEY_ALIAS, PAGING, requestSignal, sendListing, storeOf } from "./call.ts";
@@ -187,7 +187,7 @@ const PUT = {
     "Stores the body as an object. With Content-Length, an octet stream, a .npy file or an Arrow stream or file goes straight into the store. JSON Lines become an array. With `key-field` or `as`, the records of JSON Lines, JSON, CSV or Arrow become a collection, or with `merge` are set in the existing one. With `entry`, one entry of a map or set is set.",
   access: "write",
   headers: CONDITIONS,
-  accepts: [...BODY_TYPES, CSV],
+  accepts: [...BODY_TYPES, CSV, TSV],
   answers: {
     201: "created; Location holds the object's path",
     409: "the name is taken",
@@ -214,6 +214,22 @@ const FLAGS = [
   { name: "as", about: "map: build a SharedMap of [key, value] pairs; set: a SharedSet; list: a SharedList" },
   { name: "path", about: "with key-field or as: the records are in this array, such as data or result.items" },
   { name: "columns", about: "convert these CSV columns from strings, as in price:number,active:boolean" },
+  { name: "header", about: "the CSV has a header, even if it looks like data or repeats a name", type: "boolean" },
+  {
+    name: "no-header",
+    about: "the CSV has no header: columns lists all names, as in date,payee,amount:number",
+    type: "boolean",
+  },
+  { name: "delimiter", about: "the character between CSV cells, or the word tab; detected by default" },
+  { name: "encoding", about: "the encoding of the CSV, such as windows-1252; overrides the charset" },
+  {
+    name: "quotes",
+    about: "quotes enclose CSV cells, which is the default: don't warn about them in TSV",
+    type: "boolean",
+  },
+  { name: "no-quotes", about: "quotes in the CSV are ordinary text", type: "boolean" },
+  { name: "null", about: "store CSV cells with this text as null, such as NA; may be repeated" },
+  { name: "ragged", about: "accept CSV rows with fewer or more cells than the header", type: "boolean" },
   { name: "sorted", about: "order the map or set by key", type: "boolean" },
   { name: "allow-empty", about: "replace an object even if the body has no JSON value", type: "boolean" },
 ] as const;

@@ -1,10 +1,10 @@
 import { NameTakenError } from "../../base/errors.ts";
+import { encodingNamed } from "../../base/text/text-file.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import type { SharedMap, SharedSet } from "../../collections/index.ts";
 import { type ArrowInput, openArrow } from "../../formats/arrow.ts";
 import { merged } from "../../formats/change-collection.ts";
 import { chunksIn, GzipError, type Input, limited, openInput, readAll } from "../../formats/chunks.ts";
-import { columnTypesOf } from "../../formats/csv-columns.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import {
@@ -25,7 +25,7 @@ import {
   stillBoundTo,
 } from "../../store/write/put-condition.ts";
 import { badBody, badRequest, type HttpError } from "../http/http-error.ts";
-import { charsetOf, decodeExactly } from "../http/media-types.ts";
+import { encodingOfType, parametersOf } from "../http/media-types.ts";
 import { isConditional, isCreateOnly, unmetPrecondition } from "../http/preconditions.ts";
 import { flag } from "../http/query.ts";
 import {
@@ -37,6 +37,7 @@ import {
   JSON_LINES,
   JSON_TYPE,
   parseBody,
+  TSV,
   typeOf,
 } from "../http/response-formats.ts";
 import { type Change, entryChange, updateName } from "./change-entries.ts";
@@ -104,10 +105,14 @@ export async function putWhole(call: JobCall, body: Uint8Array): Promise<Stored>
   };
   if (setsEntry(call)) return released(call, await update(await entryChange(call, body)));
   const request = collectionRequestOf(call);
-  const { value, isBlank, isOneValue, warning } = await readRecords(call, body, request);
+  const { value, isBlank, isOneValue, warning, mergeWarning } = await readRecords(call, body, request);
   if (flag(call.query, "merge")) {
-    const merge = (old: unknown) => merged(old, value as SharedMap | SharedSet, { store: store.name, name });
-    return released(call, await update(merge), warning);
+    let lastWarning: string | undefined;
+    const ref = await update(old => {
+      lastWarning = mergeWarning?.(old);
+      return merged(old, value as SharedMap | SharedSet, { store: store.name, name });
+    });
+    return released(call, ref, lastWarning);
   }
   // The client meant to change one entry, and must not replace all of them.
   if (isOneValue && request?.format === "json" && request.key !== undefined) throw notOneEntry(warning);
@@ -151,14 +156,8 @@ async function readRecords(
   try {
     const opened = await openInput(chunksIn(body), call.countInput);
     const input: Input = { ...opened, chunks: limited(opened.chunks, maxBody, () => tooLarge(maxBody)) };
-    const type = call.request.headers["content-type"];
-    const isRecoded = request?.format === "csv" && charsetOf(type) !== "utf-8";
-    if (request !== undefined && !isRecoded) return await readCollection(input, request);
+    if (request !== undefined) return await readCollection(input, request);
     const bytes = input.isCompressed ? await readAll(input.chunks) : body;
-    if (isRecoded) {
-      const text = asBodyOf(CSV, bytes, () => decodeExactly(bytes, type));
-      return await readCollection(await openInput(chunksIn(Buffer.from(text))), request);
-    }
     const value = asBodyOf(JSON_LINES, bytes, () => parseJsonLines(bytes));
     return { value, isBlank: value.length === 0 };
   } catch (error) {
@@ -185,8 +184,6 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
     if (query.has("key")) throw notOneEntry();
     throw badRequest(`records need a Content-Type: send application/json, ${JSON_LINES}, ${CSV} or ${ARROW_FILE}`);
   }
-  if (/;\s*header="?absent/i.test(call.request.headers["content-type"] ?? "") && format === "csv")
-    throw badRequest("CSV needs a header: add a first line that names the columns");
   const maxExpanded = MAX_TABLE_EXPANSION * call.maxBody;
   let expanded = 0;
   const request: CollectionRequest = {
@@ -195,7 +192,7 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
     path: pathOf(query.getAll("path")),
     sorted,
     format,
-    columns: format === "csv" ? columnTypesOf(query.getAll("columns")) : undefined,
+    ...(format === "csv" && csvOptionsOf(call)),
     source: "the body",
     option: (name, value) =>
       `?${name === "key" ? "key-field" : name}${value === undefined ? "" : `=${encodeURIComponent(value)}`}`,
@@ -210,9 +207,33 @@ function collectionRequestOf(call: JobCall): CollectionRequest | undefined {
     },
     onDecompress: call.countInput,
   };
-  const problem = requestProblem(request, { merge, replace: flag(query, "replace") });
+  const encoding = format === "csv" ? (query.get("encoding") ?? undefined) : undefined;
+  const problem = requestProblem(request, { merge, replace: flag(query, "replace"), encoding });
   if (problem !== undefined) throw badRequest(problem);
   return request;
+}
+
+/** The query overrides the parameters of the media type. @throws HttpError */
+function csvOptionsOf({ request, query }: JobCall): Partial<CollectionRequest> {
+  const type = request.headers["content-type"] ?? "";
+  const header = parametersOf(type).get("header");
+  const encoding = query.get("encoding");
+  const choice = (name: string): boolean | undefined => {
+    const yes = query.has(name) ? flag(query, name) : undefined;
+    if (!flag(query, `no-${name}`)) return yes;
+    if (yes) throw badRequest(`?${name} does not go with ?no-${name}`);
+    return false;
+  };
+  return {
+    isTsv: typeOf(request) === TSV,
+    columns: query.getAll("columns"),
+    header: choice("header") ?? (header === "present" ? true : header === "absent" ? false : undefined),
+    delimiter: query.get("delimiter") ?? undefined,
+    encoding: encoding === null ? encodingOfType(type) : encodingNamed(encoding),
+    quotes: choice("quotes"),
+    nulls: query.getAll("null"),
+    ragged: flag(query, "ragged"),
+  };
 }
 
 function notOneEntry(warning?: string): HttpError {

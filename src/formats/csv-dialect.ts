@@ -1,0 +1,148 @@
+/** The options for CSV, and the detection of what they leave open. */
+import { showValue } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
+import { countLineBreaks } from "../base/text/text-file.ts";
+import { isFilled, RowReader, type Syntax } from "./csv-rows.ts";
+import { DELIMITERS, delimiterOf } from "./file-formats.ts";
+import type { MemberOptions } from "./members.ts";
+
+/** An option that is undefined is guessed, with a warning if the guess is uncertain. */
+export interface CsvOptions extends MemberOptions {
+  /** Lists such as `price:number,active:boolean`. */
+  readonly columns?: readonly string[] | undefined;
+  readonly header?: boolean | undefined;
+  readonly delimiter?: string | undefined;
+  readonly quotes?: boolean | undefined;
+  /** The texts that stand for null. */
+  readonly nulls?: readonly string[] | undefined;
+  /** Whether rows may have fewer or more cells than the header. */
+  readonly ragged?: boolean | undefined;
+  /** Whether the extension or the media type declares TSV. */
+  readonly isTsv?: boolean;
+}
+
+export interface Dialect extends Syntax {
+  /** The number of characters before `firstLine`. */
+  readonly start: number;
+  /** Whether 1.234 is known to be a fraction. */
+  readonly hasDecimalPoint: boolean;
+  readonly warnings: readonly string[];
+}
+
+/** Returns the character that the option `delimiter` stands for, or undefined if it is invalid. */
+export function delimiterNamed(name: string): string | undefined {
+  return /^(?:tab|\\t)$/i.test(name) ? "\t" : /^[^"\r\n]$/.exec(name)?.[0];
+}
+
+/**
+ * Detects the dialect from the start of a file.
+ *
+ * @param names columns of the header. A title is skipped only if they identify the header.
+ * @param width the number of columns, if the options imply it
+ */
+export function dialectOf(
+  text: string,
+  names: readonly string[],
+  width: number | undefined,
+  options: CsvOptions,
+): Dialect {
+  const { header, quotes: hasQuotes = true, option } = options;
+  const head = (hasQuotes ? text : text.replaceAll('"', "'")).replaceAll("\r\n", "\n");
+  const rows = [...head.matchAll(/(?:"[^"]*"|[^\r\n])+/g)].filter(([row]) => /[^\s",;|]/.test(row));
+  // Excel reads the delimiter from such a line, so some programs write it.
+  const inFile = /^"?sep=(.)"?$/i.exec(rows[0]?.[0] ?? "")?.[1];
+  if (inFile !== undefined) rows.shift();
+  const declared = options.delimiter === undefined ? inFile : delimiterNamed(options.delimiter);
+  const lines = rows.map(([row]) => row);
+  const candidates = (declared === undefined ? Object.keys(DELIMITERS) : [declared]).map(delimiter =>
+    candidateOf(lines, delimiter, names, width, header === true),
+  );
+  const [first, second] = candidates.toSorted(compare) as [Candidate, Candidate?];
+  const isTsv = options.isTsv && declared === undefined;
+  const tab = candidates[0]!;
+  // Files are also misnamed. Believe the declaration unless the import would fail, or make one column of a plain table.
+  const best = isTsv && (first.fitting === 0 || isBelievable(head, tab, first, width, options)) ? tab : first;
+  // A first row that nothing splits may be a title. Splitting the other rows then reports it. If the user has named
+  // it, it is the only column, and its commas are text or decimal marks.
+  const fallback = names.length === 0 ? (delimiterOf(head) ?? ",") : head.includes(",") ? "\t" : ",";
+  const delimiter = best.fitting > 0 || declared !== undefined || isTsv ? best.delimiter : fallback;
+  const start = header === false && inFile === undefined ? 0 : (rows[best.at]?.index ?? (inFile ? head.length : 0));
+  const firstLine = 1 + countLineBreaks(head.slice(0, start));
+
+  const warnings: string[] = [];
+  const other = isTsv ? (best === tab ? first : tab) : second && compare(first, second) === 0 ? second : best;
+  if (other !== best && first.fitting > 0) {
+    const [used, unused] = [delimiter, other.delimiter].map(mark => option("delimiter", mark.replace("\t", "tab")));
+    const reason = isTsv ? `${best === tab ? "because" : "although"} it is declared as TSV` : "which is a guess";
+    warnings.push(`the delimiter is ${showValue(delimiter)}, ${reason}: add ${used} to confirm that, or ${unused}`);
+  }
+  if (best.at > 0 && !(header && best.hasShortTitle)) {
+    const advice = header
+      ? "name a column of the first line if that is the header"
+      : `add ${option("header")} to confirm that`;
+    warnings.push(`line ${firstLine} was read as the header, and the lines above it were skipped: ${advice}`);
+  }
+  const hasDecimalPoint = delimiter === "," || (isTsv === true && first.fitting === 0 && fallback === ",");
+  return { delimiter, hasQuotes, isSpaced: best.isSpaced, start, firstLine, hasDecimalPoint, warnings };
+}
+
+/** How the first rows of a file look with one delimiter. */
+interface Candidate {
+  readonly delimiter: string;
+  /** The index of the header. */
+  readonly at: number;
+  /** Whether all rows above the header have fewer cells. */
+  readonly hasShortTitle: boolean;
+  readonly hasNames: boolean;
+  readonly hasWidth: boolean;
+  readonly isSpaced: boolean;
+  /** The number of rows with as many cells as the header, or 0 if that has only one. */
+  readonly fitting: number;
+  /** Whether there are rows below the header, and all fit it. */
+  readonly isRegular: boolean;
+}
+
+function candidateOf(
+  rows: readonly string[],
+  delimiter: string,
+  names: readonly string[],
+  width: number | undefined,
+  allowsAnyTitle: boolean,
+): Candidate {
+  const cell = new RegExp(`(?:"[^"]*"|[^${RegExp.escape(delimiter)}])+`, "g");
+  const filled = rows.map(row => row.match(cell)?.flatMap(text => text.replaceAll('"', "").trim() || []) ?? []);
+  const found = filled.findIndex(cells => names.every(name => cells.includes(name)));
+  const hasShortTitle = found > 0 && filled.slice(0, found).every(cells => cells.length < filled[found]!.length);
+  const at = hasShortTitle || (allowsAnyTitle && found > 0) ? found : 0;
+  const table = rows.slice(at).map(row => row.replace(/"[^"]*"/g, '"').split(delimiter));
+  const [header = []] = table;
+  const fitting = header.length > 1 ? table.filter(cells => cells.length === header.length).length : 0;
+  const isSpaced = delimiter !== "\t" && fitting > 0 && header.slice(1).every(name => name.startsWith(" "));
+  // Empty cells may be columns or padding.
+  const widths = [header.length, header.findLastIndex(isFilled) + 1, filled[at]?.length];
+  const hasWidth = fitting > 0 && width !== undefined && widths.includes(width);
+  // The last row may be cut off.
+  const isRegular = fitting > 1 && table.slice(0, -1).every(cells => cells.length === header.length);
+  return { delimiter, at, isRegular, hasShortTitle, hasNames: found === at, hasWidth, isSpaced, fitting };
+}
+
+function compare(a: Candidate, b: Candidate): number {
+  return +b.hasNames - +a.hasNames || +b.hasWidth - +a.hasWidth || b.fitting - a.fitting;
+}
+
+/** Whether to read a file that is declared as TSV with tabs, although the `best` delimiter splits it. */
+function isBelievable(
+  head: string,
+  tab: Candidate,
+  best: Candidate,
+  width: number | undefined,
+  options: CsvOptions,
+): boolean {
+  if (best.hasNames && !tab.hasNames) return false;
+  if (tab.fitting > 0) return true;
+  // In the text of a single column, a space follows a comma, or the number of commas varies.
+  const isTable = best.isRegular && !best.isSpaced && best.hasNames;
+  if (isTable && width === undefined && options.header !== false) return false;
+  const reader = new RowReader({ delimiter: "\t", hasQuotes: true, isSpaced: false, firstLine: 1 }, options.option);
+  return (width ?? 1) === 1 && attempt(() => reader.read(head).every(({ cells }) => cells.length === 1)) === true;
+}
