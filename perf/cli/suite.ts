@@ -32,6 +32,7 @@ const ORDER = [
   "put-loop",
   "ycsb",
   "collection-updates",
+  "csv",
   "everyday",
   "pauses",
   "contention",
