@@ -19,30 +19,30 @@ const ONLY_FULL = "without the addon, only full collections release refs and vie
 
 /** Spec files that do not apply to in-process stores, with the reason. */
 const FILES: ExceptedFiles = {
-  "spec/store/checksum.spec.ts": FILE,
+  "spec/store/admin/checksum.spec.ts": FILE,
   "spec/store/combined/soak.spec.ts": "model.spec.ts runs the same commands",
-  "spec/store/copy-threads.spec.ts": "an in-process store has no threads",
-  "spec/store/huge-pages.spec.ts": "an in-process store has no file",
-  "spec/store/cut.spec.ts": FILE,
+  "spec/store/write/copy-threads.spec.ts": "an in-process store has no threads",
+  "spec/store/read/huge-pages.spec.ts": "an in-process store has no file",
+  "spec/store/admin/cut.spec.ts": FILE,
   "spec/store/death.spec.ts": OTHERS,
-  "spec/store/descriptors.spec.ts": "an in-process store has no file descriptors",
-  "spec/store/folders.spec.ts": FILE,
-  "spec/store/gc-readers.spec.ts": OTHERS,
-  "spec/store/guard.spec.ts": FAULTS,
-  "spec/store/hand-over.spec.ts": OTHERS,
-  "spec/store/in-process.spec.ts": "it chooses the kind of store itself",
-  "spec/store/live-data-readers.spec.ts": OTHERS,
+  "spec/store/admin/descriptors.spec.ts": "an in-process store has no file descriptors",
+  "spec/store/admin/folders.spec.ts": FILE,
+  "spec/store/space/gc-readers.spec.ts": OTHERS,
+  "spec/store/read/guard.spec.ts": FAULTS,
+  "spec/store/refs/hand-over.spec.ts": OTHERS,
+  "spec/store/open/in-process.spec.ts": "it chooses the kind of store itself",
+  "spec/store/follow/live-data-readers.spec.ts": OTHERS,
   "spec/store/model-deaths.spec.ts": OTHERS,
-  "spec/store/private-views.spec.ts": MOVES,
+  "spec/store/read/private-views.spec.ts": MOVES,
   "spec/store/processes.spec.ts": OTHERS,
-  "spec/store/resize.spec.ts": "an in-process store cannot grow",
-  "spec/store/restore.spec.ts": DISK,
-  "spec/store/spill.spec.ts": DISK,
-  "spec/store/spill-large.spec.ts": DISK,
-  "spec/store/sweep.spec.ts": OTHERS,
+  "spec/store/admin/resize.spec.ts": "an in-process store cannot grow",
+  "spec/store/read/restore.spec.ts": DISK,
+  "spec/store/space/spill.spec.ts": DISK,
+  "spec/store/space/spill-large.spec.ts": DISK,
+  "spec/store/admin/sweep.spec.ts": OTHERS,
   "spec/store/termination.spec.ts": OTHERS,
-  "spec/store/unreachable.spec.ts": "an in-process store has no pages to reuse",
-  "spec/store/update-processes.spec.ts": OTHERS,
+  "spec/store/refs/unreachable.spec.ts": "an in-process store has no pages to reuse",
+  "spec/store/update/update-processes.spec.ts": OTHERS,
   "spec/store/workers.spec.ts": OTHERS,
   "spec/sync/list-locks.spec.ts": OTHERS,
   "spec/sync/model.spec.ts": OTHERS,
@@ -65,41 +65,41 @@ const FILES: ExceptedFiles = {
 /** Individual tests that do not apply to in-process stores, by file and reason. */
 const TESTS: ExceptedTests = {
   "spec/channel/start-order.spec.ts": [[OTHERS, "in another process"]],
-  "spec/store/start-order.spec.ts": [
+  "spec/store/open/start-order.spec.ts": [
     [OTHERS, "a process that opened the store first", "a process is refused", "two processes that race"],
     [DISK, "an open that fails chooses nothing"],
     ["an in-process store cannot grow", "a larger capacity", "and so does a resize", "a higher object limit"],
   ],
-  "spec/store/advanced-timers.spec.ts": [
+  "spec/store/wait/advanced-timers.spec.ts": [
     [OTHERS, "the later uses of other processes", "a pool works under fake timers"],
   ],
-  "spec/store/awaited.spec.ts": [[OTHERS, "is not kept for long", "no waiter in another process"]],
-  "spec/store/collected.spec.ts": [[OTHERS, "reloads by bun --hot", "opened only for other processes"]],
+  "spec/store/wait/awaited.spec.ts": [[OTHERS, "is not kept for long", "no waiter in another process"]],
+  "spec/store/refs/collected.spec.ts": [[OTHERS, "reloads by bun --hot", "opened only for other processes"]],
   "spec/store/errors.spec.ts": [
     [OTHERS, "ERR_PLASMID_CLIENTS_FULL", "ERR_PLASMID_LOCK_TIMEOUT"],
     [FILE, "ERR_PLASMID_BAD_SEGMENT", "ERR_PLASMID_VERSION", "ERR_PLASMID_SYSTEM", "ERR_PLASMID_CORRUPT"],
     [DISK, "ERR_PLASMID_SPILL"],
     ["a capacity above the limit of in-process stores is reduced", "ERR_PLASMID_NO_SPACE"],
   ],
-  "spec/store/eviction.spec.ts": [[OTHERS, "neither takes the lock nor waits for it"]],
-  "spec/store/exports.spec.ts": [[OTHERS, "the pins of process-owned exports are released"]],
-  "spec/store/fake-timers.spec.ts": [[OTHERS, "a get notices the loss of its socket"]],
-  "spec/store/follow.spec.ts": [
+  "spec/store/space/eviction.spec.ts": [[OTHERS, "neither takes the lock nor waits for it"]],
+  "spec/store/refs/exports.spec.ts": [[OTHERS, "the pins of process-owned exports are released"]],
+  "spec/store/wait/fake-timers.spec.ts": [[OTHERS, "a get notices the loss of its socket"]],
+  "spec/store/follow/follow.spec.ts": [
     [OTHERS, "only newer versions from another process", "a program that follows a name exits"],
   ],
-  "spec/store/retire.spec.ts": [
+  "spec/store/follow/retire.spec.ts": [
     [OTHERS, "a process exits"],
     [DISK, "a spilled version"],
   ],
-  "spec/store/full.spec.ts": [
+  "spec/store/space/full.spec.ts": [
     [OTHERS, "garbage of an idle process", "two synchronous loops", "never returns to its event loop", "each Worker"],
     [OTHERS, "notices dead processes", "the objects of a dead process", "space that another process frees"],
   ],
-  "spec/store/holders.spec.ts": [
+  "spec/store/admin/holders.spec.ts": [
     [OTHERS, "in this and in another process", "by process and kind", "a process that was killed"],
   ],
-  "spec/store/name-pins.spec.ts": [[DISK, "a replaced version on disk"]],
-  "spec/store/open.spec.ts": [
+  "spec/store/refs/name-pins.spec.ts": [[DISK, "a replaced version on disk"]],
+  "spec/store/open/open.spec.ts": [
     [OTHERS, "processes that open the same name concurrently", "maxClients is enforced", "last-close", "exit handlers"],
     [OTHERS, "the default number of clients"],
     [
@@ -112,29 +112,29 @@ const TESTS: ExceptedTests = {
       "a copy of a store",
     ],
   ],
-  "spec/store/promise.spec.ts": [
+  "spec/store/write/promise.spec.ts": [
     [OTHERS, "the process that promised it"],
     [FILE, "after the lock got stuck"],
   ],
-  "spec/store/quota.spec.ts": [
+  "spec/store/space/quota.spec.ts": [
     [OTHERS, "evicts only its own objects", "objects of a dead process"],
     [DISK, "in a store that spills"],
   ],
-  "spec/store/recency.spec.ts": [[OTHERS, "while another process has the lock"]],
-  "spec/store/space.spec.ts": [
+  "spec/store/space/recency.spec.ts": [[OTHERS, "while another process has the lock"]],
+  "spec/store/space/space.spec.ts": [
     [OTHERS, "in idle processes", "small puts of another process", "in order of arrival across processes"],
     [DISK, "beyond the limit on disk use"],
   ],
-  "spec/store/store-names.spec.ts": [[FILE, "URI-encoded file names"]],
-  "spec/store/subscribe.spec.ts": [
+  "spec/store/open/store-names.spec.ts": [[FILE, "URI-encoded file names"]],
+  "spec/store/follow/subscribe.spec.ts": [
     [OTHERS, "of another process arrive in order", "while two processes put", "the number of subscribers"],
     [OTHERS, "a killed writer", "does not keep a process alive"],
   ],
-  "spec/store/drafts.spec.ts": [[DRAFT_COPY, "at the end of its `using` block is aborted"]],
+  "spec/store/write/drafts.spec.ts": [[DRAFT_COPY, "at the end of its `using` block is aborted"]],
   "spec/store/put-get.spec.ts": [
     [COPIES, "shares only the bytes of large arrays", "a frozen ref reads a large object"],
   ],
-  "spec/store/views.spec.ts": [
+  "spec/store/read/views.spec.ts": [
     [OTHERS, "a Worker's own views"],
     [
       "a copy that was transferred needs no object",
@@ -143,15 +143,15 @@ const TESTS: ExceptedTests = {
     ],
   ],
   "spec/tensor/tensor.spec.ts": [[COPIES, "is read in place from shared memory"]],
-  "spec/store/wait.spec.ts": [
+  "spec/store/wait/wait.spec.ts": [
     [OTHERS, "from another process", "until another process", "a Worker blocks", "the creator of an awaited draft"],
     [OTHERS, "the death of a producer", "a pending get keeps a process alive"],
   ],
-  "spec/tasks/actor-lifecycle.spec.ts": [
+  "spec/tasks/actors/actor-lifecycle.spec.ts": [
     [OTHERS, "a server", "a blocked process"],
     ["the actor shares the application's pool, which is already closed", "runs those of a dispose method"],
   ],
-  "spec/tasks/actors.spec.ts": [
+  "spec/tasks/actors/actors.spec.ts": [
     [
       OTHERS,
       "the death of an actor",
@@ -161,7 +161,7 @@ const TESTS: ExceptedTests = {
     ],
   ],
   "spec/tasks/pool.spec.ts": [[OTHERS, "run tasks in other processes", "fail their running task"]],
-  "spec/tasks/results.spec.ts": [
+  "spec/tasks/client/results.spec.ts": [
     [OTHERS, "the death of a worker", "a trace contains the latest task", "tasks that free space run first"],
   ],
   "spec/collections/space.spec.ts": [["an in-process store cannot grow", "is merged whole once there is room"]],
@@ -180,7 +180,7 @@ const TESTS: ExceptedTests = {
     [OTHERS, "processes that start together"],
     [DISK, "in a store that spills"],
   ],
-  "spec/store/weak-pins.spec.ts": [
+  "spec/store/refs/weak-pins.spec.ts": [
     [OTHERS, "survives when its process ends"],
     [DISK, "a store that spills"],
   ],
@@ -200,18 +200,18 @@ const TESTS: ExceptedTests = {
 
 /** More tests that do not apply on Node.js. */
 const TESTS_ON_NODE: ExceptedTests = {
-  "spec/store/drafts.spec.ts": [[DRAFT_COPY, "while zlib reads it"]],
-  "spec/store/full.spec.ts": [[ONLY_FULL, "needs a full collection only occasionally"]],
-  "spec/store/released-views.spec.ts": [
+  "spec/store/write/drafts.spec.ts": [[DRAFT_COPY, "while zlib reads it"]],
+  "spec/store/space/full.spec.ts": [[ONLY_FULL, "needs a full collection only occasionally"]],
+  "spec/store/read/released-views.spec.ts": [
     [ONLY_FULL, "need no full collection", "garbage views of many objects are collected"],
     [OTHERS, "another process gets the memory"],
   ],
-  "spec/store/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],
+  "spec/store/wait/wait.spec.ts": [["its fake core needs the addon to watch a socket", "without a working socket"]],
 };
 
 /** The specs that every run tests on Node.js: those of copies, their release, and each user of structures. */
 const MAIN_ON_NODE = [
-  "spec/store/{closed-structures,copies,drafts,io-in-flight,leases,put-get,released-views,update,views}.spec.ts",
+  "spec/store/**/{closed-structures,copies,drafts,io-in-flight,leases,put-get,released-views,update,views}.spec.ts",
   "spec/{cache/{cache,compute},channel/channel,collections/store,sync/{counter,rate-limiter},tasks/pool}.spec.ts",
   "spec/snapshot/{cache,snapshot,space}.spec.ts",
 ].map(pattern => new Bun.Glob(pattern));
@@ -220,10 +220,10 @@ const isMainOnNode = (spec: string): boolean => MAIN_ON_NODE.some(pattern => pat
 
 /** The task specs that also run without worker processes. */
 const TASKS = [
-  "spec/tasks/actor-lifecycle.spec.ts",
-  "spec/tasks/actors.spec.ts",
+  "spec/tasks/actors/actor-lifecycle.spec.ts",
+  "spec/tasks/actors/actors.spec.ts",
   "spec/tasks/pool.spec.ts",
-  "spec/tasks/results.spec.ts",
+  "spec/tasks/client/results.spec.ts",
 ];
 
 /** The specs that run on both kinds of stores. */

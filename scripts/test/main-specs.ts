@@ -13,14 +13,20 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   capture: "cache compiled rewrite",
   channel: "channel dead-letters delays handover model model-deaths start-order stop threads",
   cli: "stores transfer",
-  cluster: "local-server name-waits objects tasks",
   "cluster/directory": "connection names url",
-  "cluster/objects": "chunk-sums chunks download exported-objects receiver reference-updates",
+  "cluster/node": "local-server",
+  "cluster/objects": "chunk-sums chunks download exported-objects name-waits objects receiver reference-updates",
+  "cluster/tasks": "tasks",
   "code-cache": "chunks directory",
-  codec: `accessors alone buffers classes code copy-bytes dictionaries encoder engine-classes error-values errors forged format graphs
-    hidden isomorphic losses messagepack msgpack-suite names ordinary-values out-of-band ranges ray reentrant round-trip
-    structured-clone types vectors whole-view-message windows`,
+  codec: "alone encoder isomorphic reentrant round-trip vectors",
   "codec/automatic": "modules values",
+  "codec/buffers": "buffers copy-bytes out-of-band ranges whole-view-message",
+  "codec/classes": "accessors classes engine-classes hidden losses names ray",
+  "codec/functions": "code",
+  "codec/graph": "graphs",
+  "codec/shapes": "dictionaries",
+  "codec/types": "error-values errors ordinary-values structured-clone types",
+  "codec/wire": "forged format messagepack msgpack-suite windows",
   collections: "merging model queries store",
   compat: "compat names",
   formats: "change-collection collections json-records pieces",
@@ -34,17 +40,30 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   "perf/cli": "first-run",
   python: "imports values",
   rpc: "messages",
-  runtime: `await-flow builtin-size clock empty-context gc-pacing hash hot-reload jit-roots module-loader native-class
-    object-size response-socket stack-frames variants`,
+  runtime: `await-flow builtin-size clock empty-context gc-pacing hash hot-reload jit-roots module-loader
+    native-class object-size response-socket stack-frames variants`,
   server: "base-path binary collections config-file evict holders json message-format objects tokens",
   snapshot: "snapshot",
-  store: `advice arguments blobs checksum closed-structures code convert cut death drafts errors eviction follow
-    format-versions gc-readers hand-over holders identity large-messages leases live-data model model-deaths name name-pins
-    names processes promise put-get released-views resize restore retire shared-memory size spill start-order store-names
-    subscribe update update-processes update-turns views wait weak-pins`,
+  store: "advice arguments code death errors model model-deaths processes put-get",
+  "store/admin": "checksum convert cut holders resize",
   "store/combined": "model",
+  "store/follow": "follow live-data retire subscribe",
+  "store/open": "identity size start-order store-names",
+  "store/read": "leases released-views restore views",
+  "store/refs": "hand-over name name-pins names weak-pins",
+  "store/shared": "closed-structures format-versions",
+  "store/space": "eviction gc-readers spill",
+  "store/update": "update update-processes update-turns",
+  "store/wait": "wait",
+  "store/write": "blobs drafts large-messages promise shared-memory",
   sync: "counter lock model rate-limiter semaphore",
-  tasks: "actor-state actors assignment cancel child deaths holding map plan pool refs sharing start",
+  tasks: "pool",
+  "tasks/actors": "actor-state actors",
+  "tasks/client": "cancel map refs",
+  "tasks/process": "child deaths start",
+  "tasks/scheduler": "plan",
+  "tasks/state-machine": "holding sharing",
+  "tasks/worker": "assignment",
   tensor: "npy tensor",
   unstorage: "unstorage",
 };
@@ -54,14 +73,14 @@ export const MAIN_SPECS: readonly string[] = Object.entries(NAMES_BY_DIRECTORY).
 );
 
 /** Those that `verify` also runs on Node.js. */
-export const MAIN_NODE_SPECS: readonly string[] = ["codec/round-trip", "store/leases", "tasks/refs"].map(
+export const MAIN_NODE_SPECS: readonly string[] = ["codec/round-trip", "store/read/leases", "tasks/client/refs"].map(
   name => `spec/${name}.spec.ts`,
 );
 
 /** The specs whose stores take more than 20 MiB at a time. */
 const LARGE_MIB: Readonly<Record<string, number>> = {
-  "spec/cluster/objects.spec.ts": 56,
-  "spec/cluster/tasks.spec.ts": 56,
+  "spec/cluster/objects/objects.spec.ts": 56,
+  "spec/cluster/tasks/tasks.spec.ts": 56,
   "spec/compat/compat.spec.ts": 40,
   "spec/store/combined/model.spec.ts": 56,
   "spec/store/put-get.spec.ts": 40,

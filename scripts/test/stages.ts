@@ -97,7 +97,7 @@ function nodeRepetitions(report: Report): Promise<unknown> {
 
 function platforms(report: Report): Promise<unknown> {
   // Only a sample: the full set, which `verify:platforms` runs, takes hours in an emulator.
-  const sample = { core: [], specs: ["spec/native/elf.spec.ts", "spec/store/blobs.spec.ts"] };
+  const sample = { core: [], specs: ["spec/native/elf.spec.ts", "spec/store/write/blobs.spec.ts"] };
   return Promise.all([
     inProcessSteps(report).then(() => report.step("platforms: specs", () => runLong(specsOf("platforms")))),
     platformSteps(report, "linux-x64-musl", sample),

@@ -13,7 +13,7 @@ const STAGE_SPECS = {
   compat: ["spec/compat/**"],
   harness: ["spec/perf/**"],
   models: ["spec/model/**", "spec/memory-order.spec.ts"],
-  operations: ["spec/cluster/{combined-failures,drain-failures,operated-sort,restarts,shuffles}.spec.ts"],
+  operations: ["spec/cluster/**/{combined-failures,drain-failures,operated-sort,restarts,shuffles}.spec.ts"],
   packaging: [
     "spec/{bundle,bundled-tasks,package,prebuild}.spec.ts",
     "spec/deploy/containers.spec.ts",
@@ -25,7 +25,7 @@ const STAGE_SPECS = {
     "spec/unstorage/nitro.spec.ts",
     "spec/types/package-types.spec.ts",
   ],
-  platforms: ["spec/store/in-process.spec.ts", "spec/containers/**"],
+  platforms: ["spec/store/open/in-process.spec.ts", "spec/containers/**"],
   soaks: ["spec/**/*soak.spec.ts"],
   views: ["spec/views/**"],
 };

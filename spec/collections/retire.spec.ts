@@ -1,4 +1,4 @@
-// Collections that are read with the option `retireAfter`. spec/store/retire.spec.ts covers the option itself.
+// Collections that are read with the option `retireAfter`. spec/store/follow/retire.spec.ts covers the option itself.
 import { expect, test } from "bun:test";
 import { encode, register } from "../../src/codec/index.ts";
 import { SharedList, SharedMap, SharedSet } from "../../src/collections/index.ts";

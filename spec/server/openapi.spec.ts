@@ -98,7 +98,7 @@ test("every operation of the OpenAPI document answers as described", async () =>
     else await response.arrayBuffer();
     asked.add(operationOf(method, new URL(path, "http://localhost").pathname)!.operationId);
   }
-  // spec/cluster/routes.spec.ts tests the other operations on a server in a cluster.
+  // spec/cluster/node/routes.spec.ts tests the other operations on a server in a cluster.
   const known = OPERATIONS.map(({ operationId }) => operationId).filter(id => !id.includes("v1-cluster"));
   expect(known.filter(id => !asked.has(id))).toEqual([]);
 });

@@ -22,7 +22,7 @@ export const TESTS: ExceptedTests = {
   ],
   "spec/capture/preload.spec.ts": [["Node.js needs a compiler for JSX", "JSX works"]],
   "spec/capture/rewrite.spec.ts": [["it needs Bun's transpiler", "functions in JSX", "documentation comments"]],
-  "spec/codec/builtins.spec.ts": [
+  "spec/codec/types/builtins.spec.ts": [
     [
       "Node.js detects a replaced prototype only on the standard containers, Dates, RegExps and errors, as documented",
       ...UNDETECTED.split(" ").flatMap(name => [`prototype ${name} is refused`, `prototype ${name} with own`]),
@@ -34,16 +34,16 @@ export const TESTS: ExceptedTests = {
     ["File has a prototype of its own, which Bun shares with Blob", "these tests cover exactly"],
     ["such a Blob is refused for the symbols in which Node.js keeps its state", "Blob with own properties"],
   ],
-  "spec/codec/engine-classes.spec.ts": [
+  "spec/codec/classes/engine-classes.spec.ts": [
     ["Bun.sql", "sql keeps its rows"],
     ["fs.Stats only wraps the class, so the message names the real one", "a registered serializer for Stats"],
   ],
-  "spec/codec/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` is false"]],
+  "spec/codec/types/errors.spec.ts": [["it needs Bun's class ResolveMessage", "unless `plainErrors` is false"]],
   "spec/codec/memory.spec.ts": [
     ["V8 keeps the size that a WeakMap had between two collections, which exceeds the margin", "memory/functions.ts"],
     ["it has a Temporal string that Node.js 26 rejects, and Node.js 24 has no Temporal", "memory/types.ts"],
   ],
-  "spec/codec/structured-clone.spec.ts": [
+  "spec/codec/types/structured-clone.spec.ts": [
     [
       "the structuredClone of Node.js treats these differently from Bun's",
       "properties of a Map",
@@ -52,7 +52,7 @@ export const TESTS: ExceptedTests = {
       "an AbortSignal",
     ],
   ],
-  "spec/codec/types.spec.ts": [["only Bun.file creates a Blob of a missing file", "a file that cannot be read"]],
+  "spec/codec/types/types.spec.ts": [["only Bun.file creates a Blob of a missing file", "a file that cannot be read"]],
   "spec/collections/other-tools.spec.ts": [
     ["Jest's toEqual compares iterables in their order, as documented", "however they were built"],
   ],
@@ -61,8 +61,8 @@ export const TESTS: ExceptedTests = {
 
 /** Further exceptions for Node.js 24. */
 export const TESTS_ON_OLDEST: ExceptedTests = {
-  "spec/codec/fuzz.spec.ts": [["no Temporal", "contains EXT_TEMPORAL"]],
-  "spec/codec/structured-clone.spec.ts": [["no Temporal", "a Temporal "]],
+  "spec/codec/wire/fuzz.spec.ts": [["no Temporal", "contains EXT_TEMPORAL"]],
+  "spec/codec/types/structured-clone.spec.ts": [["no Temporal", "a Temporal "]],
   "spec/codec/vectors.spec.ts": [
     ["no Temporal", "all samples twice is among", "strings between parsed parts is among"],
   ],

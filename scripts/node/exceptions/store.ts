@@ -19,23 +19,25 @@ const DEADLOCK = "V8 does not show which code holds a lock, so a lock that is ta
 const NOT_DETACHED = "Node.js detaches no array that the application has seen: see released-views.spec.ts";
 
 export const TESTS: ExceptedTests = {
-  "spec/store/blobs.spec.ts": [["it needs Bun.file, a Blob of a file that may not exist", "an unreadable blob"]],
-  "spec/store/collected.spec.ts": [
+  "spec/store/write/blobs.spec.ts": [["it needs Bun.file, a Blob of a file that may not exist", "an unreadable blob"]],
+  "spec/store/refs/collected.spec.ts": [
     ["only Bun has --hot", "reloads by bun --hot"],
     ["V8 doubles its young generation at some point, which looks like a leak", "repeated open, put, get and close"],
   ],
-  "spec/store/drafts.spec.ts": [
+  "spec/store/write/drafts.spec.ts": [
     ["Node.js seals it and ignores later writes: see io-in-flight.spec.ts", "cannot be sealed while a file is read"],
   ],
-  "spec/store/fake-timers.spec.ts": [
+  "spec/store/wait/fake-timers.spec.ts": [
     ["libuv aborts if a descriptor that it watches is closed and reused", "a get notices the loss of its socket"],
   ],
-  "spec/store/folders.spec.ts": [["its replacement of statfsSync does not reach imports on Node.js", "refuses statfs"]],
-  "spec/store/guard.spec.ts": [
+  "spec/store/admin/folders.spec.ts": [
+    ["its replacement of statfsSync does not reach imports on Node.js", "refuses statfs"],
+  ],
+  "spec/store/read/guard.spec.ts": [
     ["libuv then removes the core's handler too, until the core's next check", "has stopped listening to SIGSEGV"],
   ],
-  "spec/store/io-in-flight.spec.ts": [[NOT_DETACHED, "retired during unrelated I/O is detached"]],
-  "spec/store/retire.spec.ts": [
+  "spec/store/read/io-in-flight.spec.ts": [[NOT_DETACHED, "retired during unrelated I/O is detached"]],
+  "spec/store/follow/retire.spec.ts": [
     [
       NOT_DETACHED,
       "a version is detached and freed",
