@@ -48,7 +48,7 @@ describe("this repository", () => {
     const onlyOnBun = new Bun.Glob("{capture,cluster,code-cache,server}/**");
     // The command line uses these files of the server and the cluster.
     const ofCli =
-      /^(cluster\/lineage\/file|server\/(converter-messages|entry-point|memory-[\w-]+|settings\/list|timeouts|version))\.ts$/;
+      /^(cluster\/lineage\/file|server\/(converters\/converter-messages|memory\/.*|process\/(entry-point|version)|settings\/list|timeouts))\.ts$/;
     const isPortable = (path: string) =>
       path.startsWith("runtime/")
         ? path.endsWith(".node.ts") || variantForNode(join(root, "src", path)) === join(root, "src", path)

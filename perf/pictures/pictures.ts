@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { Log } from "../../src/server/log.ts";
+import { Log } from "../../src/server/process/log.ts";
 import { PlasmidServer } from "../../src/server/server.ts";
 import { collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
 import { readNoise } from "../compare/noise.ts";

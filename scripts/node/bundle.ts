@@ -19,7 +19,7 @@ const INTERNAL_ENTRIES = [
   "src/capture/index.ts",
   "src/cli/main.ts",
   "src/native/symbols.ts",
-  "src/server/memory-worker-main.ts",
+  "src/server/memory/memory-worker-main.ts",
   "src/tasks/worker/run-worker.ts",
 ];
 

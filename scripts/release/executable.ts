@@ -21,7 +21,11 @@ const RUNTIMES: Record<TargetName, string> = {
 };
 
 /** Workers are started by file path, so each needs its own entry point. */
-const ENTRIES = ["src/cli/main.ts", "src/server/housekeeping-worker.ts", "src/server/memory-worker-main.ts"];
+const ENTRIES = [
+  "src/cli/main.ts",
+  "src/server/housekeeping/housekeeping-worker.ts",
+  "src/server/memory/memory-worker-main.ts",
+];
 
 /** An optional peer of the package, but nothing can be added to an executable later. */
 const ARROW = "@uwdata/flechette";

@@ -17,8 +17,8 @@ const INTERNAL_ENTRIES = [
   "src/cli/main.js",
   OWN_PROCESS_ENTRY,
   "src/codec/functions/runtime.js",
-  "src/server/housekeeping-worker.js",
-  "src/server/memory-worker-main.js",
+  "src/server/housekeeping/housekeeping-worker.js",
+  "src/server/memory/memory-worker-main.js",
   "src/tasks/worker/run-worker.js",
 ];
 

@@ -15,7 +15,7 @@ export interface Ran {
 }
 
 const main = join(root, "src/cli/main.ts");
-const memoryThread = join(root, "src/server/memory-worker-main.ts");
+const memoryThread = join(root, "src/server/memory/memory-worker-main.ts");
 /** The tests must not depend on these variables. */
 const env = { ...process.env, PLASMID_DIRECTORY: directory, PLASMID_STORE: undefined, NO_COLOR: undefined };
 

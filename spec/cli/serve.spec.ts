@@ -2,7 +2,7 @@ import { afterEach, expect, test } from "bun:test";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
-import { VERSION_INFO } from "../../src/server/version.ts";
+import { VERSION_INFO } from "../../src/server/process/version.ts";
 import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
 import { outputOf } from "../support/child-output.ts";
 import { isLong } from "../support/long.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { VERSION_INFO } from "../../src/server/version.ts";
+import { VERSION_INFO } from "../../src/server/process/version.ts";
 import { RELEASES } from "./releases.ts";
 
 // Users know releases by their numbers. The table in the upgrade guide maps those to commits.

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { testRoot } from "../../scripts/support/leftovers.ts";
-import { Log } from "../../src/server/log.ts";
+import { Log } from "../../src/server/process/log.ts";
 import { PlasmidServer } from "../../src/server/server.ts";
 import { type CommandLine, collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
 import { expectDescribed } from "./described.ts";

@@ -4,8 +4,8 @@ import { Budget, type Release } from "../../src/base/async/budget.ts";
 import { runStepsAsync } from "../../src/base/async/steps.ts";
 import { decode } from "../../src/codec/index.ts";
 import { AbortedError, Store } from "../../src/index.ts";
-import { Bodies } from "../../src/server/bodies.ts";
-import { Housekeeping } from "../../src/server/housekeeping.ts";
+import { Bodies } from "../../src/server/converters/bodies.ts";
+import { Housekeeping } from "../../src/server/housekeeping/housekeeping.ts";
 import { TestServer } from "./client.ts";
 import { readRest, requestAndStall } from "./slow-client.ts";
 

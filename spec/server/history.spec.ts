@@ -2,7 +2,7 @@ import { expect, spyOn, test } from "bun:test";
 import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { useClock } from "../../src/runtime/time/clock.ts";
-import { type Sample, StoreHistory } from "../../src/server/store-history.ts";
+import { type Sample, StoreHistory } from "../../src/server/stores/store-history.ts";
 import { SimulatedClock } from "../support/simulated-clock.ts";
 import { until } from "../support/until.ts";
 import { TestServer } from "./client.ts";

@@ -6,8 +6,8 @@ import { root } from "../../scripts/paths.ts";
 import { Store } from "../../src/index.ts";
 import { OpenFlag } from "../../src/native/code.ts";
 import { Segment } from "../../src/native/segment.ts";
-import type { Command, Report } from "../../src/server/housekeeping-messages.ts";
-import { Log } from "../../src/server/log.ts";
+import type { Command, Report } from "../../src/server/housekeeping/housekeeping-messages.ts";
+import { Log } from "../../src/server/process/log.ts";
 import { damageCount, damagePayload } from "../store/damage.ts";
 import { TestServer } from "./client.ts";
 import { TestFolder } from "./serve.ts";
@@ -160,7 +160,7 @@ test("a store that cannot be opened yet delays only its own housekeeping", async
   using store = Store.open("good", { directory, capacity: "1MiB" });
   store.put(1, { name: "kept", pin: true });
   writeFileSync(join(directory, "bad.plasmid"), "", { mode: 0o600 });
-  const worker = new Worker(new URL("../../src/server/housekeeping-worker.ts", import.meta.url));
+  const worker = new Worker(new URL("../../src/server/housekeeping/housekeeping-worker.ts", import.meta.url));
   const reports: Report[] = [];
   worker.onmessage = ({ data }) => reports.push(data);
   const settings = { directory, spillFrom: 0.8, spillTo: 0.7, checkEvery: 0 };
@@ -187,7 +187,7 @@ test("the housekeeping removes the store and the spilled objects of a killed pro
   await Bun.spawn([process.execPath, "-e", program]).exited;
   const files = () => readdirSync(spill.path).length;
   expect([Store.list({ directory }), files()]).toEqual([["kept", "left"], 1]);
-  const worker = new Worker(new URL("../../src/server/housekeeping-worker.ts", import.meta.url));
+  const worker = new Worker(new URL("../../src/server/housekeeping/housekeeping-worker.ts", import.meta.url));
   worker.postMessage({ sweep: { directory, spill: [], everyMs: 20 } } satisfies Command);
   await until("the files are gone", () => files() === 0 && Store.list({ directory }).length === 1);
   expect(Store.list({ directory })).toEqual(["kept"]);

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Log } from "../../src/server/log.ts";
+import { Log } from "../../src/server/process/log.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { LineSplitter } from "../../src/tasks/process/line-splitter.ts";
 import { RawWriter, writeRaw } from "./monitored-tasks.ts";

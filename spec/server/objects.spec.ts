@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { type Table, tableFromArrays, tableFromIPC, tableToIPC } from "@uwdata/flechette";
 import { decode, encode } from "../../src/codec/index.ts";
 import { register, Store } from "../../src/index.ts";
-import { listObjects } from "../../src/server/list-objects.ts";
+import { listObjects } from "../../src/server/housekeeping/list-objects.ts";
 import { objectJsonOf } from "../../src/store/admin/object-info.ts";
 import { fromNpy, Tensor, toNpy } from "../../src/tensor/index.ts";
 import { TestServer } from "./client.ts";

@@ -1,8 +1,8 @@
 import { expect, spyOn, test } from "bun:test";
 import { chmodSync, lchownSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Log } from "../../src/server/log.ts";
-import { exposureOf } from "../../src/server/writable-path.ts";
+import { Log } from "../../src/server/process/log.ts";
+import { exposureOf } from "../../src/server/process/writable-path.ts";
 import { TestServer } from "./client.ts";
 import { TestFolder } from "./serve.ts";
 

@@ -2,7 +2,7 @@
 import { CommanderError } from "commander";
 import { InvalidArgumentError, PlasmidError } from "../base/errors.ts";
 import { inspect } from "../runtime/values/values.ts";
-import { CONVERTER_FLAG } from "../server/converter-messages.ts";
+import { CONVERTER_FLAG } from "../server/converters/converter-messages.ts";
 import { COMMANDS } from "./commands.ts";
 import { program } from "./program.ts";
 import { Failure, UsageError } from "./shared/command.ts";

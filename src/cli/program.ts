@@ -1,6 +1,6 @@
 import { Command, CommanderError } from "commander";
 import { checkShared } from "../native/backend.ts";
-import { VERSION_INFO } from "../server/version.ts";
+import { VERSION_INFO } from "../server/process/version.ts";
 import { COMMANDS } from "./commands.ts";
 import { print, printJson, write, writeError } from "./shared/output.ts";
 

@@ -1,14 +1,14 @@
 import type { Drain } from "../cluster/drain/drain.ts";
 import type { NodeService } from "../cluster/node-service.ts";
-import type { Bodies } from "./bodies.ts";
-import type { Converters } from "./converters.ts";
-import type { EventFeeds } from "./event-feeds.ts";
-import type { Housekeeping } from "./housekeeping.ts";
+import type { Bodies } from "./converters/bodies.ts";
+import type { Converters } from "./converters/converters.ts";
+import type { Housekeeping } from "./housekeeping/housekeeping.ts";
 import type { Call, Route } from "./http/router.ts";
 import type { StallWatch } from "./http/stall-watch.ts";
-import type { Log } from "./log.ts";
-import type { ServedStores } from "./served-stores.ts";
+import type { Log } from "./process/log.ts";
 import type { ServeSettings } from "./settings/resolve.ts";
+import type { EventFeeds } from "./stores/event-feeds.ts";
+import type { ServedStores } from "./stores/served-stores.ts";
 import type { ServedTasks } from "./tasks/served-tasks.ts";
 
 /** State shared by all routes. */

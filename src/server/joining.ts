@@ -8,9 +8,9 @@ import { taskRecordOf } from "../cluster/tasks/task-node.ts";
 import type { Converted } from "../copy/convert.ts";
 import type { ObjectRef } from "../object/ref.ts";
 import { directoryOf } from "../store/admin/directory.ts";
+import type { Listener } from "./http/listeners.ts";
 import { Tokens } from "./http/tokens.ts";
-import type { Listener } from "./listeners.ts";
-import type { Log } from "./log.ts";
+import type { Log } from "./process/log.ts";
 import { amountsOf, type ServeSettings } from "./settings/resolve.ts";
 import { SettingsError } from "./settings/settings-error.ts";
 

@@ -5,7 +5,7 @@
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Route } from "../../../src/server/http/router.ts";
 import { sendBytes } from "../../../src/server/http/send.ts";
-import { Log } from "../../../src/server/log.ts";
+import { Log } from "../../../src/server/process/log.ts";
 import { PlasmidServer, ROUTES } from "../../../src/server/server.ts";
 import { collectSettings, resolveSettings } from "../../../src/server/settings/resolve.ts";
 import { requests, respond } from "../../run/child.ts";

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { Guests } from "../../../src/cluster/tasks/guests.ts";
-import { Log } from "../../../src/server/log.ts";
+import { Log } from "../../../src/server/process/log.ts";
 import { NodeAccess } from "../../../src/store/cluster-node/node-access.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { TestServer } from "../../server/client.ts";

@@ -20,7 +20,7 @@ import { MAX_JSON_DEPTH, MAX_JSON_DIGITS } from "../../formats/json-parser.ts";
 import { RecordError } from "../../formats/json-records.ts";
 import { parseJsonLines } from "../../formats/parse-json.ts";
 import { COLLECTION_KINDS, type ReadValue, readCollection } from "../../formats/read-collection.ts";
-import type { MemoryLimit } from "../../server/memory-limit.ts";
+import type { MemoryLimit } from "../../server/memory/memory-limit.ts";
 import type { ByteReader } from "../../snapshot/format/bytes.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { PutOptions } from "../../store/options.ts";

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, statSync } from "node:fs";
 import { printable } from "../../base/text/printable.ts";
 import type { OwnFormat } from "../../formats/file-formats.ts";
-import { expansionProblem, MemoryLimit } from "../../server/memory-limit.ts";
+import { expansionProblem, MemoryLimit } from "../../server/memory/memory-limit.ts";
 import { ByteReader, ByteWriter } from "../../snapshot/format/bytes.ts";
 import { replaceFile } from "../../snapshot/format/replace-file.ts";
 import { count, Failure } from "./command.ts";

@@ -1,6 +1,8 @@
 import { printableLines } from "../../base/text/printable.ts";
 import { startTimeout } from "../../runtime/time/clock.ts";
-import { Log } from "../../server/log.ts";
+import { Log } from "../../server/process/log.ts";
+import { Supervisor } from "../../server/process/supervisor.ts";
+import { VERSION_INFO } from "../../server/process/version.ts";
 import { PlasmidServer } from "../../server/server.ts";
 import { keyOf, SETTINGS } from "../../server/settings/list.ts";
 import {
@@ -12,9 +14,7 @@ import {
   shownSettings,
 } from "../../server/settings/resolve.ts";
 import { OccupiedError, SettingsError } from "../../server/settings/settings-error.ts";
-import { Supervisor } from "../../server/supervisor.ts";
 import { LOG_DRAIN_TIMEOUT_MS } from "../../server/timeouts.ts";
-import { VERSION_INFO } from "../../server/version.ts";
 import { Failure, UsageError } from "./command.ts";
 import { printJson, sanitized, write } from "./output.ts";
 

@@ -2,4 +2,4 @@
 import { loadEntry } from "./load.js";
 
 loadEntry("src/native/symbols.ts").symbols();
-loadEntry("src/server/memory-worker-main.ts");
+loadEntry("src/server/memory/memory-worker-main.ts");

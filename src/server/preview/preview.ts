@@ -12,7 +12,7 @@ import { cellText, elementAt, primitiveText } from "../../formats/value-text.ts"
 import type { EncodedValue } from "../../object/item.ts";
 import { bufferBytes, LONG_MESSAGE } from "../../object/long-text.ts";
 import { Tensor } from "../../tensor/index.ts";
-import { withLongTables } from "../long-tables.ts";
+import { withLongTables } from "./long-tables.ts";
 import { MAX_TEXT_LENGTH, treeOf, truncate } from "./tree.ts";
 import type { Histogram, Preview } from "./types.ts";
 

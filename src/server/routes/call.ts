@@ -2,7 +2,7 @@ import type { Release } from "../../base/async/budget.ts";
 import type { NodeService } from "../../cluster/node-service.ts";
 import { openMessages, type Store } from "../../store/store.ts";
 import type { ServerCall, ServerContext } from "../context.ts";
-import type { ListRequest } from "../housekeeping-messages.ts";
+import type { ListRequest } from "../housekeeping/housekeeping-messages.ts";
 import { HttpError } from "../http/http-error.ts";
 import type { Parameter } from "../http/router.ts";
 import { jsonOf, SMALL_BODY_BYTES, sendLargeJson } from "../http/send.ts";

@@ -1,7 +1,7 @@
 import type { ServerRoute } from "../context.ts";
 import { HttpError, stoppingError } from "../http/http-error.ts";
 import { sendJson } from "../http/send.ts";
-import { VERSION_INFO } from "../version.ts";
+import { VERSION_INFO } from "../process/version.ts";
 
 export const HEALTH_ROUTES: readonly ServerRoute[] = [
   {

@@ -7,9 +7,9 @@ import { valuesOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
-import type { Converted, Job } from "../converter-messages.ts";
+import type { Converted, Job } from "../converters/converter-messages.ts";
 import type { RequestHead } from "../http/message.ts";
-import { withLongTables } from "../long-tables.ts";
+import { withLongTables } from "../preview/long-tables.ts";
 import { disconnectSignal, requestSignal } from "./call.ts";
 import { lookUp } from "./object-tags.ts";
 

@@ -6,12 +6,12 @@ import { inspectorOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { TaskHost } from "../../tasks/host/task-host.ts";
 import type { ServerContext, ServerRoute } from "../context.ts";
-import type { Activity } from "../housekeeping-messages.ts";
+import type { Activity } from "../housekeeping/housekeeping-messages.ts";
 import { HttpError } from "../http/http-error.ts";
-import type { ServedStores } from "../served-stores.ts";
+import { VERSION_INFO } from "../process/version.ts";
+import type { ServedStores } from "../stores/served-stores.ts";
 import { demandOf, type ResourceDemand } from "../tasks/demand.ts";
 import { ACTIVITY_TIMEOUT_MS } from "../timeouts.ts";
-import { VERSION_INFO } from "../version.ts";
 
 type Series = readonly [labels: Record<string, string | number>, value: number];
 type Metric = readonly [name: string, help: string, value: number | readonly Series[]];

@@ -12,7 +12,7 @@ import { inspectorOf, maintenanceOf } from "../../store/access.ts";
 import type { Lease } from "../../store/read/lease.ts";
 import type { Store } from "../../store/store.ts";
 import type { ServerCall } from "../context.ts";
-import type { Converted } from "../converter-messages.ts";
+import type { Converted } from "../converters/converter-messages.ts";
 import { acceptedFormat } from "../http/media-types.ts";
 import { evaluatePreconditions, isConditional } from "../http/preconditions.ts";
 import { entryKeys } from "../http/query.ts";

@@ -9,10 +9,10 @@ import { holdersOf } from "../../store/admin/holders.ts";
 import { usageOf } from "../../store/admin/usage.ts";
 import { parseTarget } from "../../store/target.ts";
 import type { ServerCall, ServerRoute } from "../context.ts";
+import { MAX_LISTED_CACHES } from "../housekeeping/list-caches.ts";
 import { notFound } from "../http/http-error.ts";
 import { wholeNumber } from "../http/query.ts";
 import { sendJson } from "../http/send.ts";
-import { MAX_LISTED_CACHES } from "../list-caches.ts";
 import { EVENT_HEARTBEAT_MS, HISTORY_INTERVAL_MS } from "../timeouts.ts";
 import { PAGING, requestSignal, sendListing, sendReport, storeOf } from "./call.ts";
 

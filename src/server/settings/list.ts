@@ -1,4 +1,4 @@
-import { DEFAULT_MAX_EXPANSION } from "../memory-limit.ts";
+import { DEFAULT_MAX_EXPANSION } from "../memory/memory-limit.ts";
 /** A `size` is a byte count or a string like "8GiB"; a `share` is a fraction of the capacity, like "80%". */
 export type Kind = "text" | "list" | "size" | "share" | "seconds" | "flag";
 

@@ -33,10 +33,10 @@ import {
 } from "../../tasks/protocol/messages.ts";
 import { TaskJournal } from "../../tasks/scheduler/task-journal.ts";
 import { badRequest, HttpError } from "../http/http-error.ts";
-import type { Log } from "../log.ts";
-import type { ServedStores } from "../served-stores.ts";
+import type { Log } from "../process/log.ts";
 import { amountsOf, type ServeSettings } from "../settings/resolve.ts";
 import { SettingsError } from "../settings/settings-error.ts";
+import type { ServedStores } from "../stores/served-stores.ts";
 import { ClientOutbox } from "./client-outbox.ts";
 
 /** Runs clients' tasks, with one TaskHost per served store. */

@@ -1,7 +1,7 @@
 import { Worker } from "node:worker_threads";
-import { threadScript } from "../runtime/process/thread.ts";
-import { privateMemory } from "../tasks/worker/private-memory.ts";
-import { entryPoint } from "./entry-point.ts";
+import { threadScript } from "../../runtime/process/thread.ts";
+import { privateMemory } from "../../tasks/worker/private-memory.ts";
+import { entryPoint } from "../process/entry-point.ts";
 import type { MemoryWatch } from "./memory-worker-main.ts";
 
 /** The server's ratio of memory to input size. Records need 5 to 10, and objects with varying keys up to 80. */
@@ -55,7 +55,7 @@ export class MemoryLimit {
 
   /** Starts the thread, which `count` does only once the input is large. */
   watch(): void {
-    this.#thread ??= new Worker(threadScript(entryPoint("memory-worker-main")), { workerData: this.#watch });
+    this.#thread ??= new Worker(threadScript(entryPoint("memory/memory-worker-main")), { workerData: this.#watch });
     this.#thread.unref();
   }
 }

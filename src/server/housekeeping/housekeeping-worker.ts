@@ -1,24 +1,24 @@
 /** The housekeeping thread. It also evicts, converts and lists objects, because these can be slow. */
 
-import { attempt } from "../base/attempt.ts";
-import { PlasmidError, StoreNotFoundError } from "../base/errors.ts";
-import { channelReports } from "../channel/tools.ts";
-import { type Converted, convertMessage, memoryOf } from "../copy/convert.ts";
-import type { EncodedValue } from "../object/item.ts";
-import { ObjectRef } from "../object/ref.ts";
-import { dispatcher } from "../rpc/dispatch.ts";
-import { startInterval, startTimeout } from "../runtime/time/clock.ts";
-import { maintenanceOf } from "../store/access.ts";
-import { sweepStores } from "../store/admin/sweep.ts";
-import { openMessages, type Store } from "../store/store.ts";
-import { parseTarget } from "../store/target.ts";
+import { attempt } from "../../base/attempt.ts";
+import { PlasmidError, StoreNotFoundError } from "../../base/errors.ts";
+import { channelReports } from "../../channel/tools.ts";
+import { type Converted, convertMessage, memoryOf } from "../../copy/convert.ts";
+import type { EncodedValue } from "../../object/item.ts";
+import { ObjectRef } from "../../object/ref.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
+import { startInterval, startTimeout } from "../../runtime/time/clock.ts";
+import { maintenanceOf } from "../../store/access.ts";
+import { sweepStores } from "../../store/admin/sweep.ts";
+import { openMessages, type Store } from "../../store/store.ts";
+import { parseTarget } from "../../store/target.ts";
+import { httpErrorOf } from "../http/http-error.ts";
+import { SMALL_BODY_BYTES } from "../http/send.ts";
+import { HOUSEKEEPING_RETRY_MS } from "../timeouts.ts";
 import { Housekeeper } from "./housekeeper.ts";
 import type { Activity, Commands, Report, StoreConfig } from "./housekeeping-messages.ts";
-import { httpErrorOf } from "./http/http-error.ts";
-import { SMALL_BODY_BYTES } from "./http/send.ts";
 import { cacheTotals, listCaches } from "./list-caches.ts";
 import { listCounters, listEntries, listObjects } from "./list-objects.ts";
-import { HOUSEKEEPING_RETRY_MS } from "./timeouts.ts";
 
 declare const self: Worker;
 

@@ -1,11 +1,11 @@
 /** The thread of a `MemoryLimit`. It can act while the main thread is inside a native call such as `JSON.parse`. */
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
-import { availableMemoryGauge } from "../base/system/memory.ts";
-import { exitFromThread } from "../runtime/process/thread.ts";
-import { startInterval } from "../runtime/time/clock.ts";
-import { privateMemory } from "../tasks/worker/private-memory.ts";
-import { MEMORY_POLL_MS } from "./timeouts.ts";
+import { availableMemoryGauge } from "../../base/system/memory.ts";
+import { exitFromThread } from "../../runtime/process/thread.ts";
+import { startInterval } from "../../runtime/time/clock.ts";
+import { privateMemory } from "../../tasks/worker/private-memory.ts";
+import { MEMORY_POLL_MS } from "../timeouts.ts";
 
 export interface MemoryWatch {
   /** Shared memory: the private memory before decoding began, and by how much it may grow, in bytes. */

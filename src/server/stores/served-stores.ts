@@ -1,17 +1,17 @@
-import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
-import { pidLabel } from "../base/system/process-id.ts";
-import { formatBytes } from "../base/units/size-text.ts";
-import { startInterval } from "../runtime/time/clock.ts";
-import { gateOf, maintenanceOf } from "../store/access.ts";
-import type { StoreStats } from "../store/admin/stats.ts";
-import type { CreationDefaults } from "../store/options.ts";
-import { Store } from "../store/store.ts";
-import { POOL_DEFAULTS } from "../tasks/process/child.ts";
-import type { Log } from "./log.ts";
-import type { ServeSettings } from "./settings/resolve.ts";
-import { OccupiedError } from "./settings/settings-error.ts";
+import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../../base/errors.ts";
+import { pidLabel } from "../../base/system/process-id.ts";
+import { formatBytes } from "../../base/units/size-text.ts";
+import { startInterval } from "../../runtime/time/clock.ts";
+import { gateOf, maintenanceOf } from "../../store/access.ts";
+import type { StoreStats } from "../../store/admin/stats.ts";
+import type { CreationDefaults } from "../../store/options.ts";
+import { Store } from "../../store/store.ts";
+import { POOL_DEFAULTS } from "../../tasks/process/child.ts";
+import type { Log } from "../process/log.ts";
+import type { ServeSettings } from "../settings/resolve.ts";
+import { OccupiedError } from "../settings/settings-error.ts";
+import { LOCK_PROBE_INTERVAL_MS } from "../timeouts.ts";
 import { StoreHistory } from "./store-history.ts";
-import { LOCK_PROBE_INTERVAL_MS } from "./timeouts.ts";
 
 /** The stores of a server, by name. Also watches for locks that a stopped process holds. */
 export class ServedStores {

@@ -1,14 +1,14 @@
-import { Ring } from "../base/arrays/ring.ts";
-import { runStepsAsync } from "../base/async/steps.ts";
-import { PlasmidError } from "../base/errors.ts";
-import { cacheNameOf } from "../cache/entries.ts";
-import { type CacheCounters, cacheStatsOf } from "../cache/stats.ts";
-import { now, startInterval, type Timeout } from "../runtime/time/clock.ts";
-import { gateOf, inspectorOf } from "../store/access.ts";
-import type { HeldBytes } from "../store/admin/held-bytes.ts";
-import type { StoreStats } from "../store/admin/stats.ts";
-import type { Store } from "../store/store.ts";
-import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "./timeouts.ts";
+import { Ring } from "../../base/arrays/ring.ts";
+import { runStepsAsync } from "../../base/async/steps.ts";
+import { PlasmidError } from "../../base/errors.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
+import { type CacheCounters, cacheStatsOf } from "../../cache/stats.ts";
+import { now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { gateOf, inspectorOf } from "../../store/access.ts";
+import type { HeldBytes } from "../../store/admin/held-bytes.ts";
+import type { StoreStats } from "../../store/admin/stats.ts";
+import type { Store } from "../../store/store.ts";
+import { HISTORY_INTERVAL_MS, HISTORY_SCAN_PAUSE_MS_PER_OBJECT, HISTORY_SPAN_MS } from "../timeouts.ts";
 
 type Sizes = "capacity" | "used" | "diskBytes" | "objects";
 type Totals = "sealedTotal" | "evictedTotal" | "spilledTotal" | "restoredTotal";

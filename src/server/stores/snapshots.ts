@@ -1,12 +1,12 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { now, startTimeout, type Timeout } from "../runtime/time/clock.ts";
-import { load, SaveFileError } from "../snapshot/index.ts";
-import { missingText, saveFile } from "../snapshot/save.ts";
-import type { Store } from "../store/store.ts";
-import type { Log } from "./log.ts";
-import { SettingsError } from "./settings/settings-error.ts";
-import { exposureOf } from "./writable-path.ts";
+import { now, startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { load, SaveFileError } from "../../snapshot/index.ts";
+import { missingText, saveFile } from "../../snapshot/save.ts";
+import type { Store } from "../../store/store.ts";
+import type { Log } from "../process/log.ts";
+import { exposureOf } from "../process/writable-path.ts";
+import { SettingsError } from "../settings/settings-error.ts";
 
 /** Implements `--snapshot`: loads the stores at start, and saves them regularly and at stop. */
 export class Snapshots {

@@ -4,14 +4,14 @@ import { createServer as createTlsServer } from "node:https";
 import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { createSecureContext } from "node:tls";
-import { routeUpgrades } from "../rpc/accept.ts";
-import { directoryOf } from "../store/admin/directory.ts";
-import { postponeBody } from "./http/body.ts";
-import { closeRevoked, type Guard, hostsOf } from "./http/guard.ts";
-import { watchIdle } from "./http/idle-watch.ts";
-import { Tokens } from "./http/tokens.ts";
-import type { ServeSettings } from "./settings/resolve.ts";
-import { OccupiedError, SettingsError } from "./settings/settings-error.ts";
+import { routeUpgrades } from "../../rpc/accept.ts";
+import { directoryOf } from "../../store/admin/directory.ts";
+import type { ServeSettings } from "../settings/resolve.ts";
+import { OccupiedError, SettingsError } from "../settings/settings-error.ts";
+import { postponeBody } from "./body.ts";
+import { closeRevoked, type Guard, hostsOf } from "./guard.ts";
+import { watchIdle } from "./idle-watch.ts";
+import { Tokens } from "./tokens.ts";
 
 /** A socket on which the server listens. */
 export interface Listener {

@@ -1,7 +1,7 @@
-import { startTimeout, type Timeout } from "../runtime/time/clock.ts";
-import type { Store } from "../store/store.ts";
-import type { StoreEvent } from "../store/wait/events.ts";
-import { FEED_LINGER_MS } from "./timeouts.ts";
+import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import type { Store } from "../../store/store.ts";
+import type { StoreEvent } from "../../store/wait/events.ts";
+import { FEED_LINGER_MS } from "../timeouts.ts";
 
 /** Minimum number of events buffered for clients that reconnect. */
 const BUFFERED_EVENTS = 16_384;

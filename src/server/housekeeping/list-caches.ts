@@ -1,13 +1,13 @@
-import { messageFor } from "../base/advice.ts";
-import { runStepsAsync } from "../base/async/steps.ts";
-import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../base/errors.ts";
-import { cacheNameOf } from "../cache/entries.ts";
-import { isFailedName } from "../cache/names.ts";
-import { cacheStatsOf } from "../cache/stats.ts";
-import { inspectorOf } from "../store/access.ts";
-import { openMessages, Store } from "../store/store.ts";
+import { messageFor } from "../../base/advice.ts";
+import { runStepsAsync } from "../../base/async/steps.ts";
+import { PlasmidError, StoreDestroyedError, StoreNotFoundError } from "../../base/errors.ts";
+import { cacheNameOf } from "../../cache/entries.ts";
+import { isFailedName } from "../../cache/names.ts";
+import { cacheStatsOf } from "../../cache/stats.ts";
+import { inspectorOf } from "../../store/access.ts";
+import { openMessages, Store } from "../../store/store.ts";
+import { CACHE_LIST_LOCK_TIMEOUT_MS } from "../timeouts.ts";
 import type { Activity } from "./housekeeping-messages.ts";
-import { CACHE_LIST_LOCK_TIMEOUT_MS } from "./timeouts.ts";
 
 export const MAX_LISTED_CACHES = 100;
 const MAX_MONITORED_CACHES = 1000;

@@ -1,6 +1,6 @@
-import { readMessages } from "../arrow/ipc/messages.ts";
-import { withStandIn } from "../arrow/stand-in.ts";
-import { isLongMessage, LONG_MESSAGE } from "../object/long-text.ts";
+import { readMessages } from "../../arrow/ipc/messages.ts";
+import { withStandIn } from "../../arrow/stand-in.ts";
+import { isLongMessage, LONG_MESSAGE } from "../../object/long-text.ts";
 
 /** Calls `read`. An uploaded table of very many small batches, which is slow to open, decodes as `LONG_MESSAGE`. */
 export function withLongTables<R>(read: () => R): R {

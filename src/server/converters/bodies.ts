@@ -1,6 +1,6 @@
-import { Budget, type Release } from "../base/async/budget.ts";
+import { Budget, type Release } from "../../base/async/budget.ts";
+import type { Body } from "../http/response-formats.ts";
 import type { Converted } from "./converter-messages.ts";
-import type { Body } from "./http/response-formats.ts";
 
 /** Limit on the total bytes that responses in progress have copied out of the stores. */
 const MAX_COPIED_BYTES = 128 * 2 ** 20;

@@ -1,4 +1,4 @@
-import { printable, printableLines } from "../base/text/printable.ts";
+import { printable, printableLines } from "../../base/text/printable.ts";
 
 /** Worker output is dropped while more than this many characters are waiting to be written to the log. */
 const MAX_BACKLOG = 16 * 2 ** 20;

@@ -1,5 +1,5 @@
-import { symbols } from "../native/symbols.ts";
-import { startInterval, type Timeout } from "../runtime/time/clock.ts";
+import { symbols } from "../../native/symbols.ts";
+import { startInterval, type Timeout } from "../../runtime/time/clock.ts";
 
 /** Sends state and watchdog notifications to systemd (`Type=notify`). No-op when not run by systemd. */
 export class Supervisor {

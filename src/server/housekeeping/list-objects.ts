@@ -1,16 +1,22 @@
-import { partitionPoint } from "../base/arrays/binary-search.ts";
-import { runStepsAsync } from "../base/async/steps.ts";
-import { parseEntryName } from "../cache/names.ts";
-import { ScanFlag } from "../native/code.ts";
-import { ObjectRow } from "../native/layout.ts";
-import { isRefText } from "../object/ref.ts";
-import { inspectorOf } from "../store/access.ts";
-import { type ObjectInfo, type ObjectRows, objectJsonOf, patternsOf, type Scan } from "../store/admin/object-info.ts";
-import type { Store } from "../store/store.ts";
-import { prefixOfKind, StructureKind } from "../store/structure-name.ts";
-import { counterValueOf } from "../sync/counter.ts";
-import { badRequest, type HttpError } from "./http/http-error.ts";
-import { wholeNumber } from "./http/query.ts";
+import { partitionPoint } from "../../base/arrays/binary-search.ts";
+import { runStepsAsync } from "../../base/async/steps.ts";
+import { parseEntryName } from "../../cache/names.ts";
+import { ScanFlag } from "../../native/code.ts";
+import { ObjectRow } from "../../native/layout.ts";
+import { isRefText } from "../../object/ref.ts";
+import { inspectorOf } from "../../store/access.ts";
+import {
+  type ObjectInfo,
+  type ObjectRows,
+  objectJsonOf,
+  patternsOf,
+  type Scan,
+} from "../../store/admin/object-info.ts";
+import type { Store } from "../../store/store.ts";
+import { prefixOfKind, StructureKind } from "../../store/structure-name.ts";
+import { counterValueOf } from "../../sync/counter.ts";
+import { badRequest, type HttpError } from "../http/http-error.ts";
+import { wholeNumber } from "../http/query.ts";
 
 const MAX_LIMIT = 10_000;
 

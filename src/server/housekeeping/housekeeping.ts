@@ -1,14 +1,14 @@
-import { Budget } from "../base/async/budget.ts";
-import type { Converted } from "../copy/convert.ts";
-import { idText, type ObjectRef } from "../object/ref.ts";
-import { dispatcher } from "../rpc/dispatch.ts";
-import { directoryOf } from "../store/admin/directory.ts";
-import { entryPoint } from "./entry-point.ts";
+import { Budget } from "../../base/async/budget.ts";
+import type { Converted } from "../../copy/convert.ts";
+import { idText, type ObjectRef } from "../../object/ref.ts";
+import { dispatcher } from "../../rpc/dispatch.ts";
+import { directoryOf } from "../../store/admin/directory.ts";
+import { HttpError } from "../http/http-error.ts";
+import { entryPoint } from "../process/entry-point.ts";
+import type { Log } from "../process/log.ts";
+import type { ServeSettings } from "../settings/resolve.ts";
+import { STORE_SWEEP_INTERVAL_MS } from "../timeouts.ts";
 import type { Body, Command, HousekeepingRequest, Listing, Report, Reports } from "./housekeeping-messages.ts";
-import { HttpError } from "./http/http-error.ts";
-import type { Log } from "./log.ts";
-import type { ServeSettings } from "./settings/resolve.ts";
-import { STORE_SWEEP_INTERVAL_MS } from "./timeouts.ts";
 
 /** Maximum concurrent object listings. They share one thread, so more would only use memory and delay the rest. */
 const MAX_LISTINGS = 4;
@@ -37,7 +37,7 @@ export class Housekeeping {
     const { stores, spill, spillFrom, spillTo, checkEvery } = this.#settings;
     const directory = directoryOf({ directory: this.#settings.directory });
     const configs = [...new Set(stores)].map(store => ({ store, directory, spillFrom, spillTo, checkEvery }));
-    const worker = new Worker(entryPoint("housekeeping-worker"));
+    const worker = new Worker(entryPoint("housekeeping/housekeeping-worker"));
     worker.onerror = ({ message }) => {
       this.#log.write("housekeeping failed", { reason: message });
       this.stop();

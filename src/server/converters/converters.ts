@@ -1,11 +1,15 @@
 import { availableParallelism } from "node:os";
-import { Budget } from "../base/async/budget.ts";
-import { whenAborted } from "../base/async/race.ts";
-import { PACKAGE_ROOT } from "../base/package-root.ts";
-import { cutPieces } from "../formats/pieces.ts";
-import { launchOf } from "../runtime/process/launch.ts";
-import { startTimeout, type Timeout } from "../runtime/time/clock.ts";
-import { ownBundle } from "../tasks/process/bundle.ts";
+import { Budget } from "../../base/async/budget.ts";
+import { whenAborted } from "../../base/async/race.ts";
+import { PACKAGE_ROOT } from "../../base/package-root.ts";
+import { cutPieces } from "../../formats/pieces.ts";
+import { launchOf } from "../../runtime/process/launch.ts";
+import { startTimeout, type Timeout } from "../../runtime/time/clock.ts";
+import { ownBundle } from "../../tasks/process/bundle.ts";
+import { copyChunk } from "../http/body.ts";
+import { badBody, HttpError, stoppingError } from "../http/http-error.ts";
+import { expansionProblem } from "../memory/memory-limit.ts";
+import { CONVERTER_IDLE_MS, CONVERTER_JOB_TIMEOUT_MS } from "../timeouts.ts";
 import {
   CONVERTER_FLAG,
   type Converted,
@@ -14,10 +18,6 @@ import {
   type Reply,
   WAITING,
 } from "./converter-messages.ts";
-import { copyChunk } from "./http/body.ts";
-import { badBody, HttpError, stoppingError } from "./http/http-error.ts";
-import { expansionProblem } from "./memory-limit.ts";
-import { CONVERTER_IDLE_MS, CONVERTER_JOB_TIMEOUT_MS } from "./timeouts.ts";
 
 /** At least two, so that one long job does not delay all others. */
 const MAX_CONVERTERS = Math.min(4, Math.max(2, availableParallelism()));

@@ -1,6 +1,6 @@
-import packageJson from "../../package.json" with { type: "json" };
-import { ENVELOPE_FORMAT } from "../codec/wire/constants.ts";
-import protocol from "../tasks/protocol.json" with { type: "json" };
+import packageJson from "../../../package.json" with { type: "json" };
+import { ENVELOPE_FORMAT } from "../../codec/wire/constants.ts";
+import protocol from "../../tasks/protocol.json" with { type: "json" };
 
 /** What the CLI and the server report about this release. Only for display: no compatibility check reads `version`. */
 export const VERSION_INFO = {

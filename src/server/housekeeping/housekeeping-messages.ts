@@ -1,7 +1,7 @@
-import type { CacheStats } from "../cache/stats.ts";
-import type { ChannelReport } from "../channel/tools.ts";
-import type { Converted } from "../copy/convert.ts";
-import type { Message } from "../rpc/dispatch.ts";
+import type { CacheStats } from "../../cache/stats.ts";
+import type { ChannelReport } from "../../channel/tools.ts";
+import type { Converted } from "../../copy/convert.ts";
+import type { Message } from "../../rpc/dispatch.ts";
 
 /** Fractions of the capacity at which spilling starts and stops. */
 export interface SpillThresholds {

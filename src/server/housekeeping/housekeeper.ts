@@ -1,12 +1,12 @@
-import { Code, OpenFlag } from "../native/code.ts";
-import { Stats, u64 } from "../native/layout.ts";
-import { Segment } from "../native/segment.ts";
-import { MAX_TIMER_MS, now, startInterval, type Timeout } from "../runtime/time/clock.ts";
-import { holderRows } from "../store/admin/holders.ts";
-import { verifyPayloads } from "../store/admin/payloads.ts";
-import { statsOf } from "../store/admin/stats.ts";
+import { Code, OpenFlag } from "../../native/code.ts";
+import { Stats, u64 } from "../../native/layout.ts";
+import { Segment } from "../../native/segment.ts";
+import { MAX_TIMER_MS, now, startInterval, type Timeout } from "../../runtime/time/clock.ts";
+import { holderRows } from "../../store/admin/holders.ts";
+import { verifyPayloads } from "../../store/admin/payloads.ts";
+import { statsOf } from "../../store/admin/stats.ts";
+import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "../timeouts.ts";
 import type { Report, SpillThresholds, StoreConfig } from "./housekeeping-messages.ts";
-import { HOUSEKEEPING_POLL_MS, MAX_CACHE_SUM_PAUSE_MS } from "./timeouts.ts";
 
 /** The housekeeper checks whether to spill every SPILL_EVERY ticks, and compacts every COMPACT_EVERY ticks. */
 const SPILL_EVERY = 4;

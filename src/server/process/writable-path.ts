@@ -1,6 +1,6 @@
 import { lstatSync, readlinkSync, type Stats } from "node:fs";
 import { isAbsolute, join } from "node:path";
-import { attempt } from "../base/attempt.ts";
+import { attempt } from "../../base/attempt.ts";
 
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
