@@ -32,6 +32,16 @@ export const Extensible = actor(
   },
 );
 
+export const Patched = actor(
+  import.meta,
+  "Patched",
+  class Patchable {
+    load(name: string): void {
+      Object.assign(Patchable.prototype, { [name]: () => name });
+    }
+  },
+);
+
 export const Forwarding = actor(
   import.meta,
   "Forwarding",

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { Pool } from "../../../src/tasks/index.ts";
 import { ServeProcess, TestFolder } from "../../server/serve.ts";
-import { Extensible, Forwarding, Plain, typesOf } from "../probed-actors.ts";
+import { Extensible, Forwarding, Patched, Plain, typesOf } from "../probed-actors.ts";
 
 const stores = new TestFolder();
 const directory = stores.path;
@@ -47,6 +47,9 @@ describe.each([
     const call = (handle: object, name: string) => Reflect.get(handle, name)();
     const results = [extensible.load("plugin"), call(extensible, "plugin"), call(forwarding, "any")];
     expect(await Promise.all(results)).toEqual([undefined, "plugin", "any"]);
+    await using patched = await Patched.create({ pool });
+    await patched.load("patch");
+    expect(await call(patched, "patch")).toBe("patch");
     expect([...found(extensible, PROBES), ...found(forwarding, PROBES)]).toEqual([]);
   }, 60_000);
 });

@@ -4,14 +4,16 @@ import type { ActorMembers } from "../protocol/messages.ts";
 const NAMED_USE = /\bthis\s*\??\.\s*([\p{ID_Continue}$]+)/gu;
 /** Matches `this[key]`, `extend(this)`, `self = this` and so on, but not `this.add.bind(this)`, nor most comments. */
 const OTHER_USE = /(?<!\bthis\.[\w$#]+\.bind\()\bthis\b(?![ \t]*(?:\??\.|\w))/;
+/** Matches code that may change a prototype, or load a plugin that does. */
+const MAY_PATCH = /\bprototype\b|\b(?:import|require)\s*\(/;
 
 /** What frameworks and matchers probe for. An actor that may get any method is assumed not to get these later. */
 const PROBES =
   /^(?:\$\$|@@|__v_|isMobX)|^(?:(?:on|before)(?:Module|Application)(?:Init|Destroy|Bootstrap|Shutdown)|asymmetricMatch|_isMockFunction)$/;
 
 /**
- * Lists the methods of a constructed actor. Its code can add more only through `this`, so the list also has every name
- * that follows `this.` there. Any other use of `this` makes the actor dynamic, which only costs precision.
+ * Lists the methods of a constructed actor. Its code can add more through `this`, so the list also has every name that
+ * follows `this.` there. Any other use of `this` or of a prototype makes the actor dynamic, which only costs precision.
  */
 export function membersOf(object: object, type: abstract new (...args: never[]) => object): ActorMembers {
   const names = new Set<string>();
@@ -33,7 +35,7 @@ export function membersOf(object: object, type: abstract new (...args: never[]) 
   }
   for (const member of functions) {
     const source = Function.prototype.toString.call(member);
-    isDynamic ||= OTHER_USE.test(source);
+    isDynamic ||= OTHER_USE.test(source) || MAY_PATCH.test(source);
     for (const [, name] of source.matchAll(NAMED_USE)) names.add(name!);
   }
   names.delete("constructor");
