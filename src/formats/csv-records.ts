@@ -11,6 +11,8 @@ import { setOwn } from "./json-parser.ts";
 import { type InputRecord, listFields } from "./json-records.ts";
 import { fail } from "./members.ts";
 
+/** Characters per batch of records. A batch that survives a young collection stays in memory until a full one. */
+const BATCH_LENGTH = 8192;
 const MAX_TITLE_LINES = 30;
 /** How many rows are compared with the header, and how many records of a map with those that are merged into it. */
 const SAMPLE_SIZE = 100;
@@ -60,7 +62,10 @@ export class CsvReader {
     const reader = new RowReader(this.#dialect, this.#options.option);
     let skipped = this.#dialect.start;
     for await (const text of texts) {
-      yield this.#recordsOf(reader.read(text.slice(skipped)));
+      // The header is compared with the other rows of its batch.
+      const step = this.#names.length === 0 ? text.length : BATCH_LENGTH;
+      for (let at = skipped; at < text.length; at += step)
+        yield this.#recordsOf(reader.read(text.slice(at, at + step)));
       skipped = Math.max(0, skipped - text.length);
       // Don't wait for the end of a row that is already too wide, even with a column of row names.
       const { cells } = reader.row;
