@@ -40,7 +40,8 @@ export async function* decodeTextStream(
     decoder ??= decoderOf(checkedEncodingOf(chunk, declared), { fatal: true, ignoreBOM: true });
     const bytes = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
     const end = completeLength(bytes, decoder.encoding);
-    // UTF is cut between characters, so it needs no streaming mode, which is slower.
+    // UTF is cut between characters, so it needs no streaming mode, which is slower. Other encodings need it:
+    // they have characters of several bytes, and without it Node.js 24.0 decodes Windows-1252 as Latin-1.
     const text = decode(decoder, bytes.subarray(0, end), line, !decoder.encoding.startsWith("utf-"));
     held = bytes.subarray(end);
     line += countLineBreaks(text);
