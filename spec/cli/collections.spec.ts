@@ -75,6 +75,9 @@ describe("put --key", () => {
     ]);
     await output([...put, "array", file, "--csv"]);
     expect(store.peek<unknown>("array")).toEqual([{ sku: "007", price: "2,5" }]);
+    expect((await run([...put, "rows", file, "--no-header"])).err).toContain("needs --csv for an array, or --key");
+    await output([...put, "rows", file, "--no-header", "--csv"]);
+    expect(store.peek<unknown>("rows")).toHaveLength(2);
     await output([...put, "bytes", file]);
     expect(store.peek<unknown>("bytes")).toEqual(new Uint8Array(readFileSync(file)));
     await output([...put, "set", "--lines", "--as", "set"], "a.com\r\n007\r\n");

@@ -75,6 +75,7 @@ test("rows and lines may span chunks, and keep their numbers", async () => {
 test.each<[string, string[], unknown[]]>([
   ["number", ["007", " -1e3 ", "9007199254740993", " "], [7, -1000, 9007199254740993n, null]],
   ["number", ["1,234", "0,5", "2,345"], [1.234, 0.5, 2.345]],
+  ["number", ["Inf", "-Inf", "NaN", "-infinity"], [Infinity, -Infinity, Number.NaN, -Infinity]],
   ["decimal", ["1,234"], [1.234]],
   ["boolean", ["TRUE", "no", "1", ""], [true, false, true, null]],
 ])("a %s column converts %j", async (type, cells, values) => {
@@ -135,6 +136,7 @@ test("JSON in a file named .csv is still read as JSON", async () => {
 const SET = { as: "set" } as const;
 const KEYED = { as: "map", key: "k" } as const;
 const NO_HEADER = { header: false };
+const HEADER = { header: true };
 const TSV = { isTsv: true };
 const latin1 = (text: string) => Buffer.from(text, "latin1");
 
@@ -156,29 +158,101 @@ test.each<Case>([
   ["ann\nann\n", {}, "--no-header", NO_HEADER, [{ _1: "ann" }, { _1: "ann" }]],
   ["5 Feb\n27 Mar\n", {}, "--no-header", NO_HEADER, [{ _1: "5 Feb" }, { _1: "27 Mar" }]],
   ["land,1990\nDE,1\n", {}, "--header", { header: true }, [{ land: "DE", 1990: "1" }]],
-  ['"","n"\n"1",5\n', {}, "--header", { header: true }, [{ _1: "1", n: "5" }]],
+  ["a,,n\nb,c,5\n", {}, "without a name", HEADER, [{ a: "b", _2: "c", n: "5" }]],
+  [
+    "DE,Germany\nFR,France\n",
+    {},
+    "--no-header",
+    NO_HEADER,
+    [
+      { _1: "DE", _2: "Germany" },
+      { _1: "FR", _2: "France" },
+    ],
+  ],
+  ["name,city\nBob,Paris\n", {}, "--header", HEADER, [{ name: "Bob", city: "Paris" }]],
+  [
+    "Ann,NA\nBob,3\n",
+    {},
+    "--no-header",
+    NO_HEADER,
+    [
+      { _1: "Ann", _2: "NA" },
+      { _1: "Bob", _2: "3" },
+    ],
+  ],
+  [
+    "x,nil\n1,3\n",
+    { nulls: ["nil"] },
+    "--no-header",
+    NO_HEADER,
+    [
+      { _1: "x", _2: null },
+      { _1: "1", _2: "3" },
+    ],
+  ],
+  [
+    "Account,Checking,USD\nDate,Payee,Amount\n2024-01-02,Rent,5\n",
+    {},
+    "add --header to confirm that, and also --columns Date:string to start at line 2",
+    { header: true, ...typed("Date:string") },
+    [{ Date: "2024-01-02", Payee: "Rent", Amount: "5" }],
+  ],
+  [
+    'Konto;DE12\nSaldo;7\n\nDatum;Betrag\n"02.01.2024";5',
+    {},
+    "--columns Datum:string to start at line 4",
+    { header: true, ...typed("Datum:string") },
+    [{ Datum: "02.01.2024", Betrag: "5" }],
+  ],
+  [
+    "t,v\ns,m\n1,2\n",
+    {},
+    "--header to confirm",
+    HEADER,
+    [
+      { t: "s", v: "m" },
+      { t: "1", v: "2" },
+    ],
+  ],
+  ["a,b\nr,1,2\n", HEADER, "--columns _1:string", typed("_1:string"), [{ _1: "r", a: "1", b: "2" }]],
+  ["a,b\n1,Lee, Bo\n", HEADER, 'contain ",", or add --ragged', { ragged: true }, [{ a: "1", b: "Lee", _3: " Bo" }]],
+  ["é\n", { format: "lines", encoding: "windows-1252" }, "--encoding utf-8", { encoding: "utf-8" }, ["é"]],
+  ["a\né\n", { ...HEADER, encoding: "latin1" }, "--encoding utf-8", { encoding: "utf-8" }, [{ a: "é" }]],
   ["Title\nk,v\na,b\n", KEYED, "were skipped: add --header", { header: true }, [["a", { k: "a", v: "b" }]]],
-  ["a;b,c\nd;e,f\n", {}, "--delimiter ,", { delimiter: "," }, [{ "a;b": "d;e", c: "f" }]],
-  ["Smith, Ann\nLee, Bo\n", TSV, "--delimiter tab", { delimiter: "tab" }, [{ "Smith, Ann": "Lee, Bo" }]],
-  ["a,b\nc,d\n", TSV, "although it is declared as TSV", { delimiter: "," }, [{ a: "c", b: "d" }]],
-  ['a\tb\nc\t"Giliap"\n', {}, "--no-quotes", { quotes: false }, [{ a: "c", b: '"Giliap"' }]],
-  ['a\tb\nc\t"d, e"\n', {}, "--quotes", { quotes: true }, [{ a: "c", b: "d, e" }]],
+  ["a;b,c\nd;e,f\n", HEADER, "--delimiter ,", { delimiter: "," }, [{ "a;b": "d;e", c: "f" }]],
+  [
+    "Smith, Ann\nLee, Bo\n",
+    { ...TSV, ...HEADER },
+    "--delimiter tab",
+    { delimiter: "tab" },
+    [{ "Smith, Ann": "Lee, Bo" }],
+  ],
+  ["a,b\nc,d\n", { ...TSV, ...HEADER }, "although it is declared as TSV", { delimiter: "," }, [{ a: "c", b: "d" }]],
+  ['a\tb\nc\t"Giliap"\n', HEADER, "--no-quotes", { quotes: false }, [{ a: "c", b: '"Giliap"' }]],
+  ['a\tb\nc\t"d, e"\n', HEADER, "--quotes", { quotes: true }, [{ a: "c", b: "d, e" }]],
   ["k,v\nA1 , 1\n", KEYED, "--columns k:trimmed", typed("k:trimmed"), [["A1", { k: "A1", v: " 1" }]]],
   ["k\n A1\n", { ...SET, header: true }, "--columns k:trimmed", typed("k:trimmed"), ["A1"]],
-  ['a\n"NA"\nNA\n', { nulls: ["NA"] }, '--null "NA"', { nulls: ["NA", '"NA"'] }, [{ a: null }, { a: null }]],
+  ['a\n"NA"\nNA\n', { ...HEADER, nulls: ["NA"] }, '--null "NA"', { nulls: ["NA", '"NA"'] }, [{ a: null }, { a: null }]],
 ])("a warning names the option that settles it (%#)", async (input, request, advice, remedy, members) => {
   expect((await readWithWarning(input, request)).warning).toContain(advice);
   await expectSettled(input, { ...request, ...remedy }, members);
 });
 
 test.each<Case>([
-  [latin1("a\n\x80\xe9\n"), {}, "--encoding windows-1252", { encoding: "windows-1252" }, [{ a: "€é" }]],
+  [latin1("a\n\x80\xe9\n"), HEADER, "--encoding windows-1252", { encoding: "windows-1252" }, [{ a: "€é" }]],
   [latin1("\x80\n"), { format: "lines" }, "--encoding windows-1252", { encoding: "windows-1252" }, ["€"]],
-  [Buffer.from("name\né\n", "utf16le"), {}, "--encoding utf-16le", { encoding: "utf-16le" }, [{ name: "é" }]],
-  ['a\tb\n"Up" 2\t\\N\n', { nulls: ["\\N"] }, "--no-quotes", { quotes: false }, [{ a: '"Up" 2', b: null }]],
+  [Buffer.from("name\né\n", "utf16le"), HEADER, "--encoding utf-16le", { encoding: "utf-16le" }, [{ name: "é" }]],
+  ['a\tb\n"Up" 2\t\\N\n', { ...HEADER, nulls: ["\\N"] }, "--no-quotes", { quotes: false }, [{ a: '"Up" 2', b: null }]],
   ["n\nNA\n1\n", typed("n:number"), "--null NA", { nulls: ["NA"] }, [{ n: null }, { n: 1 }]],
   ['n\n"-"\n', typed("n:boolean"), "--null -", { nulls: ["-"] }, [{ n: null }]],
   ["k;n\na;1.234", typed("n:number"), "--columns n:decimal", typed("n:decimal"), [{ k: "a", n: 1.234 }]],
+  [
+    "a;1 €",
+    { ...NO_HEADER, ...typed(",n:number") },
+    "--columns _1,n:string",
+    typed("_1,n:string"),
+    [{ _1: "a", n: "1 €" }],
+  ],
   ["1\n2\n", SET, "--no-header", NO_HEADER, ["1", "2"]],
   ["a,b\n", KEYED, "--no-header", { header: false, ...typed("k,v") }, [["a", { k: "a", v: "b" }]]],
   ["a,a\n1,2\n", {}, "--header", { header: true }, [{ a: "1", a_1: "2" }]],
@@ -210,9 +284,30 @@ test("a declared type is believed, unless that would refuse the file", async () 
   expect(await read("\ufeffa\né\n", { encoding: "windows-1252" })).toEqual([{ a: "é" }]);
 });
 
-test("a plain file causes no warning", async () => {
-  for (const input of [CLEAN, "q1,No. of cars\n5,7\n", '"a"\t"b"\n"c"\t1\n', 'a\tb\n"5"" nail"\t1\n'])
-    expect((await readWithWarning(input, {})).warning).toBeUndefined();
+test.each([
+  CLEAN,
+  "q1,No. of cars\n5,7\n",
+  '"a"\t"b"\n"c"\t1\n',
+  'a\tb\n"5"" nail"\t1\n',
+  '"","n"\n"1",5\n',
+  ",name\n0,Ann",
+  "sku,name\nA1,nail\n",
+  "name,n\nAnn,NA\nBob,\nCy,3\n",
+  "name,n\nAnn,1\nBob,unknown\nCy,3\n",
+  "year,NA,EU\n2024,1,2\n",
+])("a plain file causes no warning: %j", async input => {
+  expect((await readWithWarning(input, {})).warning).toBeUndefined();
+});
+
+test("a declared encoding causes no warning unless all of the text is UTF-8, and not ASCII", async () => {
+  for (const input of ["a\n", "\ufeffé\n", latin1(`\xc3\xa9${"\n".repeat(70_000)}\xe9\n`)])
+    expect((await readWithWarning(input, { format: "lines", encoding: "windows-1252" })).warning).toBeUndefined();
+});
+
+test("a cell with digits is not taken for a missing value", async () => {
+  await expect(read("k;n\n1;-1.234,50", typed("k:number,n:number"))).rejects.toThrow(
+    "thousands separators. To keep the text, use --columns k:number,n:string",
+  );
 });
 
 test("a merge warns about columns that lose their types", async () => {
@@ -222,6 +317,7 @@ test("a merge warns about columns that lose their types", async () => {
   const csv = "k,on,n,s\na,false,1,y\n";
   expect(await warningOf(csv, KEYED, old)).toEndWith("--columns on:boolean,n:number");
   expect(await warningOf(csv, { ...KEYED, ...typed("on:boolean,n:string") }, old)).toBeUndefined();
+  expect(await warningOf(csv, KEYED, SharedMap.from({ a: { s: ["x"] } }))).toEndWith("again as JSON");
   expect(await warningOf(csv, KEYED, undefined)).toBeUndefined();
   expect(await warningOf("a,1\n", { as: "map", ...NO_HEADER }, SharedMap.from({ b: 2 }))).toEndWith("_1,_2:number");
 });

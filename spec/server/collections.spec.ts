@@ -124,6 +124,8 @@ describe("a PUT of records", () => {
   test("reports what it assumed about CSV", async () => {
     const guess = await send("as=set", "alice\nbob\n", "text/csv");
     expect(await guess.json()).toMatchObject({ warning: expect.stringContaining("?no-header") });
+    const titled = await send("as=list", "Konto;DE12\nDatum;Betrag\n02.01.2024;5 €", "text/csv; charset=windows-1252");
+    expect(await titled.json()).toMatchObject({ warning: expect.stringMatching(/\?encoding=utf-8.*\?columns=Datum/) });
     await send("key=id", '{"id":"a","on":true}');
     const body = { method: "PUT", body: "id,on\na,false\n", headers: { "content-type": "text/csv" } };
     const merge = await server.fetch("/v1/stores/main/objects/built?key-field=id&merge", body);

@@ -5,8 +5,10 @@ import { RecordError } from "./json-records.ts";
 
 export const COLUMN_TYPES: readonly string[] = ["string", "trimmed", "number", "decimal", "boolean"];
 
-/** A longer cell is not repeated in the advice for it. */
-const MAX_MARKER_LENGTH = 40;
+/** Matches a cell that may stand for a missing value. One with digits is more likely a real value in another format. */
+const MARKER = /^\P{N}{1,40}$/u;
+/** As R, Python and JavaScript write them. */
+const NOT_FINITE = /^[+-]?(?:inf(?:inity)?|(nan))$/i;
 const NUMBER = /^[+-]?(?=[.,]?\d)\d*(?:([.,])\d*)?(?:e[+-]?\d+)?$/i;
 /** Matches a number whose point or comma could separate thousands. */
 const MAYBE_GROUPED = /^[+-]?[1-9]\d{0,2}[.,]\d{3}$/;
@@ -30,6 +32,8 @@ export class Column {
     readonly type: string,
     readonly hasDecimalPoint: boolean,
     readonly option: CsvOptions["option"],
+    /** Formats the option that gives this column another type. */
+    readonly asType: (type: string) => string,
   ) {}
 
   get isText(): boolean {
@@ -51,32 +55,31 @@ export class Column {
   #number(text: string, line: number): number | bigint {
     const [match, mark] = NUMBER.exec(text) ?? [];
     const number = Number(match?.replace(",", "."));
-    if (!Number.isFinite(number))
+    if (!Number.isFinite(number)) {
+      const [word, nan] = NOT_FINITE.exec(text) ?? [];
+      if (word !== undefined) return nan ? Number.NaN : word.startsWith("-") ? -Infinity : Infinity;
       throw this.#error(text, line, `is not a number: omit units and thousands separators${this.#advice(text)}`);
+    }
     if (mark === undefined) return Number.isSafeInteger(number) || /e/i.test(text) ? number : BigInt(text);
     this.#decimalMark ??= mark;
     if (mark !== this.#decimalMark)
       throw this.#error(
         text,
         line,
-        `is ambiguous after numbers with "${this.#decimalMark}": use one decimal mark, or ${this.#asType("string")}`,
+        `is ambiguous after numbers with "${this.#decimalMark}": use one decimal mark, or ${this.asType("string")}`,
       );
     const isDecimal = this.type === "decimal" || (mark === "." && this.hasDecimalPoint) || !MAYBE_GROUPED.test(text);
     if (isDecimal) this.ambiguity = null;
     else if (this.ambiguity === undefined) {
-      const advice = `remove thousands separators, or use ${this.#asType("decimal")} if it means ${number}`;
+      const advice = `remove thousands separators, or use ${this.asType("decimal")} if it means ${number}`;
       this.ambiguity = this.#error(text, line, `is ambiguous: ${advice}`);
     }
     return number;
   }
 
   #advice(text: string): string {
-    const marker = text.length > MAX_MARKER_LENGTH ? undefined : text;
-    return `. If it marks a missing value, add ${this.option("null", marker)}. To keep the text, use ${this.#asType("string")}`;
-  }
-
-  #asType(type: string): string {
-    return this.option("columns", `${this.name}:${type}`);
+    const asNull = MARKER.test(text) ? `. If it marks a missing value, add ${this.option("null", text)}` : "";
+    return `${asNull}. To keep the text, use ${this.asType("string")}`;
   }
 
   #error(text: string, line: number, problem: string): RecordError {

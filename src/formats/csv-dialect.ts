@@ -2,6 +2,7 @@
 import { showValue } from "../base/arguments.ts";
 import { attempt } from "../base/attempt.ts";
 import { countLineBreaks } from "../base/text/text-file.ts";
+import { lastHeaderIn, SAMPLE_SIZE } from "./csv-header.ts";
 import { isFilled, RowReader, type Syntax } from "./csv-rows.ts";
 import { DELIMITERS, delimiterOf } from "./file-formats.ts";
 import type { MemberOptions } from "./members.ts";
@@ -76,7 +77,8 @@ export function dialectOf(
     const reason = isTsv ? `${best === tab ? "because" : "although"} it is declared as TSV` : "which is a guess";
     warnings.push(`the delimiter is ${showValue(delimiter)}, ${reason}: add ${used} to confirm that, or ${unused}`);
   }
-  if (best.at > 0 && !(header && best.hasShortTitle)) {
+  const sample = () => lines.slice(0, SAMPLE_SIZE + 1).map(line => cellsOf(line, delimiter));
+  if (best.at > 0 && !(header && (best.hasShortTitle || lastHeaderIn(sample(), options) === best.at))) {
     const advice = header
       ? "name a column of the first line if that is the header"
       : `add ${option("header")} to confirm that`;
@@ -84,6 +86,12 @@ export function dialectOf(
   }
   const hasDecimalPoint = delimiter === "," || (isTsv === true && first.fitting === 0 && fallback === ",");
   return { delimiter, hasQuotes, isSpaced: best.isSpaced, start, firstLine, hasDecimalPoint, warnings };
+}
+
+/** Approximates the trimmed cells of a row. Unlike `RowReader`, it accepts the stray quotes of a title. */
+function cellsOf(row: string, delimiter: string): string[] {
+  const unquoted = row.replace(/"([^"]*)"/g, (_, text: string) => text.replaceAll(delimiter, "_"));
+  return unquoted.split(delimiter).map(cell => cell.trim());
 }
 
 /** How the first rows of a file look with one delimiter. */

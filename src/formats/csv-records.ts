@@ -5,6 +5,7 @@ import { SharedMap } from "../collections/index.ts";
 import { uniqueNames } from "./cells.ts";
 import { Column, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, type Dialect, dialectOf } from "./csv-dialect.ts";
+import { isPlainHeader, lastHeaderIn, MAX_TITLE_LINES, SAMPLE_SIZE } from "./csv-header.ts";
 import { isFilled, type Row, RowReader } from "./csv-rows.ts";
 import { keyMatcher } from "./entry.ts";
 import { setOwn } from "./json-parser.ts";
@@ -13,11 +14,8 @@ import { fail } from "./members.ts";
 
 /** Characters per batch of records. A batch that survives a young collection stays in memory until a full one. */
 const BATCH_LENGTH = 8192;
-const MAX_TITLE_LINES = 30;
-/** How many rows are compared with the header, and how many records of a map with those that are merged into it. */
-const SAMPLE_SIZE = 100;
-/** Matches a number, date or amount, a boolean, an email address or a URL. */
-const VALUE = /^(?=.*\d)\P{L}+$|^(?:true|false)$|\S@\S|:\/\//iu;
+/** Characters in the first batch, whose rows are compared with the header. */
+const FIRST_BATCH_LENGTH = 32_768;
 
 export class CsvReader {
   /** The first warning of each kind. */
@@ -61,11 +59,16 @@ export class CsvReader {
   async *read(texts: AsyncIterable<string>): AsyncGenerator<InputRecord[]> {
     const reader = new RowReader(this.#dialect, this.#options.option);
     let skipped = this.#dialect.start;
+    let [rows, taken]: [Row[], number] = [[], 0];
     for await (const text of texts) {
-      // The header is compared with the other rows of its batch.
-      const step = this.#names.length === 0 ? text.length : BATCH_LENGTH;
-      for (let at = skipped; at < text.length; at += step)
-        yield this.#recordsOf(reader.read(text.slice(at, at + step)));
+      for (let at = skipped; at < text.length; at += BATCH_LENGTH) {
+        const piece = text.slice(at, at + BATCH_LENGTH);
+        rows = rows.concat(reader.read(piece));
+        taken += piece.length;
+        if (taken < FIRST_BATCH_LENGTH) continue;
+        yield this.#recordsOf(rows);
+        rows = [];
+      }
       skipped = Math.max(0, skipped - text.length);
       // Don't wait for the end of a row that is already too wide, even with a column of row names.
       const { cells } = reader.row;
@@ -73,7 +76,7 @@ export class CsvReader {
       if (length > 0 && cells.length > length + 1 && !this.#options.ragged && isFilled(cells.at(-1)!))
         this.#failWidth(reader.row, `at least ${cells.length}`);
     }
-    yield this.#recordsOf(reader.end());
+    yield this.#recordsOf(rows.concat(reader.end()));
     for (const { ambiguity } of this.#columns) if (ambiguity) throw ambiguity;
   }
 
@@ -87,23 +90,28 @@ export class CsvReader {
       // A merge does not need the old values, so one that cannot be decoded must not fail it.
       const values = keys.values().map(key => attempt(() => (isPairs ? old.get(key) : old.getIn(key, name))));
       const type = typeof (values.find(value => typeof (value ?? "") !== "string") ?? "");
-      return type === "string"
-        ? []
-        : [[name, type === "object" ? "string" : type.replace("bigint", "number")] as const];
+      return type === "string" ? [] : [[name, type.replace("bigint", "number")] as const];
     });
-    if (lost.length === 0) return;
+    const namesOf = (columns: typeof lost) => columns.map(([name]) => showValue(name)).join(", ");
+    const { objects, scalars } = Object.groupBy(lost, ([, type]) => (type === "object" ? "objects" : "scalars"));
+    if (scalars)
+      this.#warn(
+        "types",
+        `the cells of ${namesOf(scalars)} were stored as strings, unlike the existing values: merge again with ${this.#columnsWith(scalars)}`,
+      );
+    if (objects)
+      this.#warn(
+        "objects",
+        `the cells of ${namesOf(objects)} were stored as strings, because CSV has no arrays or objects like the existing values: merge these records again as JSON`,
+      );
+  }
+
+  /** Formats the whole option `columns` with these types, because without a header it must list every column. */
+  #columnsWith(changes: readonly (readonly [name: string, type: string])[]): string {
     const { header, option } = this.#options;
-    const types = new Map([
-      ...(header === false ? this.#columns.map(({ name }) => [name, ""] as const) : []),
-      ...this.#types,
-      ...lost,
-    ]);
-    const columns = option("columns", [...types].map(([name, type]) => (type ? `${name}:${type}` : name)).join(","));
-    const names = lost.map(([name]) => showValue(name)).join(", ");
-    this.#warn(
-      "types",
-      `the cells of ${names} were stored as strings, unlike the existing values: merge again with ${columns}`,
-    );
+    const names = header === false ? this.#columns.map(({ name }) => name) : this.#declared.map(([name]) => name);
+    const types = new Map([...names.map(name => [name, this.#types.get(name)] as const), ...changes]);
+    return option("columns", [...types].map(([name, type]) => (type ? `${name}:${type}` : name)).join(","));
   }
 
   #recordsOf(rows: Row[]): InputRecord[] {
@@ -134,6 +142,9 @@ export class CsvReader {
     const { header, quotes, option } = this.#options;
     const names = row.cells.slice(0, row.cells.findLastIndex(isFilled) + 1).map(cell => cell.trim());
     const choice = `add ${option("header")} if it is the header, or ${option("no-header")} if it is data`;
+    // To name the column of row names confirms that the rows have one.
+    const isOneShort = sample[0]?.cells.length === names.length + 1 && names[0] !== "" && !names.includes("_1");
+    if (isOneShort && this.#named.includes("_1")) names.unshift("");
     this.#setNames(names);
     const renamed = this.#columns.findIndex(({ name }, i) => name !== (names[i] || `_${i + 1}`));
     if (renamed >= 0 && !header) {
@@ -149,16 +160,16 @@ export class CsvReader {
     this.#header = row;
     this.#doubtsQuotes = quotes === undefined && row.quoted === undefined && this.#isTabbed();
     if (header || this.#named.length > 0) return;
+    const rows = [row, ...sample].map(({ cells }) => cells.map(cell => cell.trim()));
+    const at = lastHeaderIn(rows, this.#options);
+    const name = rows[at]?.find(name => name !== "" && !rows.slice(0, at).some(cells => cells.includes(name)));
+    if (at > 0 && name !== undefined) {
+      const other = `line ${sample[at - 1]!.line}`;
+      const advice = `add ${option("header")} to confirm that, and also ${option("columns", `${name}:string`)} to start at ${other}`;
+      this.#warn("header", `line ${row.line} was read as the header, although ${other} looks like one: ${advice}`);
+    }
     // A set or a map of pairs does not store the names, so a wrong guess would leave no trace.
-    if (
-      this.#width !== undefined ||
-      names.some((name, i) =>
-        resemblesData(
-          name,
-          sample.map(({ cells }) => cells[i]?.trim()),
-        ),
-      )
-    )
+    if (this.#width !== undefined || !isPlainHeader(names, rows.slice(1), this.#options))
       this.#warn("header", `line ${row.line} was read as the header, but may be data${listFields(names)}: ${choice}`);
   }
 
@@ -179,7 +190,9 @@ export class CsvReader {
     const names = uniqueNames(Array.from({ length: count }, (_, i) => this.#names[i] || `_${i + 1}`));
     for (const name of names.slice(this.#columns.length))
       this.#columns.push(
-        new Column(name, this.#types.get(name) || "string", this.#dialect.hasDecimalPoint, this.#options.option),
+        new Column(name, this.#types.get(name) || "string", this.#dialect.hasDecimalPoint, this.#options.option, type =>
+          this.#columnsWith([[name, type]]),
+        ),
       );
   }
 
@@ -208,10 +221,11 @@ export class CsvReader {
         `. If the first cell is a row name, as R writes it, add ${option("header")}`,
       );
     this.#setNames(["", ...this.#names]);
-    const advice = `If it is the last column that has no name, add ${option("ragged")}`;
+    const confirmation = `use ${this.#columnsWith([["_1", "string"]])} to confirm that`;
+    const others = `quote cells that contain ${showValue(this.#dialect.delimiter)}, or add ${option("ragged")} to store the last cell as "_${cells.length}"`;
     this.#warn(
       "row names",
-      `line ${line} has one cell more than the header, so the first column was named "_1". ${advice}`,
+      `line ${line} has one cell more than the header, so the first cell of each row was stored as "_1", like R's row names: ${confirmation}. Otherwise, ${others}`,
     );
   }
 
@@ -244,7 +258,8 @@ export class CsvReader {
     for (let i = 0; i < count; i++) {
       if (!names[i]) {
         if (cells[i] === "") continue;
-        if (header === undefined && this.#named.length === 0 && !this.#warnings.has("unnamed"))
+        // R and pandas leave the first column without a name.
+        if (i > 0 && header === undefined && this.#named.length === 0 && !this.#warnings.has("unnamed"))
           this.#warn(
             "unnamed",
             `line ${line} has a cell in a column without a name, which was named "_${i + 1}": add ${option("header")} to confirm that. ${this.#titleAdvice()}`,
@@ -266,7 +281,7 @@ export class CsvReader {
       value.trim().length < value.length &&
       !this.#warnings.has("key")
     ) {
-      const advice = `give the column the type trimmed, as in ${this.#options.option("columns", `${column.name}:trimmed`)}`;
+      const advice = `give the column the type trimmed, as in ${column.asType("trimmed")}`;
       this.#warn(
         "key",
         `line ${row.line} has the key ${showValue(value)}, which a lookup without the spaces will miss: ${advice}`,
@@ -322,13 +337,4 @@ export class CsvReader {
   #warn(kind: string, warning: string): void {
     if (!this.#warnings.has(kind)) this.#warnings.set(kind, warning);
   }
-}
-
-/** Whether a name is a value, occurs in its own column, or has digits in the same pattern as a cell of that column. */
-function resemblesData(name: string, cells: readonly (string | undefined)[]): boolean {
-  const patternOf = (text: string) => text.replace(/\p{L}+/gu, "a").replace(/\d+/g, "0");
-  if (name === "") return false;
-  if (VALUE.test(name) || cells.includes(name)) return true;
-  const pattern = patternOf(name);
-  return pattern.includes("0") && cells.some(cell => patternOf(cell ?? "") === pattern);
 }

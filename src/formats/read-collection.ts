@@ -2,13 +2,14 @@
 
 import type { Table } from "@uwdata/flechette";
 import { isPlainObject } from "../base/arguments.ts";
-import { decodeTextStream, EncodingError, encodingNamed } from "../base/text/text-file.ts";
+import { attempt } from "../base/attempt.ts";
+import { decodeTextStream, EncodingError, encodingNamed, encodingOf } from "../base/text/text-file.ts";
 import { SharedList, SharedMap, SharedSet } from "../collections/index.ts";
 import { Builder } from "../collections/write/builder.ts";
 import { getOrInsertComputed } from "../runtime/values/maps.ts";
 import { loadArrow, openArrow } from "./arrow.ts";
 import { type Cell, Group, rowsOf, uniqueNames } from "./cells.ts";
-import { type Input, readAll } from "./chunks.ts";
+import { type Chunks, type Input, readAll } from "./chunks.ts";
 import { COLUMN_TYPES, columnsOf } from "./csv-columns.ts";
 import { type CsvOptions, delimiterNamed } from "./csv-dialect.ts";
 import { CsvReader } from "./csv-records.ts";
@@ -112,13 +113,28 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     isWholeTable = hasArrowEnd(bytes);
     yield await rowsIn(bytes, request);
   }
+  let encodingWarning: string | undefined;
+  /** Most encodings accept any bytes, but their text is hardly ever valid UTF-8 too, unless it is ASCII. */
+  async function* checkedForUtf8(): Chunks {
+    const decoder = new TextDecoder("utf-8", { fatal: true });
+    let [isValid, isAscii] = [true, true];
+    for await (const chunk of input.chunks) {
+      const text: string | undefined = isValid ? attempt(() => decoder.decode(chunk, { stream: true })) : undefined;
+      isValid = text !== undefined;
+      isAscii &&= !/\P{ASCII}/u.test(text ?? "");
+      yield chunk;
+    }
+    if (isValid && !isAscii)
+      encodingWarning = `${source} was read as ${encoding}, but is valid UTF-8, so its text may be garbled: use ${option("encoding", "utf-8")}`;
+  }
   function batches(): AsyncIterable<Iterable<InputRecord>> {
     const json = readJson(input, reader);
     if (isJson) return allowsObject && format === "json" ? spreadObject(json, request) : json;
     if (path !== undefined) throw new RecordError(`only JSON needs a path: omit ${request.option("path")}`);
     if (!isText) return readTable();
     if (isBinary) throw new SyntaxError("it has zero bytes, so it is not in UTF-8");
-    const texts = decodeTextStream(input.chunks, encoding);
+    const isUtf = encodingOf(input.head, encoding).startsWith("utf-");
+    const texts = decodeTextStream(isUtf ? input.chunks : checkedForUtf8(), encoding);
     if (csv === undefined) return readLines(texts);
     if (!startsAsJson) return csv.read(texts);
     const advice = `if it is CSV, add ${option("header")} or ${option("no-header")}`;
@@ -170,8 +186,9 @@ export async function readCollection(input: Input, request: CollectionRequest): 
     ? `${source} has several arrays, whose elements were read as records: for keys that are arrays, ${request.howToRead("jsonLines")}`
     : members.warning(collection instanceof SharedMap ? collection.size : members.count);
   const allWarnings = () =>
-    [members.count === 0 ? `${source} has no records` : (warning ?? []), csv?.warnings ?? []].flat().join("; ") ||
-    undefined;
+    [members.count === 0 ? `${source} has no records` : (warning ?? []), encodingWarning ?? [], csv?.warnings ?? []]
+      .flat()
+      .join("; ") || undefined;
   return {
     value: collection,
     isBlank: isJson ? reader.values === 0 : members.count === 0 && !isWholeTable,

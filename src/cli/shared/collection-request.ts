@@ -37,12 +37,14 @@ export function collectionRequestOf(
   const { key: keys = [], path = [], sorted = false, columns, header, delimiter, encoding, quotes, ragged } = flags;
   const key = keys.at(-1);
   const isArray = key === undefined && flags.as === undefined;
-  const hasCsvExtension = !isArray && kind === undefined && /\.[ct]sv(?:\.gz)?$/i.test(file);
+  const isNamedCsv = kind === undefined && /\.[ct]sv(?:\.gz)?$/i.test(file);
+  const hasCsvExtension = !isArray && isNamedCsv;
   const csvFlag = CSV_FLAGS.find(name => flags[name] !== undefined && !(name === "encoding" && kind === "lines"));
-  if (csvFlag !== undefined && kind !== "csv" && !hasCsvExtension)
-    throw new UsageError(
-      `--${flags[csvFlag] === false ? "no-" : ""}${csvFlag} needs --csv${csvFlag === "encoding" ? " or --lines" : ""}`,
-    );
+  if (csvFlag !== undefined && kind !== "csv" && !hasCsvExtension) {
+    const needed = `--${flags[csvFlag] === false ? "no-" : ""}${csvFlag} needs --csv${csvFlag === "encoding" ? " or --lines" : ""}`;
+    if (kind !== undefined) throw new UsageError(`${needed} instead of ${optionOf(kind)}`);
+    throw new UsageError(isNamedCsv ? `${needed} for an array, or --key FIELD or --as KIND for a collection` : needed);
+  }
   if (isArray) {
     const stray = (["sorted", "path", "merge"] as const).find(name => flags[name] !== undefined);
     if (stray !== undefined) throw new UsageError(`--${stray} needs --key FIELD or --as KIND`);
