@@ -106,7 +106,8 @@ export function isOptions(options: unknown): options is object {
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value));
+  if (typeof value !== "object" || value === null) return false;
+  return (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype;
 }
 
 /** Throws when untyped code calls a private constructor. */

@@ -13,7 +13,7 @@ const [LF, CR, SPACE, QUOTE] = [0x0a, 0x0d, 0x20, 0x22];
 const [START, UNQUOTED, QUOTED, AFTER_QUOTE, CLOSED] = [0, 1, 2, 3, 4];
 
 export interface Row {
-  readonly cells: string[];
+  cells: string[];
   /** True at the index of each quoted cell. Undefined if there is none. */
   quoted: boolean[] | undefined;
   readonly line: number;
@@ -51,7 +51,7 @@ export class RowReader {
     const delimiter = this.syntax.delimiter.charCodeAt(0);
     const find = (mark: string, from: number) => (text.indexOf(mark, from) + 1 || text.length + 1) - 1;
     // Each is searched for again only once it has been passed, so that a rare one costs no scan per cell.
-    let [nextDelimiter, nextLf, nextCr] = [-1, -1, -1];
+    let [nextDelimiter, nextLf, nextCr, nextQuote] = [-1, -1, -1, hasQuotes ? -1 : text.length];
     const rows: Row[] = [];
     let { row } = this;
     let cell = this.#cell;
@@ -86,9 +86,17 @@ export class RowReader {
           continue;
         }
         if (isSpaced && state === START && text[at]!.trim() === "") continue;
-        if (nextDelimiter < at) nextDelimiter = find(this.syntax.delimiter, at);
-        at = Math.min(nextDelimiter, nextLf, nextCr);
-        cell += text.slice(start, at);
+        if (nextQuote < at) nextQuote = find('"', at);
+        if (at === rowStart && !isSpaced && nextLf < nextCr && nextLf < nextQuote) {
+          // One native call splits a whole row without quotes faster than a search for each cell.
+          row.cells = text.slice(at, nextLf).split(this.syntax.delimiter, MAX_CELLS + 1);
+          cell = row.cells.pop()!;
+          at = nextLf;
+        } else {
+          if (nextDelimiter < at) nextDelimiter = find(this.syntax.delimiter, at);
+          at = Math.min(nextDelimiter, nextLf, nextCr);
+          cell += text.slice(start, at);
+        }
         state = UNQUOTED;
         if (at === text.length) break;
         code = text.charCodeAt(at);

@@ -159,16 +159,18 @@ export async function readCollection(input: Input, request: CollectionRequest): 
   // `fromAsync` would await each member, which takes longer than parsing it.
   const builder = new Builder();
   const array: unknown[] = [];
-  try {
-    for await (const records of batches()) {
-      for (const record of records) {
-        const member = members.of(record);
-        if (as === "map") builder.addEntry(member);
-        else if (as === "set") builder.addKey(member);
-        else if (request.isArray) array.push(member);
-        else builder.addElement(member);
-      }
+  // In a function of its own, so that the optimizing compiler need not compile all of this one.
+  function add(records: Iterable<InputRecord>): void {
+    for (const record of records) {
+      const member = members.of(record);
+      if (as === "map") builder.addEntry(member);
+      else if (as === "set") builder.addKey(member);
+      else if (request.isArray) array.push(member);
+      else builder.addElement(member);
     }
+  }
+  try {
+    for await (const records of batches()) add(records);
   } catch (error) {
     throw explained(error);
   }
