@@ -171,7 +171,7 @@ test("a task that is moved back and forth still runs while all nodes have long t
 });
 
 describe("a retry", () => {
-  const retries = (count: number) => ({ retries: count, retryDelay: 10 });
+  const retries = (count: number) => ({ retries: count, retryDelayMs: 10 });
 
   /** Runs for `ms`, and returns the node of each attempt. Only jobs with retries end, and they fail on `broken` nodes. */
   function attemptsOf(net: Net, broken: readonly string[], ms = 1000, stepMs = 5): string[] {

@@ -91,7 +91,7 @@ test.skipIf(withoutDirectory)(
 );
 
 test("a host of 0.3 sees no retries in a generator's options", () => {
-  const options = { idempotent: true, retries: 2, timeout: 5 };
+  const options = { idempotent: true, retries: 2, timeoutMs: 5 };
   const sent = sentOptions(options, true);
   expect([isResubmittable(sent), sent.retries, receivedOptions(sent)]).toEqual([false, 0, options]);
 });
