@@ -1,11 +1,12 @@
 import { Budget } from "../../../base/async/budget.ts";
 import { AlreadySealedError, FreedError, NotSealedError, ObjectLostError } from "../../../base/errors.ts";
 import { timeouts } from "../../../base/timeouts.ts";
+import { Code } from "../../../native/code.ts";
 import { isFull } from "../../../native/failure.ts";
 import { idText, type ObjectRef } from "../../../object/ref.ts";
 import { now, sleep } from "../../../runtime/time/clock.ts";
 import { random } from "../../../runtime/values/random.ts";
-import { gateOf, nodeAccessOf, pendingOf } from "../../../store/access.ts";
+import { gateOf, nodeAccessOf, pendingOf, refsOf } from "../../../store/access.ts";
 import type { ArrivingObject } from "../../../store/cluster-node/arriving-object.ts";
 import { refKey } from "../../../store/remote/remote-refs.ts";
 import type { Store } from "../../../store/store.ts";
@@ -37,6 +38,8 @@ const RACES = [NotSealedError, AlreadySealedError, FreedError, ObjectLostError];
 /** Maximum arrivals that `Refetches` remembers. Only the recent ones matter. */
 const MAX_ARRIVALS = 1024;
 
+const MIN_PRUNE_AT = 1024;
+
 /** A call's object keeps its place in the queue for space while that moves, and then until it is due to overflow. */
 const CALL_WAIT = { timeoutMs: OVERFLOW_DELAY_MS.stalled + FETCH_SPACE_SLICE_MS, [OVERFLOWS]: true, [RENEWS]: true };
 
@@ -57,8 +60,10 @@ export class Receiver {
   readonly #outcomes: Outcomes;
   readonly #transfers: Budget;
   readonly #refetches = new Refetches();
-  /** The keys of the objects that may overflow, by local slot. That bounds the map without tracking their removal. */
-  readonly #ofCalls = new Map<number, string>();
+  /** Weak refs to the objects that may overflow, by key. */
+  readonly #ofCalls = new Map<string, ObjectRef>();
+  /** The size of `#ofCalls` at which the objects that have ended are removed from it. */
+  #pruneAt = MIN_PRUNE_AT;
 
   /** Whether running tasks may still release space. Until then, a wait for space does not time out. */
   expectsSpace: () => boolean = () => false;
@@ -78,7 +83,14 @@ export class Receiver {
 
   /** Lets the arguments or results of a call overflow when they are fetched, and also the objects that they contain. */
   allowOverflow(refs: readonly ObjectRef[] = []): void {
-    for (const ref of refs) this.#ofCalls.set(ref.slot, refKey(ref));
+    const { store } = this.#deps;
+    for (const ref of refs) this.#ofCalls.set(refKey(ref), refsOf(store).borrow(ref));
+    if (this.#ofCalls.size < this.#pruneAt) return;
+    for (const [key, ref] of this.#ofCalls) {
+      const state = pendingOf(store).stateOf(ref);
+      if (state === Code.FREED || state === Code.LOST) this.#ofCalls.delete(key);
+    }
+    this.#pruneAt = MIN_PRUNE_AT + 2 * this.#ofCalls.size;
   }
 
   /** Allocates and fills an object. In a full store it retries in short waits, so that small objects can go first. */
@@ -98,7 +110,7 @@ export class Receiver {
       if (now() - start < FETCH_BEHIND_TASKS_MS && this.expectsSpace()) end = now() + timeouts.fetchSpaceMs;
       // Prefetches (priority 1 or lower) never wait for store space.
       const left = wanted.priority > 1 ? Math.max(0, end - now()) : 0;
-      const isOfCall = answer.isResult || this.#ofCalls.get(wanted.ref.slot) === refKey(wanted.ref);
+      const isOfCall = answer.isResult || this.#ofCalls.has(refKey(wanted.ref));
       if (isOfCall) this.allowOverflow(references);
       const wait = isOfCall && wanted.priority > 1 ? CALL_WAIT : { timeoutMs: Math.min(FETCH_SPACE_SLICE_MS, left) };
       const options = { ...wait, signal: this.#signal };
