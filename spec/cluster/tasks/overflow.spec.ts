@@ -48,6 +48,8 @@ describe.skipIf(withoutDirectory)("on nodes with small stores", () => {
   }, 60_000);
   afterEach(async () => {
     await until(() => {
+      // An idle worker may keep a dropped ref until a store asks for a garbage collection, as a full one does.
+      for (const { store } of [here, far]) store.internals.gc.collectAll();
       Bun.gc(true);
       return [here, far].every(({ store }) => store.stats().spilled === 0);
     });
