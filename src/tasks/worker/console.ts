@@ -97,7 +97,8 @@ function printWarningsAtOnce(onLines: LineListener): void {
   const printed = new WeakSet<Error>();
   const listener = (warning: Error) => printed.has(warning) || printNow(warning);
   const printNow = (warning: Error) => {
-    // Bun's listener bypasses the console.
+    // Only Bun's listener bypasses the console. On Node.js, a disabled warning must not create the stream.
+    if (process.versions.bun === undefined) return printWarning(warning);
     const { write } = process.stderr;
     process.stderr.write = text => prefixingStream(STDERR, onLines).write(text);
     try {
