@@ -1,4 +1,4 @@
-/** Containers, matchers, loggers and reactive stores look for properties that an object may have. */
+/** Containers, matchers, loggers and reactive stores probe for properties that an object may have. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { inspect } from "node:util";

@@ -85,7 +85,7 @@ export class PendingObjects {
     return code >= 0 && QUERIED_STATE[0] === Code.NOT_SEALED;
   }
 
-  /** Returns 0 for a complete object, or else the error code of the object or the store. Lock-free. */
+  /** Returns 0 for a complete object, or else the error code of the object or the store. Never throws. */
   stateOf(ref: RefId): number {
     const code = this.#query(ref);
     return code < 0 ? code : QUERIED_STATE[0]!;

@@ -66,7 +66,7 @@ export class OutputRelay {
 
   /** Copies the rest of the output of a child that has exited. */
   finish(): Promise<void> {
-    // A detached subprocess may hold the socket open for ever.
+    // A detached subprocess may hold the socket open indefinitely.
     return race(this.#reader.ended, { timeoutMs: STDERR_DRAIN_TIMEOUT_MS, onTimeout: () => this.#reader.cancel() });
   }
 

@@ -38,6 +38,7 @@ const RACES = [NotSealedError, AlreadySealedError, FreedError, ObjectLostError];
 /** Maximum arrivals that `Refetches` remembers. Only the recent ones matter. */
 const MAX_ARRIVALS = 1024;
 
+/** Minimum number of marked objects before those that have ended are searched for. */
 const MIN_PRUNE_AT = 1024;
 
 /** A call's object keeps its place in the queue for space while that moves, and then until it is due to overflow. */
