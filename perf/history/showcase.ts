@@ -157,6 +157,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       isHeadline: true,
     },
     ...everyday("Bun"),
+    { label: "Import 20 MB of CSV (CPU time)", bench: "csv", what: "import 20 MB", peer: "papaparse" },
     { label: "Start a process, put and peek", bench: "start-up", what: "a process that opens a store", peer: "lmdb" },
     { label: "The same without the code cache", bench: "start-up", what: "the same without the code", peer: "lmdb" },
     { label: "Recover 1,000,000 objects after a crash", bench: "recovery", what: "recovery of 1,000,000" },
