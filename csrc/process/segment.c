@@ -19,6 +19,7 @@
 #include "platform/process/random.h"
 #include "process/migrate/migrate.h"
 #include "process/segment_plan.h"
+#include "process/segment_settings.h"
 #include "process/store_directory.h"
 #include "segment/settings/capacity.h"
 #include "segment/client/descriptors.h"
@@ -29,26 +30,12 @@
 #include "spill/directories/directories.h"
 #include "spill/directories/directory_identity.h"
 #include "spill/directories/orphan_directories.h"
-#include "spill/files/file_table.h"
 #include "segment/settings/settings.h"
-#include "segment/lock/lane_lock.h"
-#include "platform/threads/barrier.h"
 
 #define LOCK_TIMEOUT_MS 5000u
-#define NO_FILE_FITS 16u /* a spill limit in bytes */
-#define MAX_ATTEMPTS 64  /* bounds retries when open races with another process's create or destroy */
+#define MAX_ATTEMPTS 64 /* bounds retries when open races with another process's create or destroy */
 
 /* ---- mapping ---------------------------------------------------------------------------------- */
-
-static void *table_at(const pm_client *client, uint64_t at) {
-	return at == 0 ? NULL : client->base + at;
-}
-
-static void bind_spill(pm_client *client) {
-	client->spill = table_at(client, client->plan.spill_at);
-	client->spill_files = table_at(client, client->plan.files_at);
-	client->locations = table_at(client, client->plan.locations_at);
-}
 
 static void bind_pointers(pm_client *client) {
 	const pm_plan *plan = &client->plan;
@@ -64,7 +51,7 @@ static void bind_pointers(pm_client *client) {
 	client->promises = (pm_promise *)(client->base + plan->promises_at);
 	client->promise_heads = (uint32_t *)(client->base + plan->promise_heads_at);
 	client->sums = (uint64_t *)(client->base + plan->sums_at);
-	bind_spill(client);
+	pm_segment_bind_spill(client);
 	client->heap_writable = client->base + plan->heap_at;
 	client->truncation.last_table_byte = client->base + pm_plan_tables_end(plan) - 1;
 }
@@ -115,11 +102,6 @@ static int32_t map(pm_client *client, const pm_plan *plan, uint64_t capacity) {
 	return pm_mappings_open(client);
 }
 
-void pm_segment_leave_spill(pm_client *client) {
-	pm_identity_close(client);
-	pm_directories_detach(client);
-}
-
 void pm_segment_close(pm_client *client) {
 	pm_segment_leave_spill(client);
 	pm_mappings_close(client);
@@ -158,107 +140,6 @@ static int32_t identify(pm_client *client) {
 	client->file.device = id.device;
 	client->file.inode = id.inode;
 	return 0;
-}
-
-/* ---- settings -------------------------------------------------------------------------------- */
-
-/* Other threads may be using the overflow directory, and with it `path_hash`. */
-static int32_t copy_spill_settings(pm_client *client, uint64_t at, uint32_t checksum) {
-	const size_t bytes = client->overflow.check != 0 ? offsetof(pm_spill, path_hash) : sizeof(pm_spill);
-	memcpy(&client->spill_settings, table_at(client, at), bytes);
-	if (pm_directories_checksum(&client->spill_settings) == checksum)
-		return 0;
-	return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the spill settings is wrong");
-}
-
-static pm_overflow_settings *overflow_settings(const pm_client *client, uint64_t spill_at) {
-	return table_at(client, spill_at + PM_OVERFLOW_SETTINGS_AT);
-}
-
-static int32_t copy_overflow_settings(pm_client *client, uint64_t spill_at) {
-	pm_overflow_settings *own = &client->overflow;
-	const pm_overflow_settings *shared = overflow_settings(client, spill_at);
-	memcpy(own->directory, shared->directory, sizeof own->directory);
-	own->limit = shared->limit;
-	if (shared->check == 0 || pm_directories_overflow_checksum(own) != shared->check)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the overflow settings is wrong");
-	client->spill_settings.path_hash = ((const pm_spill *)table_at(client, spill_at))->path_hash;
-	pm_store(&own->check, shared->check);
-	return 0;
-}
-
-static int32_t copy_last_overflow_file(pm_client *client, uint64_t spill_at) {
-	const pm_overflow_settings *shared = overflow_settings(client, spill_at);
-	client->overflow.last_file = shared->last_file;
-	if (client->overflow.last_file == ~shared->last_file_check)
-		return 0;
-	return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the overflow settings is wrong");
-}
-
-/* Starts to use the tables of a store that has adopted spilling or has overflowed. */
-static void bind_late_spill(pm_client *client, const pm_plan *plan) {
-	client->plan.max_objects = plan->max_objects;
-	client->plan.spill_at = plan->spill_at;
-	client->plan.files_at = plan->files_at;
-	client->plan.locations_at = plan->locations_at;
-	client->spill_files = table_at(client, plan->files_at);
-	/* Other threads test these pointers without the lock, and then rely on everything that was written before. */
-	if (client->enlisted)
-		pm_barrier_everywhere();
-	pm_store(&client->spill, (pm_spill *)table_at(client, plan->spill_at));
-	if (client->enlisted)
-		pm_barrier_everywhere();
-	pm_store(&client->locations, (pm_disk_location *)table_at(client, plan->locations_at));
-}
-
-/* Catches up with a store that has overflowed, has adopted spilling, or both, in this order. */
-static int32_t add_directories(pm_client *client, const pm_settings *settings) {
-	const bool overflows = (settings->flags & PM_SETTINGS_OVERFLOW) != 0, spills = pm_settings_spill(settings);
-	if (pm_spills(client) || (!spills && overflows == pm_overflows(client)))
-		return 0;
-	pm_plan plan = client->plan;
-	if (client->spill == NULL)
-		pm_plan_add_spill(&plan, 0);
-	if (plan.max_objects < PM_MIN_OBJECTS)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the store has no room for the tables of its spill settings");
-	int32_t r = overflows && !pm_overflows(client) ? copy_overflow_settings(client, plan.spill_at) : 0;
-	if (r == 0 && spills && overflows)
-		r = copy_last_overflow_file(client, plan.spill_at);
-	if (r == 0 && spills)
-		r = copy_spill_settings(client, plan.spill_at, settings->spill_sum);
-	if (r != 0)
-		return r;
-	/* Every client does this, because the one that published the settings may have died. */
-	pm_store(&client->super->plan.version, spills && overflows ? PM_VERSION_SPILL_AFTER_OVERFLOW : PM_VERSION_LATE_SPILL);
-	if (client->spill == NULL)
-		bind_late_spill(client, &plan);
-	pm_store(&client->plan.spill_directories, spills ? settings->spill_directories : 0);
-	pm_directories_attach(client, false);
-	return 0;
-}
-
-static int32_t load_settings(pm_client *client) {
-	const uint64_t word = pm_load(&client->super->settings);
-	pm_settings settings;
-	pm_settings_read(client->super, &settings);
-	int32_t r = add_directories(client, &settings);
-	if (r != 0)
-		return r;
-	client->settings = settings;
-	pm_store_relaxed(&client->plan.flags, client->plan.flags | (settings.flags & PLASMID_OPEN_LRU));
-	pm_capacity_set(client, pm_capacity(client));
-	if (!pm_lanes_allowed(client))
-		pm_store_relaxed(&client->contention, PM_UNCONTENDED);
-	pm_store_relaxed(&client->lane_settings, pm_lanes_allowed(client) ? word : ~word);
-	pm_store(&client->settings_word, word);
-	return 0;
-}
-
-int32_t pm_segment_refresh_settings(pm_client *client) {
-	pm_settings shared;
-	if (!pm_settings_read(client->super, &shared))
-		pm_settings_write(client->super, &client->settings);
-	return load_settings(client);
 }
 
 /* ---- creating -------------------------------------------------------------------------------- */
@@ -301,7 +182,7 @@ static int32_t initialize(pm_client *client, const plasmid_options *options, con
 	pm_heap_init(&super->heap, client->nodes, nodes, 0, pm_to_granules(client, capacity));
 	pm_index_clear(client);
 	pm_settings_write(super, settings);
-	return load_settings(client);
+	return pm_segment_load_settings(client);
 }
 
 /* Creates an unnamed file, which disappears if this process dies. If the file system does not support unnamed files,
@@ -328,103 +209,6 @@ static int32_t create_file(int dir_fd, pm_client *client, char *temporary, size_
 static int link_file(int dir_fd, const pm_client *client, const char *temporary) {
 	const char *name = pm_store_file_name(client);
 	return temporary[0] != 0 ? pm_file_link(dir_fd, temporary, name) : pm_file_link_open(client->file.fd, dir_fd, name);
-}
-
-void pm_segment_clean_spill(pm_client *client, bool recreate) {
-	pm_store_directory at;
-	if (client->spill == NULL)
-		return;
-	bool is_locked = pm_store_directory_try_lock(client, 0, &at);
-	bool is_linked = is_locked && pm_store_is_linked(client, at.dir_fd);
-	if (is_linked)
-		pm_directories_remove_stale(client);
-	pm_identity_open(client, recreate && is_linked);
-	if (is_locked)
-		pm_store_directory_unlock(&at);
-}
-
-/* Creates the spill directories, and removes a new store if that fails. Locks the directory of the store's file meanwhile, because another process
- * could concurrently destroy the store or create a new one with the same name. */
-static int32_t create_spill_directories(pm_client *client, bool is_new) {
-	if (client->spill == NULL)
-		return 0;
-	pm_store_directory at;
-	int32_t r = pm_store_directory_lock(client, &at);
-	if (r != 0)
-		return r;
-	if (pm_store_is_linked(client, at.dir_fd)) {
-		r = pm_directories_create(client);
-		client->spill_settings.path_hash = client->spill->path_hash;
-		if (r == 0) {
-			pm_directories_attach(client, true);
-			pm_identity_record(client);
-		} else if (is_new) {
-			pm_file_remove(at.dir_fd, pm_store_file_name(client));
-		}
-	}
-	pm_store_directory_unlock(&at);
-	return r;
-}
-
-/* Sets up the draft's tables. They exist already if the store has overflowed. */
-static int32_t prepare_tables(pm_client *draft, uint32_t directories) {
-	pm_plan *plan = &draft->plan;
-	const bool is_new = plan->spill_at == 0;
-	if (is_new)
-		pm_plan_add_spill(plan, 0);
-	plan->spill_directories = directories;
-	const uint64_t end = plan->locations_at + ((uint64_t)draft->super->entries_reserved + 1) * sizeof(pm_disk_location);
-	if (is_new && pm_file_reserve(pm_store_fd(draft), plan->spill_at, pm_align(end, PM_PAGE)) != 0)
-		return pm_fail_errno("reserving space for the store");
-	bind_spill(draft);
-	if (is_new)
-		memset(draft->spill, 0, end - plan->spill_at);
-	return 0;
-}
-
-int32_t pm_segment_prepare_spill(pm_client *draft, const plasmid_options *options) {
-	int32_t r = pm_directories_parse(options, &draft->spill_settings);
-	if (r == 0)
-		r = prepare_tables(draft, options->spill_count);
-	return r != 0 ? r : create_spill_directories(draft, false);
-}
-
-void pm_segment_write_spill(pm_client *draft, pm_settings *next) {
-	if ((next->flags & PM_SETTINGS_OVERFLOW_ONLY) != 0) {
-		/* No record may announce the settings for 0.6 while they are overwritten. */
-		pm_settings without;
-		pm_settings_read(draft->super, &without);
-		without.spill_directories = without.spill_sum = 0;
-		pm_settings_write(draft->super, &without);
-		PM_FAILPOINT("adopt:withdrawn");
-		pm_overflow_settings *overflow = overflow_settings(draft, draft->plan.spill_at);
-		overflow->last_file = pm_file_table_next_number(draft);
-		overflow->last_file_check = ~overflow->last_file;
-		next->flags &= ~PM_SETTINGS_OVERFLOW_ONLY;
-	}
-	memcpy(draft->spill, &draft->spill_settings, offsetof(pm_spill, numbers));
-	next->spill_directories = draft->plan.spill_directories;
-	next->spill_sum = pm_directories_checksum(&draft->spill_settings);
-}
-
-int32_t pm_segment_prepare_overflow(pm_client *draft, const char *directory, uint64_t limit, pm_settings *next) {
-	const plasmid_options for_older = {
-			.spill_folders = (uint64_t)(uintptr_t)directory, .spill_count = 1, .spill_limit = NO_FILE_FITS};
-	pm_spill spill;
-	int32_t r = pm_directories_parse(&for_older, &spill);
-	if (r == 0)
-		r = prepare_tables(draft, 0);
-	if (r != 0)
-		return r;
-	memcpy(draft->overflow.directory, spill.directories[0], PM_SPILL_PATH);
-	draft->overflow.limit = limit;
-	draft->overflow.check = pm_directories_overflow_checksum(&draft->overflow);
-	*draft->spill = spill;
-	*overflow_settings(draft, draft->plan.spill_at) = draft->overflow;
-	next->flags |= PM_SETTINGS_OVERFLOW | PM_SETTINGS_OVERFLOW_ONLY;
-	next->spill_directories = 1;
-	next->spill_sum = pm_directories_checksum(&spill);
-	return create_spill_directories(draft, false);
 }
 
 /* Creates the store. The file gets its name only once it is fully initialized, so no process sees a partial store. Sets
@@ -454,7 +238,7 @@ static int32_t create(const char *directory, int dir_fd, const plasmid_options *
 	if (temporary[0] != 0)
 		pm_file_remove(dir_fd, temporary);
 	if (r == 0)
-		r = create_spill_directories(client, true);
+		r = pm_segment_create_spill(client, true);
 	return r;
 }
 
@@ -496,19 +280,10 @@ static int32_t open_existing(pm_client *client, int dir_fd, bool as_is, bool *re
 	uint64_t capacity = r == 0 ? pm_capacity_of(&super.plan, super.capacity) : 0;
 	if (r == 0)
 		r = map(client, &super.plan, capacity != 0 ? capacity : super.plan.capacity);
-	if (r == 0 && client->spill != NULL)
-		r = copy_spill_settings(client, client->plan.spill_at, client->plan.spill_sum);
-	/* Read before the record, because it is written after it. */
-	const bool has_late_spill = r == 0 && pm_version_has_late_spill(pm_load(&client->super->plan.version));
 	if (r == 0)
-		r = load_settings(client);
-	if (r == 0 && has_late_spill && client->spill == NULL)
-		r = pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the store's settings is wrong");
+		r = pm_segment_open_settings(client);
 	if (r != 0)
 		return r;
-	if (client->spill != NULL)
-		pm_directories_repair_hash(client);
-	pm_directories_attach(client, false);
 	if (pm_load(&client->super->destroyed) == PM_DESTROYED) {
 		/* The store is marked as destroyed, but the destroying process may have died before unlinking its file. */
 		r = pm_segment_destroy(client);

@@ -15,23 +15,6 @@ int32_t pm_segment_path(const char *directory, const char *name, char **path);
  * client. Errors: BAD_NAME, BAD_SEGMENT, VERSION, NO_SPACE, NO_STORE, LOCK_TIMEOUT, SYSTEM, INVALID. */
 int32_t pm_segment_open(const char *directory, const char *name, const plasmid_options *options, pm_client *client);
 
-/* Brings this process up to date with the settings that the store has adopted, or restores their record if it is
- * corrupt. Requires the lock. Errors: BAD_SEGMENT. */
-int32_t pm_segment_refresh_settings(pm_client *client);
-
-/* Initializes the tables and directories with which a store can adopt spilling. `draft` is a private copy of the client,
- * whose lock is held. Afterwards, call pm_segment_leave_spill. Errors: INVALID, NO_SPACE, SPILL, LOCK_TIMEOUT, SYSTEM. */
-int32_t pm_segment_prepare_spill(pm_client *draft, const plasmid_options *options);
-
-/* Writes the prepared spill settings to the segment, and adds them to `next`, which the caller must publish. */
-void pm_segment_write_spill(pm_client *draft, pm_settings *next);
-
-/* Does the work of both for the overflow directory. */
-int32_t pm_segment_prepare_overflow(pm_client *draft, const char *directory, uint64_t limit, pm_settings *next);
-
-/* Closes the client's spill directories. */
-void pm_segment_leave_spill(pm_client *client);
-
 /* Destroys the store if it was created with PLASMID_OPEN_LAST_CLOSE and no process has it open. Returns whether it did.
  * `client` must not be attached. */
 bool pm_segment_destroy_if_unused(pm_client *client);
@@ -42,10 +25,6 @@ int32_t pm_segment_abort_open(pm_client *client, int32_t error);
 
 /* Unmaps and closes the file. */
 void pm_segment_close(pm_client *client);
-
-/* Removes spill files left by earlier stores with this name. With `recreate`, also recreates this store's missing spill
- * directories. Does nothing while another process is creating or destroying a store in the same directory. */
-void pm_segment_clean_spill(pm_client *client, bool recreate);
 
 /* Marks the store as destroyed and unlinks its file. Returns 0, LOCK_TIMEOUT or SYSTEM; after an error, the next
  * process to open the store removes the file. */

@@ -14,7 +14,7 @@
 #include "base/failpoint.h"
 #include "object/space/free_pages.h"
 #include "object/space/table_pages.h"
-#include "process/segment.h"
+#include "process/segment_settings.h"
 #include "process/segment_plan.h"
 #include "segment/lock/lock.h"
 #include "segment/settings/settings.h"

@@ -30,6 +30,7 @@
 #include "segment/views/mapping_table.h"
 #include "recovery/reap.h"
 #include "process/segment.h"
+#include "process/segment_settings.h"
 #include "spill/files/orphan_files.h"
 #include "spill/files/file_table.h"
 #include "spill/directories/orphan_directories.h"
