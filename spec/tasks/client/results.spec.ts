@@ -102,6 +102,14 @@ describe.each([2, 0])("a pool with %d workers", workers => {
     expect(seen).toBe(6);
   });
 
+  test("frees a generator's value when its reader disposes of the ref", async () => {
+    const stream = tasks.numbers.submit(20);
+    const disposed: ObjectRef[] = [];
+    for await (using ref of stream) disposed.push(ref);
+    await pool.get(stream.done);
+    expect(disposed.map(ref => pool.store.contains(ref))).toEqual(Array(20).fill(false));
+  });
+
   test("ends a generator when its reader stops", async () => {
     using folder = temporaryFolder("stream");
     const file = join(folder.path, "made");

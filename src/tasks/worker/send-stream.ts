@@ -50,9 +50,12 @@ export async function sendStream(
         // A generator that has yielded never runs again, so it has no further use for its stored arguments.
         return isDone ? undefined : putWhenFits(store, value, cancellation.signal, { ...used, isNeeded: false });
       });
+      if (stored === undefined) break;
+      // The list holds its values and cells. This worker's refs would keep them until its next collection.
+      using item = stored.ref;
+      const { bytes } = stored;
       // An aborted attempt must not write the first cell, because a retry may be using it by now.
-      if (stored === undefined || (count === 0 && cancellation.signal.aborted)) break;
-      const { ref: item, bytes } = stored;
+      if (count === 0 && cancellation.signal.aborted) break;
       const next = pendingOf(store).promise();
       const isCheckpoint = group.count === MAX_GROUP_LENGTH || isLarge(group.bytes + bytes);
       const last = isCheckpoint ? checkpoint : undefined;
@@ -64,6 +67,7 @@ export async function sendStream(
         next,
         gate: isCheckpoint ? checkpoint : undefined,
       } satisfies StreamCell);
+      if (cell !== first) cell[Symbol.dispose]();
       cell = next;
       // Pause until the reader has moved past the previous group of values, so that at most two groups are unread.
       if (last !== undefined && !(await waitForReader(store, last, cancellation.signal))) break;
