@@ -1,7 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../scripts/paths.ts";
-import { publishedRun } from "../history/published.ts";
 import { type Command, call, integerOption, UsageError } from "./command.ts";
 import { suiteCommand } from "./run-suite.ts";
 import { Session } from "./session.ts";
@@ -13,11 +12,11 @@ redis-server. The steps are:
 
 1. \`bun perf --published\` measures, and saves build/perf/run.json.
 2. \`bun perf --readme\` writes perf/published.json, the README's table, the page of results and the charts.
-3. Chromium takes screenshots of the dashboard with that run, and of the page of a server under a sample workload.
+3. Chromium takes screenshots of the dashboard's history, and of the page of a server under a sample workload.
 
 Nothing is published if a benchmark fails. A regression is published, and makes the exit code 1.
 
-  --pictures   only step 3, for the run that is already published
+  --pictures   only step 3
   --seconds N  how long the workload runs before the screenshots (default 180)
   --json       print JSON lines`;
 
@@ -44,7 +43,7 @@ export const publishCommand: Command = {
     using session = new Session();
     console.error(`taking screenshots, after ${seconds} s of a sample workload`);
     const pictures = {
-      ...(await dashboardPicture(publishedRun())),
+      ...(await dashboardPicture()),
       ...(await serverPictures(session.directories, seconds, session.signal)),
     };
     for (const [path, png] of Object.entries(pictures)) writeFileSync(join(root, path), png);

@@ -6,22 +6,26 @@ import { setTimeout } from "node:timers/promises";
 import { Log } from "../../src/server/process/log.ts";
 import { PlasmidServer } from "../../src/server/server.ts";
 import { collectSettings, resolveSettings } from "../../src/server/settings/resolve.ts";
-import { readNoise } from "../compare/noise.ts";
+import { collect } from "../dashboard/collect.ts";
 import { pageOf } from "../dashboard/page.ts";
 import { DASHBOARD_PICTURE } from "../history/published.ts";
-import type { Recording } from "../history/recording.ts";
 import { Child } from "../run/child.ts";
 import type { RunDirectories } from "../run/run-directories.ts";
 import { screenshot, withPage } from "./browser.ts";
 
 export type Pictures = Record<string, Uint8Array>;
 
-/** Shows a run in the dashboard. */
-export async function dashboardPicture(recording: Recording): Promise<Pictures> {
-  const html = await pageOf({ madeAt: recording.at, recording, trends: [], noise: readNoise() });
+/** The probe whose history is shown. The harness has found a lasting change in it. */
+const SHOWN_PROBE = "fresh-fill";
+
+/** Shows the dashboard's history of one probe. */
+export async function dashboardPicture(): Promise<Pictures> {
+  const html = await pageOf(collect());
   return await withPage(async page => {
     await page.setContent(html);
-    await page.getByRole("heading", { name: "Headlines" }).waitFor();
+    await page.evaluate(`location.hash = "history/${SHOWN_PROBE}"`);
+    // The list of change points, without which the picture would miss its purpose.
+    await page.getByRole("listitem").first().waitFor();
     return { [DASHBOARD_PICTURE]: await screenshot(page) };
   });
 }

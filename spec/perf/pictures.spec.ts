@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { DASHBOARD_PICTURE, publishedRun } from "../../perf/history/published.ts";
+import { DASHBOARD_PICTURE } from "../../perf/history/published.ts";
 import { findChromium } from "../../perf/pictures/browser.ts";
 import { dashboardPicture, type Pictures, serverPictures } from "../../perf/pictures/pictures.ts";
 import { RunDirectories } from "../../perf/run/run-directories.ts";
@@ -25,8 +25,8 @@ async function expectValid(pictures: Pictures): Promise<void> {
 }
 
 describe.skipIf(findChromium() === undefined)("the pictures for the documentation", () => {
-  test("show the dashboard", async () => {
-    const pictures = await dashboardPicture(publishedRun());
+  test("show a change in the dashboard's history", async () => {
+    const pictures = await dashboardPicture();
     await expectValid(pictures);
     expect(Object.keys(pictures)).toEqual([DASHBOARD_PICTURE]);
   }, 120_000);
