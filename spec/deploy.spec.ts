@@ -1,4 +1,4 @@
-/** The files of `deploy/`. spec/deploy/ runs them, and spec/server/metrics.spec.ts tests the dashboard. */
+/** The files of `deploy/`. spec/deploy/ runs them, and spec/server/routes/metrics.spec.ts tests the dashboard. */
 import { expect, test } from "bun:test";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

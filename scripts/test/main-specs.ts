@@ -42,7 +42,10 @@ const NAMES_BY_DIRECTORY: Readonly<Record<string, string>> = {
   rpc: "messages",
   runtime: `await-flow builtin-size clock empty-context gc-pacing hash hot-reload jit-roots module-loader
     native-class object-size response-socket stack-frames variants`,
-  server: "base-path binary collections config-file evict holders json message-format objects tokens",
+  "server/http": "base-path message-format tokens",
+  "server/process": "binary",
+  "server/routes": "collections evict holders json objects",
+  "server/settings": "config-file",
   snapshot: "snapshot",
   store: "advice arguments code death errors model model-deaths processes put-get",
   "store/admin": "checksum convert cut holders resize",

@@ -33,7 +33,11 @@ const env = {
   PLASMID_SERVER_KILLS: "200",
   PLASMID_SERVER_CONNECTIONS: "10000",
 };
-const LARGE = ["spec/tasks/scheduler/memory.spec.ts", "spec/server/killed.spec.ts", "spec/server/idle.spec.ts"];
+const LARGE = [
+  "spec/tasks/scheduler/memory.spec.ts",
+  "spec/server/process/killed.spec.ts",
+  "spec/server/http/idle.spec.ts",
+];
 
 // One at a time, so that each soak has the whole machine.
 await runCommand("soak", ["redis-server", "ip"], async report => {
