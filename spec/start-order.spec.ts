@@ -83,7 +83,7 @@ test("Pool.connect waits for a server, which makes an existing store adopt its o
   await using pool = await connecting;
   stop.abort();
   expect(await pool.trace()).toBeArray();
-  expect(reader.stats()).toMatchObject({ capacity: 8 * 2 ** 20, spillFolders: 1 });
+  expect(reader.stats()).toMatchObject({ capacity: 8 * 2 ** 20, spillDirectories: 1 });
   expect(server.log).not.toMatch(/not applied|Warning/);
 }, 120_000);
 

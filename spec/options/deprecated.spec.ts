@@ -37,6 +37,7 @@ test("an object's description has the new and the old names, and its JSON only t
   store.put(1, { pin: true });
   const [info] = store.objects();
   expect(info).toMatchObject({ createdAt: info!.made, pinned: { permanent: true, forGood: true } });
+  expect(info!.mine).toEqual({ leased: false, handled: info!.thisProcess.hasRefs, made: true });
   const json = JSON.stringify(objectJsonOf(info!));
   expect(json).toMatch(/"made".*"forGood":true.*"mine"/);
   expect(json).not.toMatch(/createdAt|permanent|thisProcess/);

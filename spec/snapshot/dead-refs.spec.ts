@@ -35,7 +35,7 @@ test("every kind of container keeps its dead refs through two reboots, and they 
     store = rebooted(store);
     expect(await load(store, path.file)).toEqual({ loaded: true, objects: saved.objects, skipped: 0, messages: 1 });
     const [first, kept, second, again, inner] = store.getSync<ObjectRef[]>("named");
-    const pinned = [...store.objects()].find(({ pinned, name }) => pinned.forGood && name === undefined)!;
+    const pinned = [...store.objects()].find(({ pinned, name }) => pinned.permanent && name === undefined)!;
     const [job] = await Channel.open<ObjectRef[]>(store, "jobs").peek();
     const likeFirst = [again, store.getSync<ObjectRef[]>(inner as never)[0], store.getSync<Users>("users").get(1)];
     const likeSecond = [store.getSync<ObjectRef[]>(pinned.ref)[0], job!.value[0]];

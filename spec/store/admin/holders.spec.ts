@@ -122,7 +122,7 @@ test("with `callSites`, objects() and usage() report the line that created an ob
   const info = [...store.objects()].find(({ ref }) => ref === kept[0]!.toString())!;
   expect(info.site).toContain("holders.spec.ts");
   expect(info.thisProcess).toEqual({ hasViews: false, hasRefs: true, isCreator: true });
-  expect(info.mine).toEqual({ leased: false, handled: true, made: true });
+  expect(info.thisProcess).toEqual({ hasViews: false, hasRefs: true, isCreator: true });
   const draft = store.allocate(Uint8Array, 5);
   const made = [draft.text, (await store.putAsync("later")).toString()];
   const sites = new Map([...store.objects()].map(({ ref, site }) => [ref, site]));
@@ -159,8 +159,8 @@ test("the error of a full store names the processes that hold the most, and coun
 test("stats() counts the same leases and handles of this process that objects() lists", async () => {
   const store = freshStore({ capacity: "64MiB" });
   const listed = (): [leases: number, handles: number] => {
-    const mine = [...store.objects()].map(info => info.mine);
-    return [mine.filter(({ leased }) => leased).length, mine.filter(({ handled }) => handled).length];
+    const mine = [...store.objects()].map(info => info.thisProcess);
+    return [mine.filter(({ hasViews }) => hasViews).length, mine.filter(({ hasRefs }) => hasRefs).length];
   };
   // The collector ends refs at any time, so the two may differ for a moment.
   const agree = () => collected(() => Bun.deepEquals([store.stats().leases, store.stats().handles], listed()));

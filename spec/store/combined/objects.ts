@@ -106,7 +106,7 @@ function findPinned(world: World): void {
   const known = new Set(world.model.pinned.values().map(truth => truth.ref));
   for (const info of [...world.store.objects()]) {
     const isUnnamed = info.name === undefined && info.structure === undefined;
-    if (!isUnnamed || !info.pinned.forGood || info.state === "freed" || known.has(info.ref)) continue;
+    if (!isUnnamed || !info.pinned.permanent || info.state === "freed" || known.has(info.ref)) continue;
     using ref = world.store.parse<Value>(info.ref);
     using lease = world.store.lease(ref);
     const id = idOf(lease.value);

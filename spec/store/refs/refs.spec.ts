@@ -265,5 +265,5 @@ test("objects() lists all sealed objects and drafts", () => {
   expect(info.state).toBe("created");
   expect(info.bytes).toBeGreaterThanOrEqual(1000);
   expect(info.creator).toBe(process.pid);
-  expect(info.made.getTime()).toBeWithin(earliest, Date.now() + 1);
+  expect(info.createdAt.getTime()).toBeWithin(earliest, Date.now() + 1);
 });

@@ -94,19 +94,19 @@ test("the error of a fragmented store says so, and names a capacity that works",
       if (i > 0) store.put("x".repeat(10_000), { pin: true });
     }
   };
-  const store = freshStore({ capacity: "10MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "10MiB", fullTimeout: 0 });
   const advice =
     /6\.1 MiB is available but fragmented, and a capacity of "15MiB" .* 3\.9 MiB requested, the largest free extent is slightly too small/;
   expect(() => replaceBeside(store)).toThrow(advice);
   expect(() => store.put(new Uint8Array(7_000_000))).toThrow("is full (capacity 10.0 MiB):");
-  replaceBeside(freshStore({ capacity: "15MiB", fullTimeoutMs: 0 }));
+  replaceBeside(freshStore({ capacity: "15MiB", fullTimeout: 0 }));
   if (!store.shared) return;
   store.resize("15MiB");
   replaceBeside(store);
 });
 
 test("evictable objects between scattered pins count as fragmented space", () => {
-  const store = freshStore({ capacity: "4MiB", fullTimeoutMs: 0 });
+  const store = freshStore({ capacity: "4MiB", fullTimeout: 0 });
   for (let i = 0; i < 7; i++) {
     store.put(new Uint8Array(500_000))[Symbol.dispose]();
     store.put(new Uint8Array(20_000), { pin: true });

@@ -32,7 +32,7 @@ test("a process over its quota evicts only its own objects, the least recently u
   for (let i = 0; i < 10; i++) store.put(new Uint8Array(100_000), { name: `mine/${i}` });
   Bun.gc(true);
   expect(store.stats()).toMatchObject({ quota: 2 ** 20, charged: 1_024_000, evictedTotal: 0 });
-  store.refresh("mine/0");
+  store.touch("mine/0");
   for (let i = 10; i < 13; i++) {
     store.put(new Uint8Array(100_000), { name: `mine/${i}` });
     Bun.gc(true);

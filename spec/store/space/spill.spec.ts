@@ -314,7 +314,7 @@ test("an open refuses spill options that differ from those of the store, but may
   for (const bad of [...folders, ...numbers, [root, root], [root, `${root}/`]]) {
     expect(() => freshStore({ spill: bad as string })).toThrow(InvalidArgumentError);
   }
-  expect(freshStore({ spill: null as unknown as undefined }).stats().spillFolders).toBe(0);
+  expect(freshStore({ spill: null as unknown as undefined }).stats().spillDirectories).toBe(0);
 });
 
 test("another process can read spilled objects, and its death at any time damages none of them", async () => {
