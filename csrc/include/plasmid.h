@@ -645,9 +645,9 @@ enum plasmid_overflow_state {
 };
 
 /* Prepares a store that does not spill for items with PLASMID_ITEM_ON_DISK. Their files go to a private subdirectory of
- * `directory`, and may take `limit_mib` in total. plasmid_spill moves nothing there, and the store can still adopt spilling. With a
- * limit of 0, only checks. Sets *promised to the number of promised objects, which may need space too. Returns an enum
- * plasmid_overflow_state. Errors: SPILL, INVALID, NO_SPACE, LOCK_TIMEOUT. */
+ * `directory`, and may take `limit_mib` in total. plasmid_spill moves nothing there, and the store can still adopt
+ * spilling. With a limit of 0, only checks. Returns an enum plasmid_overflow_state. With PLASMID_OVERFLOW_FIRST,
+ * *promised is the number of promised objects that have no bytes yet. Errors: SPILL, INVALID, NO_SPACE, LOCK_TIMEOUT. */
 PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
                                      uint32_t *promised);
 

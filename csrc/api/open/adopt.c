@@ -14,8 +14,8 @@
 #include "base/failpoint.h"
 #include "object/space/free_pages.h"
 #include "object/space/table_pages.h"
-#include "process/segment_settings.h"
 #include "process/segment_plan.h"
+#include "process/segment_settings.h"
 #include "segment/lock/lock.h"
 #include "segment/settings/settings.h"
 #include "segment/layout/table_offsets.h"
@@ -160,15 +160,23 @@ static int32_t adopt_overflow(pm_client *client, const char *directory, uint64_t
 	return r;
 }
 
+/* The superblock's count of promised objects also includes those that are sealed or freed. Requires the lock. */
+static uint32_t count_unfulfilled(const pm_client *client) {
+	uint32_t count = 0;
+	for (uint32_t slot = 1; slot <= client->super->entries_used; slot++)
+		count += pm_state_of(pm_entry_at(client, slot)) == PLASMID_PROMISED;
+	return count;
+}
+
 PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
                                      uint32_t *promised) {
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	pm_client *client = store->client;
-	*promised = client->super->promised;
 	const bool is_off = !pm_spills(client) && (client->settings.flags & PLASMID_OPEN_NO_OVERFLOW) != 0;
 	const bool is_first = !is_off && client->spill == NULL && limit_mib != 0;
+	*promised = is_first ? count_unfulfilled(client) : 0;
 	if (is_first)
 		r = adopt_overflow(client, directory, (uint64_t)limit_mib << 20);
 	if (r == 0)

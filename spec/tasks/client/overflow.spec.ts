@@ -129,6 +129,23 @@ test("the first overflow warns with a capacity that avoids it", async () => {
   }
 });
 
+test("the capacity in that warning does not grow with finished calls", async () => {
+  await using pool = await open({ workers: 0 });
+  const finished = indexes(200).map(i => echo.with({ pool }).submit(i));
+  await pool.store.wait(finished);
+  const warned = Promise.withResolvers<string>();
+  const listener = ({ code, message }: Error & { code?: string }) =>
+    code === "PLASMID_OVERFLOW" && warned.resolve(message);
+  process.on("warning", listener);
+  try {
+    await pool.get(resize.with({ pool }).submit(Uint8Array.of(1), 9 * MIB));
+    expect(await warned.promise).toContain("A capacity of at least 32.0 MiB");
+  } finally {
+    process.off("warning", listener);
+  }
+  expect(await pool.get(finished)).toEqual(indexes(200));
+});
+
 test("a put into the full store still throws, and nothing else goes to disk", async () => {
   await using pool = await open();
   const refs = await overflow(pool);

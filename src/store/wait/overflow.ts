@@ -20,7 +20,7 @@ const NO_DIRECTORY = new Uint8Array(1);
 /** Gives a call's arguments or result a file of their own if the store has no space for them. */
 export class Overflow {
   readonly #segment: Segment;
-  /** Receives the number of results that the store has promised. */
+  /** Receives the number of results that are still pending. */
   readonly #promised = new Uint32Array(1);
   #refusedAt = -Infinity;
   /** Set from the time that this Store has created the directory until it has warned. */
