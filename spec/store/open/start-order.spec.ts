@@ -80,7 +80,10 @@ test("an open that fails chooses nothing", () => {
   );
   expect(() => sameStore(store, { capacity: "8TiB", spill })).toThrow(NoSpaceError);
   expect(readdirSync(spill)).toEqual(["file"]);
-  expect(sameStore(store, { capacity: "4MiB", spill }).stats()).toMatchObject({ capacity: 4 * MIB, spillDirectories: 1 });
+  expect(sameStore(store, { capacity: "4MiB", spill }).stats()).toMatchObject({
+    capacity: 4 * MIB,
+    spillDirectories: 1,
+  });
   store.check();
 });
 

@@ -127,7 +127,7 @@ function childrenOfRejected(value: object, encoder: Encoder, callGetters: boolea
 }
 
 function readingThrows(error: unknown): string {
-  return `reading it throws ${error}; encode a snapshot of it`;
+  return `reading it throws ${error}; encode a copy of it`;
 }
 
 function callGetter(object: object, get: () => unknown): unknown {

@@ -92,5 +92,5 @@ function failSize(): never {
 }
 
 export function failResized(): never {
-  throw new EncodeError("a getter resized a buffer during encoding; encode a snapshot of it", "$");
+  throw new EncodeError("a getter resized a buffer during encoding; encode a copy of it", "$");
 }

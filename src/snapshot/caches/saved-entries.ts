@@ -131,7 +131,8 @@ export class SavedEntries implements Disposable {
     const [saved, own] = [this.#invalidations!, this.#entries.invalidations];
     if (!this.#keepsTags && entry.slots.some(slot => saved.tagIndexOf(slot) !== undefined)) {
       warnOnce(
-        "Entries with tags were left out, because the cache is laid out differently. Use the saved cache's capacity.",
+        `Entries with tags were not loaded into the cache "${cacheNameOf(this.#entries.store.name)}", because it is ` +
+          "laid out differently. Open it with the capacity that it had when it was saved.",
       );
       return undefined;
     }
