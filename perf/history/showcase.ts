@@ -86,7 +86,7 @@ function frames(runtime: "Bun" | "Node.js"): Selection[] {
   return [
     ...handOffs,
     { ...large, label: "Frames of 6 MiB with `get`, and 500,000 records in each heap", peer: "a ring" },
-    { ...large, label: "Their 99th percentile", what: `${large.what}: 99th`, peer: "a ring" },
+    { ...large, label: "Their 99th percentile per round", what: `${large.what}: 99th`, peer: "a ring" },
     { ...large, label: "Memory that they touch", what: `${large.what}: memory` },
     { ...large, label: "Their full collections", what: `${large.what}: full` },
     { ...loop, label: "A loop of `using ref = store.put(frame)`, 8 MiB each", peer: "put and free" },
@@ -106,9 +106,9 @@ function everyday(runtime: "Bun" | "Node.js"): Selection[] {
   return [
     row("Change one of 500,000 records", "everyday:update", "update one of 500,000 records", "lmdb"),
     {
-      ...row("Cache hit, one record", "everyday:read", "cache.get of one of 50,000 records", "lmdb"),
+      ...row("Cache hit, one of 50,000 records", "everyday:read", "cache.get of one of 50,000 records", "lmdb"),
       isHeadline,
-      isInReadme: isHeadline,
+      isInReadme: true,
     },
     {
       ...row("Cache hit, a page of 50 records", "everyday:read", "cache.get of a page of 50 records", "lmdb"),
@@ -139,7 +139,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       pages: "warm",
       inverse: PER_256_MIB,
     },
-    { ...send("64 MiB", MAPPED, true), isInReadme: true },
+    send("64 MiB", MAPPED, true),
     ...[IPC, "Redis", "LMDB"].map(peer => send("64 MiB", peer)),
     send("1 KiB", MAPPED, true),
     ...[IPC, "Redis"].map(peer => send("1 KiB", peer)),
@@ -187,7 +187,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
   ],
   "Caches, channels and locks": [
     {
-      label: "Cache hit, decoded each time",
+      label: "Cache hit, one key, decoded each time",
       bench: "patterns-cache",
       what: "hit, fresh value",
       peer: "Redis",
@@ -195,7 +195,7 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
       inverse: PER_CALL,
     },
     {
-      label: "Cache hit, shared value",
+      label: "Cache hit, one key, shared value",
       bench: "patterns-cache",
       what: "hit, shared value",
       peer: "lru-cache",
@@ -272,8 +272,8 @@ export const SECTIONS: Readonly<Record<string, readonly Selection[]>> = {
     },
     { label: "Private memory that reading them adds to a process", bench: "node", what: "private memory" },
     { label: "Private memory of an empty process", bench: "node", what: "to an empty process" },
-    { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
-    { label: "Cache hit, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
+    { label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, one" },
+    { label: "Cache hit, one key, decoded each time", bench: "node", what: "cache hit", peer: "ioredis, pipelines" },
     {
       label: "Send 64 MiB to another process",
       bench: "node",
