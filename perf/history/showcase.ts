@@ -54,7 +54,10 @@ function firstUse(runtime: "Bun" | "Node.js"): Selection[] {
   const reads = "get and 100,000 random reads";
   return [
     row("Get 256 MiB in huge pages, read 100,000 values", "read", reads, { isHeadline: true, isInReadme }),
-    row("The same without huge pages", "read", `without huge pages, ${reads}`, { isInReadme }),
+    row("The same without huge pages", "read", `without huge pages, ${reads}`, {
+      isHeadline: isInReadme,
+      isInReadme,
+    }),
     row("Read 5 million more in huge pages", "read", "5 million more random reads", { pages: "warm" }),
     pageTables,
     row("Get and sum 256 MiB", "read", "get and sum 256 MiB", { isHeadline: runtime === "Bun" }),
