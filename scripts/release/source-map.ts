@@ -24,13 +24,17 @@ export function linesOnly(mappings: string): string {
   return mappings.replace(/[^;]+/g, line => {
     const kept: string[] = [];
     let column = 0;
+    let isMapped = false;
     for (const segment of line.split(",")) {
-      const [columns, sources, sourceLines, sourceColumns] = decode(segment) as [number, number, number, number];
+      const [columns = 0, sources, sourceLines = 0, sourceColumns = 0] = decode(segment);
       column += columns;
       sourceColumn += sourceColumns;
-      if (kept.length > 0 && sources === 0 && sourceLines === 0) continue;
-      kept.push([column, sources, sourceLines, sourceColumn].map(encode).join(""));
-      column = sourceColumn = 0;
+      if (isMapped && sources === 0 && sourceLines === 0) continue;
+      // A segment with only one field starts code that has no source.
+      isMapped = sources !== undefined;
+      kept.push((isMapped ? [column, sources!, sourceLines, sourceColumn] : [column]).map(encode).join(""));
+      column = 0;
+      if (isMapped) sourceColumn = 0;
     }
     return kept.join(",");
   });

@@ -20,3 +20,8 @@ test("a compacted source map gives the same file and line for every position", a
   expect(compacted.length).toBeLessThan(map.mappings.length / 2);
   expect(places(compacted)).toEqual(places(map.mappings));
 });
+
+// Bun 1.5 writes such segments for imported JSON and text.
+test("it keeps a segment without a source, and the one that ends it", () => {
+  expect(linesOnly("AAAA,EAAE;A;AACA,CAAC,C,CAAC")).toBe("AAAA;A;AACE,E,CAAE");
+});
