@@ -71,6 +71,8 @@ export class Governor {
 
   /** How many bytes of the store may be garbage; see `budgetOf`. */
   get budget(): number {
+    // An in-process store never returns memory, so a stream gets no larger budget there.
+    if (this.#segment.core.host !== undefined) return budgetOf(0, this.#capacity, 0);
     return this.frames.budget(this.#capacity);
   }
 
