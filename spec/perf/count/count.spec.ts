@@ -126,7 +126,9 @@ test.skipIf(Bun.which("valgrind") === null)(
   async () => {
     const [once, twice] = await profiles("seal", 10, thisTree(), directory.path);
     expect(once.total).toBeGreaterThan(10_000);
-    expect(twice.total).toBeGreaterThan(once.total);
+    // Either total may include a garbage collection, so only the core's counts are comparable.
+    expect(twice.total).toBeGreaterThan(10_000);
+    expect(twice.functions.get("plasmid_seal")!).toBeGreaterThan(once.functions.get("plasmid_seal")!);
     const { plasmid_seal: each } = countOf("seal", 10, once, twice).functions;
     // A seal must at least look up the draft, and mark it as sealed.
     expect(each!).toBeWithin(10, 10_000);
