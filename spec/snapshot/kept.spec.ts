@@ -8,7 +8,7 @@ import { Channel } from "../../src/channel/index.ts";
 import { SharedMap } from "../../src/collections/index.ts";
 import { Store } from "../../src/index.ts";
 import { load, save } from "../../src/snapshot/index.ts";
-import { cleanUpAfterEach, directory, freshStore } from "../store/fresh.ts";
+import { cleanUpAfterEach, destroyStore, directory, freshStore } from "../store/fresh.ts";
 import fc from "../support/fast-check.ts";
 import { scaled } from "../support/long.ts";
 import { fill, keptIn, putLayered, rebooted, snapshotPath, warnings } from "./support.ts";
@@ -275,8 +275,7 @@ test("in any order of boots, writes, loads, saves and restores, a save loses no 
         if (name.endsWith(".kept") && !kept.has(name)) kept.set(name, readFileSync(join(path.folder, name)));
       for (const [name, contents] of kept) expect(readFileSync(join(path.folder, name)).equals(contents)).toBe(true);
     }
-    store.close();
-    Store.destroy(store.name, { directory });
+    destroyStore(store);
   });
   await fc.assert(property, { numRuns: scaled(40, 1000) });
 }, 300_000);

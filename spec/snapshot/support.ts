@@ -2,9 +2,9 @@ import { spyOn } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { SharedMap } from "../../src/collections/index.ts";
-import { type ObjectRef, type OpenOptions, Store } from "../../src/index.ts";
+import type { ObjectRef, OpenOptions, Store } from "../../src/index.ts";
 import { inspectorOf } from "../../src/store/access.ts";
-import { directory, freshStore } from "../store/fresh.ts";
+import { destroyStore, freshStore } from "../store/fresh.ts";
 import { temporaryFolder } from "../support/program.ts";
 
 /** The path of a snapshot, in a directory of its own. */
@@ -15,8 +15,7 @@ export function snapshotPath(): { file: string; folder: string } & Disposable {
 
 /** Destroys a store as a reboot would, and returns its next life. */
 export function rebooted(store: Store, options: OpenOptions = {}): Store {
-  store.close();
-  Store.destroy(store.name, { directory });
+  destroyStore(store);
   return freshStore(options, store.name);
 }
 

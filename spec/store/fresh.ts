@@ -30,6 +30,13 @@ export function freshStore(options: OpenOptions = {}, name = freshName()): Store
   return store;
 }
 
+/** Ends a store before its test does, for tests that use thousands in turn. */
+export function destroyStore(store: Store): void {
+  store.close();
+  Store.destroy(store.name, { directory });
+  if (opened.includes(store)) opened.splice(opened.indexOf(store), 1);
+}
+
 /** The same store once more, as another part of the program would open it. */
 export function sameStore(store: Store, options: OpenOptions = {}): Store {
   return freshStore({ capacity: undefined, mustExist: true, ...options }, store.name);
