@@ -28,8 +28,6 @@
 #include "segment/views/mapping_table.h"
 #include "segment/wait/waiters.h"
 #include "spill/directories/directories.h"
-#include "spill/directories/directory_identity.h"
-#include "spill/directories/orphan_directories.h"
 #include "segment/settings/settings.h"
 
 #define LOCK_TIMEOUT_MS 5000u
