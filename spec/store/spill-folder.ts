@@ -1,4 +1,4 @@
-import { afterEach } from "bun:test";
+import { afterEach, beforeEach } from "bun:test";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,6 +17,18 @@ export function spillFolder(): string {
   const made = mkdtempSync(join(tmpdir(), "plasmid-spec-spill-"));
   folders.push(made);
   return made;
+}
+
+/** Gives each test its own `TMPDIR`, to which calls overflow. Needs `removeFoldersAfterEach`. */
+export function useTemporaryFolder(): void {
+  const { TMPDIR } = process.env;
+  beforeEach(() => {
+    process.env.TMPDIR = spillFolder();
+  });
+  afterEach(() => {
+    if (TMPDIR === undefined) delete process.env.TMPDIR;
+    else process.env.TMPDIR = TMPDIR;
+  });
 }
 
 /** The paths of all files below. */

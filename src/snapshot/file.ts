@@ -4,7 +4,14 @@ import { attempt } from "../base/attempt.ts";
 import { xxHash32, xxHash64 } from "../runtime/values/hash.ts";
 import { ByteReader } from "./format/bytes.ts";
 import type { PinnedRecords } from "./format/pinned-records.ts";
-import { decodeHeader, readWord, SaveFileError, START, type StoreHeader } from "./format/save-format.ts";
+import {
+  decodeHeader,
+  MAX_STORE_HEADER_BYTES,
+  readWord,
+  SaveFileError,
+  START,
+  type StoreHeader,
+} from "./format/save-format.ts";
 import { SavedStore } from "./objects/saved-store.ts";
 import { checkRecord } from "./records.ts";
 
@@ -15,7 +22,7 @@ export interface Verified {
   pinned: PinnedRecords;
 }
 
-/** Bytes hashed at each end of a file for its fingerprint. Large enough to include the first header. */
+/** Bytes hashed at each end of a file for its fingerprint. */
 const END_BYTES = 2 ** 16;
 
 /** An open snapshot. It stays the same if a save replaces the file at its path. */
@@ -54,15 +61,15 @@ export class SnapshotFile implements Disposable {
 
   /** Returns undefined if the file does not begin like a snapshot. */
   header(): StoreHeader | undefined {
-    const head = this.#endAt(0);
-    const at = START.length + 4;
-    const header = attempt(() => decodeHeader(head.subarray(at, at + readWord(head, START.length)), START.length));
+    const length = Math.min(readWord(this.#bytesAt(START.length, 4)), MAX_STORE_HEADER_BYTES);
+    const bytes = this.#bytesAt(START.length + 4, length);
+    const header = attempt(() => decodeHeader(bytes, START.length));
     return header !== undefined && "store" in header ? header : undefined;
   }
 
   /** A hash of the size and both ends, which copies share. Files that differ only in between have the same one. */
   fingerprint(): bigint {
-    return xxHash64(this.#endAt(0), xxHash64(this.#endAt(Math.max(0, this.bytes - END_BYTES)), BigInt(this.bytes)));
+    return xxHash64(this.#bytesAt(0), xxHash64(this.#bytesAt(Math.max(0, this.bytes - END_BYTES)), BigInt(this.bytes)));
   }
 
   /** Identifies this very file and its contents. A copy has another version, and so has the file after a write. */
@@ -73,7 +80,7 @@ export class SnapshotFile implements Disposable {
 
   /** Whether `EndHeader.losses` is `hash`. It is the last value of the last record, before the checksum. */
   hasLosses(hash: string): boolean {
-    return Buffer.from(this.#endAt(Math.max(0, this.bytes - 4 - hash.length))).indexOf(hash) === 0;
+    return Buffer.from(this.#bytesAt(Math.max(0, this.bytes - 4 - hash.length))).indexOf(hash) === 0;
   }
 
   /** The start of the save that wrote the file, in Unix milliseconds, or 0 for a copy with new timestamps. */
@@ -82,9 +89,9 @@ export class SnapshotFile implements Disposable {
     return mtimeMs === ctimeMs ? 0 : mtimeMs;
   }
 
-  #endAt(position: number): Uint8Array {
-    const bytes = new Uint8Array(END_BYTES);
-    return bytes.subarray(0, readSync(this.#fd, bytes, 0, END_BYTES, position));
+  #bytesAt(position: number, length = END_BYTES): Uint8Array {
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, readSync(this.#fd, bytes, 0, length, position));
   }
 
   /** Checks the whole file, unless that has been done. The callbacks may throw to stop it. @throws SaveFileError */

@@ -14,6 +14,9 @@ import { xxHash64 } from "../../runtime/values/hash.ts";
 
 export const START = new TextEncoder().encode("plasmid save 1\n");
 
+/** Bounds the first header. Release 0.7 wrote some of up to 192 KiB. */
+export const MAX_STORE_HEADER_BYTES = 2 ** 20;
+
 /** The first record of the file: the store's name and limits. */
 export interface StoreHeader {
   store: string;
@@ -31,7 +34,7 @@ export interface StoreHeader {
   place?: number;
   /** The store's `quarantinedTotal`, if it is not 0. */
   lost?: number;
-  /** The store's spill settings, if objects were on disk. `bytes` is the size of all objects, in memory or on disk. */
+  /** Set if the store spills and objects were on disk. `bytes` is the size of all objects, in memory or on disk. */
   spill?: { directories: readonly string[]; limit: number; fileBytes: number; bytes: number };
 }
 
@@ -172,7 +175,11 @@ export function decodeHeader(bytes: Uint8Array, at: number): Header {
   if (typeof header === "object" && header !== null) {
     for (const key of ["inband2", "inband3"]) if (key in header) header.inband = header[key];
     const { store, capacity, maxObjects, inband, buffers, contains = [], pins = 0, name = "", objects } = header;
-    if (typeof store === "string" && isCount(capacity) && isCount(maxObjects)) return header as unknown as StoreHeader;
+    if (typeof store === "string" && isCount(capacity) && isCount(maxObjects)) {
+      // For a store that only overflowed, release 0.7 wrote a file size of 0, and 64 KiB of unrelated bytes as directories.
+      if (!(header as Partial<StoreHeader>).spill?.fileBytes) delete header.spill;
+      return header as unknown as StoreHeader;
+    }
     const isObject = isCount(inband) && isCountArray(buffers) && isCountArray(contains);
     if (isObject && isCount(pins) && typeof name === "string") return header as unknown as ObjectHeader;
     const isStructure = typeof header.structure === "object" && header.structure !== null && inband === undefined;

@@ -115,7 +115,8 @@ function headerOf(store: Store): StoreHeader {
   };
   const first = maintenanceOf(store).firstCapacity();
   if (first < capacity) header.resizedFrom = first;
-  return spilled === 0 ? header : { ...header, spill: { ...inspector.spillSettings(), bytes: used + spilledBytes } };
+  const spill = spilled > 0 && inspector.spillSettings();
+  return spill ? { ...header, spill: { ...spill, bytes: used + spilledBytes } } : header;
 }
 
 class Saver {

@@ -6,6 +6,7 @@ import { Pace } from "../format/pace.ts";
 import { isPinned, PinnedRecords } from "../format/pinned-records.ts";
 import { RecordReader } from "../format/read-records.ts";
 import {
+  MAX_STORE_HEADER_BYTES,
   messageBytes,
   type ObjectHeader,
   SaveFileError,
@@ -60,7 +61,7 @@ export class SavedStore {
     if (Buffer.compare(start, START) !== 0)
       throw unknownStartError(start, explain?.(Buffer.concat([start, await from.take(SNIFF_BYTES)])));
     const records = new RecordReader(from);
-    const header = await records.header();
+    const header = await records.header(MAX_STORE_HEADER_BYTES);
     await records.end();
     if (!("store" in header)) throw new SaveFileError("the file does not begin with a store header");
     return new SavedStore(records, header);

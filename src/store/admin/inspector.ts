@@ -157,11 +157,12 @@ export class Inspector {
     return statsOf(this.#segment);
   }
 
-  /** The spill settings of a store that spills. */
-  spillSettings(): SpillSettings {
+  /** Returns undefined if the store does not spill, even if calls have overflowed to disk. */
+  spillSettings(): SpillSettings | undefined {
     const { core, at, data } = this.#segment;
     const sizes = new Uint32Array(4);
     const length = this.#segment.check(core.plasmid_spill_options(at, sizes));
+    if (length === 0) return undefined;
     const directories = new TextDecoder().decode(data.slice(0, length - 1)).split("\0");
     return { directories, limit: u64(sizes, 0), fileBytes: u64(sizes, 8) };
   }
