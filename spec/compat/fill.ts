@@ -2,6 +2,7 @@
 // facts that the specs need.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { BigNumber } from "bignumber.js";
 import { formatOf } from "../../src/codec/wire/header.ts";
 import {
   articleEdits,
@@ -18,6 +19,7 @@ import {
   salesChanges,
 } from "./contents.ts";
 import { type Facts, releaseOf } from "./releases.ts";
+import { Currency, format, Money, PaymentError } from "./shop/src/money.ts";
 
 const [commit, checkout, directory, name] = process.argv.slice(2) as [string, string, string, string];
 const load = (subpath: string): Promise<unknown> => import(join(checkout, "src", subpath, "index.ts"));
@@ -38,6 +40,8 @@ const fillers: Record<string, () => void | Promise<void>> = {
   limits: fillLimits,
   tail: fillTail,
   values: fillValues,
+  classes: fillClasses,
+  overflow: fillOverflow,
 };
 await fillers[name]!();
 
@@ -338,6 +342,40 @@ async function fillValues(): Promise<void> {
   withCode.put({ price: new Price(), isArray: Array.isArray }, { name: "code", pin: "name" });
   await save(store, join(directory, "values.save"));
   process.kill(process.pid, "SIGKILL");
+}
+
+/** Values with automatic names. Saves a snapshot beside the store, and is then killed. */
+async function fillClasses(): Promise<void> {
+  const { Channel } = (await load("channel")) as typeof import("../../src/channel/index.ts");
+  const { SharedMap } = (await load("collections")) as typeof import("../../src/collections/index.ts");
+  const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const store = Store.open(name, small);
+  const values = {
+    instances: [new Money(7, new Currency("NOK")), new BigNumber("0.1")],
+    constants: [Money.ZERO, Currency.USD],
+    functions: [Money, Money.parse, format, Float32Array],
+    error: Object.assign(new PaymentError(new Money(250)), { stack: STACK }),
+    prices: SharedMap.from(Array.from({ length: 100 }, (_, i) => [i, new Money(i)] as const)),
+  };
+  for (const [key, value] of Object.entries(values)) store.put(value, { name: key, pin: "name" });
+  await Channel.open(store, "payments", { capacity: 4 }).send(new Money(5, Currency.USD));
+  await save(store, join(directory, "classes.save"));
+  process.kill(process.pid, "SIGKILL");
+}
+
+/** Two of its three pinned results are larger than the store. Saves a snapshot beside the store. */
+async function fillOverflow(): Promise<void> {
+  process.env.TMPDIR = releaseOf(commit).spill;
+  const { save } = (await load("snapshot")) as typeof import("../../src/snapshot/index.ts");
+  const { Pool, task } = (await load("tasks")) as typeof import("../../src/tasks/index.ts");
+  const meta = { ...import.meta, path: "/app/tasks.ts" };
+  const filled = task(meta, "filled", (mib: number) => new Uint8Array(mib * 2 ** 20 + 1).fill(mib), { code: true });
+  await using pool = await Pool.open(name, { ...small, maxObjects: 2048, workers: 1, code: true });
+  const results = [0, 1, 2].map(mib => filled.submit(mib));
+  await pool.store.wait(results);
+  pool.store.put(results, { name: "results", pin: "name" });
+  if (pool.store.stats().spilled !== 2) throw new Error("the results have not overflowed");
+  await save(pool.store, join(directory, "overflow.save"));
 }
 
 function printFacts(store: Store, refs: Record<string, string>): void {

@@ -53,6 +53,10 @@ if (release.isAtLeast("0.6")) {
   writeStore("values");
   write("values.save", readFileSync(join(stores.path, "values.save")));
 }
+if (release.isAtLeast("0.7")) {
+  writeStore("classes");
+  for (const name of ["classes.save", "overflow.save"]) write(name, readFileSync(join(stores.path, name)));
+}
 
 async function writeBundle(): Promise<void> {
   const built = await Bun.build({
@@ -112,6 +116,7 @@ function writeSpillingStore(): void {
   mkdirSync(release.spill, { recursive: true, mode: 0o700 });
   try {
     writeStore("closed");
+    if (release.isAtLeast("0.7")) writeStore("overflow");
     const files = readdirSync(release.spill, { recursive: true, withFileTypes: true }).filter(entry => entry.isFile());
     const paths = files.map(entry => join(entry.parentPath, entry.name));
     const texts = paths.map(path => [relative(release.spill, path), readFileSync(path).toBase64()]);

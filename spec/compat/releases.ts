@@ -162,6 +162,7 @@ export const LATER_RELEASES: readonly Release[] = [
   new Release("0.4", { commit: "992c3c7c", layout: 7, messageFormat: 3 }),
   new Release("0.5", { commit: "48266a69", layout: 7, messageFormat: 3 }),
   new Release("0.6", { commit: "a25fa322", layout: 7, messageFormat: 3 }),
+  new Release("0.7", { commit: "9360dcea", layout: 7, messageFormat: 3 }),
 ];
 
 export const RELEASES: readonly Release[] = [FIRST_RELEASE, ...LATER_RELEASES];

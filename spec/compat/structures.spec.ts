@@ -2,6 +2,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as flechette from "@uwdata/flechette";
+import { BigNumber } from "bignumber.js";
 import { root } from "../../scripts/paths.ts";
 import { useArrow } from "../../src/arrow/index.ts";
 import { Cache } from "../../src/cache/index.ts";
@@ -36,6 +37,7 @@ import {
 } from "./contents.ts";
 import { clusterFlags, serve } from "./live.ts";
 import { fixtureOf, LATER_RELEASES } from "./releases.ts";
+import { Currency, format, Money, PaymentError } from "./shop/src/money.ts";
 
 // The caches, channels, counters, limiters, tensors, tables, collections, saved stores and lineage that fill.ts and make.ts recorded.
 
@@ -462,5 +464,42 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
     expect(Object.assign(withCode.peek<Cart>("cart")!, { net: 20 }).gross).toBe(40);
     const { price, isArray } = withCode.peek<{ price: { gross(): number }; isArray: unknown }>("code")!;
     expect([price.gross(), isArray]).toEqual([15, Array.isArray]);
+  });
+
+  if (!release.isAtLeast("0.7")) return;
+
+  test.each(sources)("values with automatic names get the reader's classes from %s", async (_, open) => {
+    const store = await open("classes");
+    expect(store.peek("instances")).toStrictEqual([new Money(7, new Currency("NOK")), new BigNumber("0.1")]);
+    const [zero, usd] = store.peek<unknown[]>("constants")!;
+    expect([zero === Money.ZERO, usd === Currency.USD]).toEqual([true, true]);
+    expect(store.peek("functions")).toEqual([Money, Money.parse, format, Float32Array]);
+    const error = store.peek<PaymentError>("error")!;
+    expect(error).toBeInstanceOf(PaymentError);
+    expect([error.message, error.stack, error.missing]).toStrictEqual(["declined", STACK, new Money(250)]);
+    expect(store.peek<SharedMap<number, Money>>("prices")!.get(42)).toStrictEqual(new Money(42));
+    using payments = Channel.open(store, "payments");
+    await payments.end();
+    expect(await Array.fromAsync(payments)).toStrictEqual([new Money(5, Currency.USD)]);
+  });
+
+  function expectOverflowedResults(store: Store): void {
+    const results = store.peek<ObjectRef<Uint8Array>[]>("results")!.map(ref => store.getSync(ref));
+    expect(results).toEqual([0, 1, 2].map(mib => new Uint8Array(mib * 2 ** 20 + 1).fill(mib)));
+    store.check();
+  }
+
+  test("results that overflowed are read from their files", async () => {
+    using _files = await release.restoreSpill();
+    expectOverflowedResults(restore("overflow"));
+  }, 60_000);
+
+  test("results that overflowed are loaded from a snapshot", async () => {
+    using folder = temporaryFolder("snapshot");
+    const file = join(folder.path, "overflow.save");
+    writeFileSync(file, release.read("overflow.save"));
+    const store = freshStore({ capacity: "8MiB" });
+    await loadSnapshot(store, file);
+    expectOverflowedResults(store);
   });
 });
