@@ -1,3 +1,4 @@
+import { callChange, readForUpdate } from "../codec/automatic/updating.ts";
 import { isFull } from "../native/failure.ts";
 import { valuesOf } from "../store/access.ts";
 import type { Version } from "../store/read/resolver.ts";
@@ -32,10 +33,10 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
     turn.wait();
     // Read the sequence number first, so that any later deletion has a greater one.
     const { sequence } = invalidations;
-    const version = entries.versionOf(name);
+    const version = readForUpdate(() => entries.versionOf(name));
     const found = entries.validEntry(version.value, name, key, levels);
     const old = found?.isFresh ? found : undefined;
-    const value = checkResult(change(old?.value as never), store.name, "await what it needs before the update");
+    const value = checkResult(callChange(change, old?.value), store.name, "await what it needs before the update");
     if (value === undefined && old?.value !== undefined) warnNoResult(change, key, store.name);
     if ((old !== undefined && !isFresh(old)) || !turn.mayPut()) continue;
     const { packed, lifeMs } = successorOf(entries, update, old, value, sequence);

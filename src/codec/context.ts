@@ -75,6 +75,8 @@ export interface DecodeContext extends BackReferenceReader {
   readonly code: boolean;
   /** The `DecoderOptions`, for objects that decode parts later. */
   readonly options: ReaderOptions | undefined;
+  /** Whether it reads the entries of a collection, which happens only when they are used. */
+  readonly isForEntries: boolean;
   readKey(): string | null;
   readExtSize(lead: number): number;
   /** Creates the object of a `Composite`. */

@@ -18,7 +18,7 @@ const project = new Project({
   "src/slow.js": `await 0; export default class Slow { n = 1; }`,
   "src/old.cjs": `module.exports = function Old() { this.n = 1; };`,
   "src/errors.js": `export class NotFound extends Error { status = 404; }`,
-  "src/role.js": `export class Role { static ADMIN = new Role(); rights = []; }`,
+  "src/role.js": `export class Role { static ADMIN = new Role(); static GUEST = new Role(); rights = []; }`,
   "src/early.js": `
     import { encode } from "plasmid-store/codec";
     import { Money } from "./money.ts";

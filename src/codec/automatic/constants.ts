@@ -14,10 +14,12 @@ export interface Constant {
   readonly name?: Name;
   /** Whether its class has other constants too. */
   readonly isEnumMember?: boolean;
+  /** Set if it is only a copy of this constant, which it stands for until it is changed. */
+  readonly original?: object;
 }
 
 /** By prototype. Null for a class that has none. */
-const constants = new WeakMap<object, Map<object, Constant> | null>();
+const constants = new WeakMap<object, WeakMap<object, Constant> | null>();
 
 export function constantOf(
   value: object,
@@ -28,7 +30,7 @@ export function constantOf(
   return (known === undefined ? findStatics(value, prototype) : known)?.get(value);
 }
 
-function findStatics(value: object, prototype: object): Map<object, Constant> | null {
+function findStatics(value: object, prototype: object): WeakMap<object, Constant> | null {
   const type = constructorOf(value);
   // The class may still be found by its export.
   if (type === undefined) return null;
@@ -41,8 +43,8 @@ function findStatics(value: object, prototype: object): Map<object, Constant> | 
   const isEnumMember = keys.size > 1;
   // A single `static instance` or `static current` is a variable.
   const fixed = [...keys].filter(([member, key]) => isEnumMember || isCapitalized(key) || Object.isFrozen(member));
-  const found = new Map(fixed.map(([member, key]) => [member, { key, isEnumMember }]));
-  constants.set(prototype, found.size === 0 ? null : found);
+  const found = new WeakMap(fixed.map(([member, key]) => [member, { key, isEnumMember }]));
+  constants.set(prototype, fixed.length === 0 ? null : found);
   return found;
 }
 
@@ -60,8 +62,13 @@ export function isSameKind(other: unknown, value: object): other is object {
 }
 
 /** Records a constant that a module exports. */
-export function addConstant(value: object, name: Name): void {
+export const addConstant = (value: object, name: Name): void => add(value, { name });
+
+/** Records the copy that an update gets, so that it is still stored as the constant if the update leaves it alone. */
+export const addCopy = (copy: object, original: object): void => add(copy, { original });
+
+function add(value: object, constant: Constant): void {
   if (constantOf(value) !== undefined) return;
   const prototype = Object.getPrototypeOf(value) as object;
-  constants.set(prototype, (constants.get(prototype) ?? new Map()).set(value, { name }));
+  constants.set(prototype, (constants.get(prototype) ?? new WeakMap()).set(value, constant));
 }

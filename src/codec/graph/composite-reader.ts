@@ -21,6 +21,8 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   abstract readonly options: ReaderOptions | undefined;
   /** @internal Null in format 1. */
   shapes: ReadShapes | null = null;
+  /** @internal */
+  isForEntries = false;
 
   /** @internal */
   abstract read(depth: number): unknown;

@@ -1,21 +1,19 @@
 // Hints are non-enumerable properties with which a reader can improve an object that is complete without them. Earlier
 // releases keep them as such. docs/internals/format.md specifies them.
 
-import { warnOnce } from "../../base/arguments.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
-import { constantOf, isSameKind, staticOf } from "../automatic/constants.ts";
+import { constantOf, staticOf } from "../automatic/constants.ts";
 import { formatName } from "../automatic/name.ts";
 import { optionalNameOf } from "../automatic/names.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isObject } from "../classes/intrinsics.ts";
-import { constructorOf, nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
+import { nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
 import type { DecodeContext, TypeOptions } from "../context.ts";
-import { markForeign } from "../types/custom.ts";
 import { isPlainError } from "../types/error.ts";
 import { basePrototypeOf } from "./by-prototype.ts";
 import { hasPrivateMembers, hasPrivateState } from "./private-state.ts";
-import { hasSameContents } from "./same-contents.ts";
+import { matchContents } from "./same-contents.ts";
 
 /** Holds the automatic name of the class that an error, or an object in it, had before it became plain. */
 export const CLASS_HINT = "plasmid.class";
@@ -63,7 +61,9 @@ function findClassHint(prototype: object, isError: boolean): string | null {
 }
 
 export function constantHintOf(value: object, allowsAutomatic: boolean): string | undefined {
-  const { key, name } = constantOf(value) ?? {};
+  const { key, name, original } = constantOf(value) ?? {};
+  if (original !== undefined)
+    return matchContents(value, original) === null ? undefined : constantHintOf(original, allowsAutomatic);
   if (key !== undefined) return staticOf(value, key) === value ? key : undefined;
   return name !== undefined && allowsAutomatic ? formatName(name) : undefined;
 }
@@ -85,21 +85,4 @@ function setHintedClass(object: object, text: string, decoder: DecodeContext): b
   const base = basePrototypeOf(prototype);
   if (base === null && nativeAncestor(Object.create(prototype)) !== null) return false;
   return (base ?? Object.prototype) === Object.getPrototypeOf(object) && Reflect.setPrototypeOf(object, prototype);
-}
-
-/** Returns this process's own constant for a copy, or else the copy. */
-export function applyConstantHint(copy: object, place: string, decoder: DecodeContext): object {
-  const own = place.includes(" ") ? loadedValue(place, decoder.options) : staticOf(copy, place);
-  if (!isSameKind(own, copy) || own === copy) return copy;
-  if (hasSameContents(copy, own)) {
-    decoder.replace(copy, own);
-    return markForeign(own);
-  }
-  // Other static properties are often variables.
-  if (/^[A-Z]/.test(place)) {
-    const shown = place.includes(" ") ? place.split(" ")[0] : `${constructorOf(copy)?.name}.${place}`;
-    const warning = `The constant ${shown} differs from what was written, or has hidden state, so the reader gets a copy, which is not identical to its own. Don't modify it, or compare its properties instead.`;
-    warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
-  }
-  return copy;
 }

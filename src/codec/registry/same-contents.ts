@@ -3,27 +3,30 @@ import { customOf } from "../classes/serializers.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
 import { hasPrivateState } from "./private-state.ts";
 
-/** Whether a decoded object has the same classes and data as one of this process. False if that can't be seen. */
-export function hasSameContents(decoded: object, existing: object): boolean {
+/**
+ * Compares a decoded object with one of this process. If they have the same classes and data, returns the counterpart of
+ * each object in it that they don't share. Returns null if they differ, or if that can't be seen.
+ */
+export function matchContents(decoded: object, existing: object): Map<object, object> | null {
   const pairs = new Map<object, object>([[decoded, existing]]);
   for (const [copy, own] of pairs) {
-    if (Object.getPrototypeOf(copy) !== Object.getPrototypeOf(own)) return false;
+    if (Object.getPrototypeOf(copy) !== Object.getPrototypeOf(own)) return null;
     // Constants may refer to each other. This one contains the object, and is compared once it has been read.
     if (copy !== decoded && constantOf(own) !== undefined && Reflect.ownKeys(copy).length === 0) continue;
     if (isValue(copy)) {
-      if (!process.getBuiltinModule("node:util").isDeepStrictEqual(copy, own)) return false;
+      if (!process.getBuiltinModule("node:util").isDeepStrictEqual(copy, own)) return null;
       continue;
     }
     const [members, others] = [membersOf(copy, copy), membersOf(own, copy)];
-    if (hasHiddenState(copy) || members.length !== others.length) return false;
+    if (hasHiddenState(copy) || members.length !== others.length) return null;
     for (const [i, member] of members.entries()) {
       const other = others[i];
       if (Object.is(member, other)) continue;
-      if (!isPart(member) || !isPart(other) || (pairs.get(member) ?? other) !== other) return false;
+      if (!isPart(member) || !isPart(other) || (pairs.get(member) ?? other) !== other) return null;
       pairs.set(member, other);
     }
   }
-  return true;
+  return pairs;
 }
 
 const isPart = (value: unknown): value is object => typeof value === "object" && value !== null;

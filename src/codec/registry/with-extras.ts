@@ -16,7 +16,8 @@ import {
   isOpaqueClass,
   OPAQUE_CLASS,
 } from "./extras.ts";
-import { applyClassHint, applyConstantHint, CLASS_HINT, CONSTANT_HINT, hintsOf } from "./hints.ts";
+import { applyClassHint, CLASS_HINT, CONSTANT_HINT, hintsOf } from "./hints.ts";
+import { applyConstantHint } from "./own-constants.ts";
 
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;
@@ -110,16 +111,16 @@ export const withExtras: Composite = {
     }
     let accessors: unknown[] | undefined;
     let constant: string | undefined;
-    let hasClass = typeof type === "function";
+    let lacksClass = isOpaqueClass(type);
     for (let i = 0; i < flags.length; i++) {
       const key = fields[FIRST_KEY + i * 2];
       const value = fields[FIRST_KEY + 1 + i * 2];
       const bits = flags.charCodeAt(i) - 0x30;
       if (isHint(fields, FIRST_KEY + 1 + i * 2)) {
         if (key === CONSTANT_HINT) constant = value as string;
-        else hasClass ||= type === null && applyClassHint(object, value as string, decoder);
+        else lacksClass ||= type === null && !applyClassHint(object, value as string, decoder);
         // A decoder that keeps unknown classes passes the hint on.
-        const isKept = !hasClass && decoder.options?.unknown === "keep";
+        const isKept = lacksClass && decoder.options?.unknown === "keep";
         if (!isKept || isRefusedHint(fields, FIRST_KEY + 1 + i * 2, decoder)) continue;
       }
       if (key === ACCESSORS) {

@@ -360,7 +360,10 @@ export class ValueReader extends Cursor implements Classes {
   }
 
   withDecoder<T>(work: (decoder: Decoder) => T): T {
-    this.#decoder ??= new this.#decoderClass(this.#options ?? BUILT_HERE, true);
+    if (this.#decoder === undefined) {
+      this.#decoder = new this.#decoderClass(this.#options ?? BUILT_HERE, true);
+      this.#decoder.isForEntries = true;
+    }
     return this.#keepingPosition(() => work(this.#decoder!));
   }
 

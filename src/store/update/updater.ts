@@ -1,6 +1,7 @@
 import { checkOptionsStrict } from "../../base/arguments.ts";
 import { isThenable } from "../../base/async/race.ts";
 import { PlasmidError, TimedOutError } from "../../base/errors.ts";
+import { callChange, readForUpdate } from "../../codec/automatic/updating.ts";
 import { RECREATE, type Recreatable } from "../../codec/wire/parts.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { isConflict } from "../../native/failure.ts";
@@ -14,6 +15,7 @@ import type { PendingReads } from "../read/pending-reads.ts";
 import { ReadMode } from "../read/read-mode.ts";
 import type { Resolver, Version } from "../read/resolver.ts";
 import type { Refs } from "../refs.ts";
+import type { Target } from "../target.ts";
 import { PUT_ASYNC_TIMEOUT_MS, UPDATE_RETRY_MS } from "../timeouts.ts";
 import { checkSignal, timeoutOf, type WaitOptions, within } from "../wait/wait-options.ts";
 import { CONDITION, type PutCondition, updateOf } from "../write/put-condition.ts";
@@ -85,8 +87,8 @@ export class Updater {
 
   // A separate method, so that an update that waits for its turn does not retain the version of its failed attempt.
   #attempt(change: Change, options: NamedPutOptions, turn: Turn): Updated | undefined {
-    const old = this.#lastVersion(options.name) ?? this.#deps.resolver.resolveVersion(options.name, ReadMode.BLOCKING);
-    const value = checkResult(change(old.value as never), this.#store, "use updateAsync");
+    const old = this.#current(options.name, ReadMode.BLOCKING);
+    const value = checkResult(callChange(change, old.value), this.#store, "use updateAsync");
     if (value === undefined && old.value !== undefined) warnNoResult(change, options.name, this.#store);
     return turn.mayPut() ? this.put(value, old, options, turn) : undefined;
   }
@@ -113,11 +115,18 @@ export class Updater {
     using turn = this.turnFor(name);
     // A separate function, for the same reason as `#attempt`.
     const attempt = async (): Promise<Updated | undefined> => {
-      const old = this.#lastVersion(name) ?? this.#deps.resolver.resolveVersion(name, ReadMode.NON_BLOCKING);
+      const old = this.#current(name, ReadMode.NON_BLOCKING);
       const current = old.spilled ? await this.#restored(name, old, options, deadline) : old;
       if (current === undefined) return undefined;
-      let value = change(current.value as never);
-      if (isThenable(value)) value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+      const run = { isRunning: true };
+      let value: unknown;
+      try {
+        value = callChange(change, current.value, run);
+        if (isThenable(value))
+          value = await within(Promise.resolve(value), "the update", options, deadline, this.#store);
+      } finally {
+        run.isRunning = false;
+      }
       if (value === undefined && current.value !== undefined) warnNoResult(change, name, this.#store);
       if (!turn.mayPut(true)) return undefined;
       const ref = await this.#putAsync(value, this.#conditionOf(old, turn, true), {
@@ -145,6 +154,10 @@ export class Updater {
     if (holder === undefined) this.#last = weakRef(version);
     else Object.assign(holder, version);
     return true;
+  }
+
+  #current(name: string, mode: typeof ReadMode.BLOCKING | typeof ReadMode.NON_BLOCKING): Version {
+    return this.#lastVersion(name) ?? readForUpdate(() => this.#deps.resolver.resolveVersion(name, mode));
   }
 
   // Saves consecutive updates from reading back what the previous one has just written.
@@ -195,7 +208,8 @@ export class Updater {
     const { pendingReads, resolver } = this.#deps;
     try {
       const timeoutMs = Math.max(0, deadline - now());
-      return { ref, value: await pendingReads.get(ref!, { signal: options.signal, timeoutMs }) };
+      const resolve = (target: Target, mode: ReadMode) => readForUpdate(() => resolver.resolve(target, mode));
+      return { ref, value: await pendingReads.get(ref!, { signal: options.signal, timeoutMs }, { resolve }) };
     } catch (error) {
       if (resolver.isSuperseded(error, name, ref!)) return undefined;
       throw error;
