@@ -84,7 +84,12 @@ export declare class Channel<T = unknown> implements AsyncIterable<T>, Disposabl
    * @example `jobs.end();`
    */
   end(): Promise<void>;
-  /** Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits. */
+  /**
+   * Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits.
+   *
+   * @throws (rejects) DecodeError at the first delivery of a message that this process can't decode. In a queue, that
+   * message stays, and later loops skip it unless they can decode it.
+   */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable;
   /**
    * Receives messages with at-least-once delivery. A message is redelivered if `retry` is called, or if the loop or its

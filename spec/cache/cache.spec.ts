@@ -17,6 +17,7 @@ import {
 } from "../../src/index.ts";
 import { isInProcess } from "../../src/native/backend.ts";
 import { StructureKind } from "../../src/store/shared/structures.ts";
+import { warnings } from "../snapshot/support.ts";
 import { FAKE_TIMERS } from "../support/fake-timers.ts";
 import { cleanUpAfterEach, directory, freshCache, freshName, sameCache, startUser } from "./caches.ts";
 
@@ -56,7 +57,9 @@ describe("values", () => {
     register("spec.Job", Job);
     cache.set("key", { job: new Job() });
     unregister("spec.Job");
-    expect(() => cache.get("key")).toThrow(/, at \$\.job\.constructor\)$/);
+    using warned = warnings();
+    expect(cache.get("key")).toBeUndefined();
+    expect([...warned]).toEqual([expect.stringMatching(/, at \$\.job\.constructor\)$/)]);
   });
 
   test("a large array is read in place and stays valid after its entry is deleted", () => {

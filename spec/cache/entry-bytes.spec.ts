@@ -14,6 +14,13 @@ type Numbers = [createdAt: number, ttl: number, grace: number, since: number];
 function rewrites(value: unknown, before: Numbers, after: Numbers, slots: number[], key?: string): boolean {
   const packed = packEntry(value, ...before, slots, key);
   const message = Buffer.from(encode(packed));
+  // The times are found whatever the value and the key are.
+  const header = new EntryBytes(message).header(0, message.length);
+  expect(header).toEqual([
+    null,
+    ...packed.slice(1, 5),
+    ...(packed.length > 5 && slots.length < 16 ? [slots, undefined] : []),
+  ]);
   const entry = bytes.read(Buffer.concat([message, message]), message.length, message.length);
   if (entry === undefined) return false;
   expect(entry).toEqual({ ...unpackEntry(packed)!, value: null });
@@ -39,6 +46,7 @@ test("ordinary values need no decoding", () => {
     records(50),
     records(50, new Date(0)),
     records(500),
+    records(50, new Set([1])),
     [shared, shared],
   ];
   for (const value of [...values, new Map([[1, records(20)]])])
@@ -65,7 +73,7 @@ test("any entry is either rewritten exactly, or left to the decoder", () => {
       structuredClone(records(length)).map(each => ({ ...each, extra: structuredClone(extra) })),
     );
   const value = fc.array(fc.oneof(leaf, repeated, fc.nat(40).map(records)), { maxLength: 3 });
-  const slots = fc.array(fc.nat(100_000), { maxLength: 18 });
+  const slots = fc.oneof(fc.array(fc.nat(100_000), { maxLength: 18 }), fc.array(fc.nat(100_000), { minLength: 60 }));
   const property = fc.property(
     value,
     numbers,

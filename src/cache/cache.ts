@@ -137,6 +137,7 @@ export class Cache<T = unknown> implements Disposable {
     const times = durationsOf(settings);
     const decodedEntries = new DecodedEntries(parseSize(decodedBytes, "decodedBytes"), decoded === "shared");
     const entries = new Entries(name, settings);
+    entries.tolerateMissingClasses();
     if (decodedEntries.isShared) attachmentOf(entries.store).gc.onRequest = () => decodedEntries.dropArrays();
     return new Cache<T>(name, entries, times, decodedEntries);
   }

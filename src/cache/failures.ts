@@ -1,7 +1,7 @@
 import { showValue } from "../base/arguments.ts";
 import { StoreError } from "../base/errors.ts";
 import { losslessError, withAllClasses } from "../codec/encodable-error.ts";
-import { DecodeError, EncodeError } from "../codec/wire/errors.ts";
+import { EncodeError } from "../codec/wire/errors.ts";
 import { now } from "../runtime/time/clock.ts";
 import { type Entry, packEntry, unpackEntry } from "./entry.ts";
 import type { Invalidations } from "./invalidations.ts";
@@ -79,13 +79,8 @@ export class Failures {
   }
 
   #sharedEntry(entryName: string, key: string, levels: readonly number[]): Entry | undefined {
-    try {
-      return withAllClasses(() => this.#entries.read(entryName, key, levels));
-    } catch (error) {
-      // The error's class is not registered in this process. Report no error, so this thread computes the value itself.
-      if (error instanceof DecodeError) return undefined;
-      throw error;
-    }
+    // If this process lacks the error's class, it finds no error, and computes the value itself.
+    return withAllClasses(() => this.#entries.read(entryName, key, levels));
   }
 
   #retain(name: string, packed: unknown[], time: number): void {

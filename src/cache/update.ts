@@ -9,6 +9,7 @@ import { checkResult, warnNoResult } from "../store/update/update-options.ts";
 import type { Updated } from "../store/update/updater.ts";
 import { type Entries, withValuePath } from "./entries.ts";
 import { type Entry, packEntry } from "./entry.ts";
+import { Undecoded } from "./entry-decoder.ts";
 import { isHashed } from "./names.ts";
 import { type Durations, type SetOptions, ttlOf } from "./options.ts";
 
@@ -49,7 +50,8 @@ export function updateEntry(entries: Entries, update: EntryUpdate): unknown {
     if (stored === "not stored") return value;
     if (stored === undefined) continue;
     entries.objects.expire(stored.ref, lifeMs);
-    return (stored.value as unknown[])[0];
+    const copy = (stored.value as unknown[])[0];
+    return copy instanceof Undecoded ? value : copy;
   }
 }
 

@@ -74,6 +74,7 @@ export interface ValueAccess {
     | "withEncoded"
     | "withLongMessages"
     | "wrapsValues"
+    | "decodeWith"
     | "disallowUserCode"
     | "importWith"
     | "resolveOptions"

@@ -1,4 +1,5 @@
 import { partitionPoint } from "../../base/arrays/binary-search.ts";
+import type { ReaderOptions } from "../../codec/classes/resolver.ts";
 import type { DecoderOptions } from "../../codec/decoder.ts";
 import type { FromStore } from "../../codec/wire/parts.ts";
 import { sealedBytes } from "../../native/views.ts";
@@ -41,12 +42,13 @@ export class Table {
   #byAddress: Uint32Array | undefined;
 
   /** `layout` must have been checked. */
-  constructor(layout: Layout, options: (DecoderOptions & FromStore) | undefined) {
+  constructor(layout: Layout, options: (DecoderOptions & ReaderOptions & FromStore) | undefined) {
     this.layout = layout;
     this.options = options;
     this.items = new Items(layout.entries);
     this.seed = layout.seed ?? 0;
     this.reader = new ValueReader(layout, options);
+    if (options?.checksClasses) this.reader.checkClasses();
     this.positions = layout.positions ?? NO_POSITIONS;
     this.removed = layout.removed ?? NO_POSITIONS;
     this.hidden = sizeHint(layout.hidden);

@@ -385,6 +385,15 @@ export class ValueReader extends Cursor implements Classes {
     return this.#shapes[number] ?? this.#loadShape(number);
   }
 
+  /** @throws DecodeError if the class of a shape is unknown. */
+  checkClasses(): void {
+    for (let number = 0; number < this.#shapeItems.count; number++) {
+      this.#openStrings(this.#shapeItems, number, f.MAX_SHAPE_BYTES);
+      const kind = StoredKind.read(this);
+      if (kind?.className) kind.prototypeIn(this);
+    }
+  }
+
   frequentString(number: number): string {
     return this.strings[number] ?? this.#loadString(number);
   }
