@@ -553,7 +553,7 @@ test("a loop ends at a message that it cannot decode", async () => {
   unregister("Stranger");
   await expect(take(channel, 3)).rejects.toThrow(DecodeError);
   await Bun.sleep(1);
-  expect([channel.receivers, channel.length]).toEqual([0, 2]);
+  expect([channel.receivers, channel.length]).toEqual([0, 3]);
   const [job] = await take(channel.leased(), 1);
   expect(() => job!.value).toThrow(DecodeError);
 });

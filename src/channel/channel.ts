@@ -226,7 +226,12 @@ export class Channel<T = unknown> implements AsyncIterable<T>, Disposable {
     return this.#outbox.end();
   }
 
-  /** Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits. */
+  /**
+   * Receives messages, removing each as it is yielded. Unread messages stay in the channel when the loop exits.
+   *
+   * @throws (rejects) DecodeError at the first delivery of a message that this process can't decode. In a queue, that
+   * message stays, and later loops skip it unless they can decode it.
+   */
   [Symbol.asyncIterator](): AsyncIterableIterator<T, undefined> & AsyncDisposable {
     return this.#iterate(undefined, (message): T => {
       if (message.error !== undefined) throw message.error;

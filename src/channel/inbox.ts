@@ -1,3 +1,4 @@
+import { warnOnce } from "../base/arguments.ts";
 import { LockTimeoutError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
@@ -21,6 +22,9 @@ const TAKEN = 1;
 const RUNNING = 2;
 
 const MAX_BATCH = 60;
+
+/** A loop that has set aside this many messages throws for no further one, because each restart reads them all again. */
+const MAX_REPORTED_MESSAGES = 100;
 
 /**
  * Consumed messages are normally freed together, at the next fetch. Once a batch has taken this long, each message is
@@ -105,6 +109,8 @@ export class Inbox {
   #closed: PromiseWithResolvers<void> | undefined;
   /** The number of running messages for which neither `done` nor `retry` has been called yet. */
   #running = 0;
+  /** The number of messages that a plain loop holds because it can't decode them. */
+  #setAside = 0;
   /** The running messages that have a `timer`, by `#keyOf`. */
   readonly #timed = new Map<unknown, Received>();
   /** The reason that was passed to `abandon`. */
@@ -400,15 +406,41 @@ export class Inbox {
     const { words } = this.#calls;
     const isLast = this.#next === this.#batch.length;
     if (stateAt !== 0) {
-      const own = state + (this.#runsJobs ? RUNNING : TAKEN);
+      const isUndecodable = message.error !== undefined && !this.#runsJobs;
+      const own = state + (this.#runsJobs || isUndecodable ? RUNNING : TAKEN);
       // Set the time limit first, so that the message is never running without one.
       if (!this.#setDeadline(row) || Atomics.compareExchange(words, stateAt >> 2, state, own) !== state) return false;
+      if (isUndecodable) return this.#mustReport(message);
       // Free the message now if it is large or a sender is waiting for room. Otherwise the next fetch frees it.
       const isUrgent = ref !== undefined || (this.#calls.hasWaitingSender && this.#isLate(isLast));
       if (!this.#runsJobs && isUrgent) this.#calls.acknowledge(this.#row, row);
     }
     if (this.#runsJobs) this.#startJob(message);
     return true;
+  }
+
+  /**
+   * A plain loop holds a message that it can't decode, so that the message returns to its place when the loop ends.
+   * Only the first delivery throws. Later ones set it aside, or it would block the messages behind it.
+   */
+  #mustReport({ row, attempts, error }: Received): boolean {
+    if (attempts === 1 && this.#setAside < MAX_REPORTED_MESSAGES) return true;
+    const calls = this.#calls;
+    const { capacity, overflow } = calls.options;
+    // A sender drops no message that is held, so a channel that is full of these would drop every new one.
+    if (overflow === "drop-oldest" && calls.state().length >= capacity) calls.reject(this.#row, row);
+    else this.#setAside++;
+    const what = `the channel ${JSON.stringify(calls.name)} of the store "${this.#store.name}"`;
+    const text = () =>
+      `This process skips the messages of ${what} that it can't decode. They stay in the channel and count toward ` +
+      `its capacity. They are delivered again when this loop ends: ${(error as Error).message}`;
+    warnOnce(`undecodable messages in ${what}`, text, "PLASMID_UNDECODABLE");
+    return false;
+  }
+
+  // The core would also wait for the messages of other receivers, which may in turn be waiting for this one's.
+  #hasOnlyHeldMessages(): boolean {
+    return this.#calls.hasEnded && !this.#calls.hasReadyMessage && this.#calls.state().delayed === 0;
   }
 
   #isLate(isLast: boolean): boolean {
@@ -479,6 +511,7 @@ export class Inbox {
     this.#isEnded = count === ENDED;
     this.#nextTimerMs = count === 0 ? this.#calls.nextTimerMs : 0;
     if (!this.#isEnded) this.#batch = this.#decode(count);
+    if (count === 0 && this.#setAside > 0) this.#isEnded = this.#hasOnlyHeldMessages();
     this.#fetchedAt = now();
     this.#retriesDue = this.#retries.length;
     if (this.#timed.size > 0) this.#revokeReusedRows();
