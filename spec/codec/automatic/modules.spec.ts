@@ -278,6 +278,24 @@ test("without the inspector, Node.js finds CommonJS modules, and explains the ot
   ]);
 });
 
+test("Node.js needs only one of the functions that lead to its loader, and warns once without any", async () => {
+  const program = `import { Money } from "./src/money.ts"; import { NotFound } from "./src/errors.js";
+    save(new NotFound());
+    await print([(await load()) instanceof NotFound, await failure(() => save(new Money())), warnings]);`;
+  const runWith = (...replaced: string[]) => {
+    const wrap = (name: string) => `{ const original = ${name}; ${name} = (...args) => original(...args); }`;
+    project.write({ "patch.cjs": `const Module = require("node:module"); ${replaced.map(wrap).join("")}` });
+    return project.run([...RUNTIMES.node, "--require", "./patch.cjs"], program);
+  };
+  const functions = ["process.getBuiltinModule", "Module.findPackageJSON"];
+  for (const name of functions) expect(await runWith(name)).toEqual([true, null, []]);
+  expect(await runWith(...functions)).toEqual([
+    false,
+    expect.stringContaining("node:inspector"),
+    [expect.stringMatching(/^PLASMID_NO_AUTOMATIC_NAMES .*register\(\)/)],
+  ]);
+});
+
 test("a bundle says that it hides exports", async () => {
   project.write({
     "entry.js": `import { encode } from "plasmid-store/codec"; import { Money } from "./src/money.ts";

@@ -7,7 +7,7 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { exportAt } from "./members.ts";
-import { type LoadedModule, listModules, modulesOf } from "./modules.ts";
+import { type LoadedModule, listModules, modulesOf, warnIfUnlisted } from "./modules.ts";
 import { formatName, GLOBAL, MAIN_SCRIPT, parseModule } from "./name.ts";
 import { splitSpecifier } from "./packages.ts";
 import { reader } from "./reader.ts";
@@ -49,7 +49,7 @@ export function lookUp(name: Name, isOptional: boolean): Found | undefined {
     return known;
   listModules(isOptional);
   const found = search(name);
-  if (found === undefined) return undefined;
+  if (found === undefined) return void warnIfUnlisted();
   if (cache.size >= MAX_CACHED_MODULES) cache.clear();
   getOrInsertComputed(cache, name.module!, newMap).set(name.name, found);
   return found;

@@ -2,10 +2,11 @@
 
 import { readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
+import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { hasOwnMeta } from "../../runtime/bundle.ts";
-import { fileOf, loadedModules, type ModuleState, stateOf } from "../../runtime/modules/loaded-modules.ts";
+import { fileOf, listingFailure, loadedModules, type ModuleState, stateOf } from "../../runtime/modules/loaded-modules.ts";
 import { uptimeMs } from "../../runtime/process/process.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
 import { type Package, packageAt, type Specifier, specifiersOf } from "./packages.ts";
@@ -73,6 +74,14 @@ export function listModules(isOptional: boolean): boolean {
     if (!OWN_DIRECTORIES.some(directory => file.startsWith(directory))) modules.push(new LoadedModule(key, file));
   }
   return true;
+}
+
+/** Call when a search has found nothing. Errors and constants would otherwise lose their classes silently. */
+export function warnIfUnlisted(): void {
+  const failure = listingFailure();
+  if (failure === undefined) return;
+  const text = `Classes and functions of ES modules have no automatic names in this process, so their values are refused, and their errors are plain. ${failure}. register() them in every process.`;
+  warnOnce(text, undefined, "PLASMID_NO_AUTOMATIC_NAMES");
 }
 
 const byPackage = new Map<string, LoadedModule[]>();

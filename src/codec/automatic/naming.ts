@@ -10,7 +10,7 @@ import { globalClass, isClassLike, isEngineClass } from "../classes/intrinsics.t
 import { type Site, sitesOf } from "./exports.ts";
 import { forgetLookups, lookUp, preferModule, sameNameReason } from "./lookup.ts";
 import { escaped, exportAt, IDENTIFIER, isBuilder, memberOf } from "./members.ts";
-import { type LoadedModule, textOf } from "./modules.ts";
+import { type LoadedModule, textOf, warnIfUnlisted } from "./modules.ts";
 import { automaticModule, GLOBAL, MAIN_SCRIPT } from "./name.ts";
 import { withoutExtension } from "./packages.ts";
 
@@ -40,7 +40,7 @@ export function nameFor(value: object): AutomaticName | undefined {
   const variables = new Set(sites.filter(site => isVariable(site, value)).map(({ path }) => path));
   const fixed = sites.filter(({ path }) => !variables.has(path));
   if (variables.size > 0) obstacles.set(value, "it is exported as a variable, which may differ in the reader");
-  if (fixed.length === 0) return undefined;
+  if (fixed.length === 0) return void warnIfUnlisted();
   const { module, path } = choose(fixed, ownName);
   const isMain = withoutExtension(module.file) === mainScript;
   const name = {

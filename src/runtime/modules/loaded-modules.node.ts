@@ -2,7 +2,7 @@
 // all that depend on top-level await. So this reads the loader's own table, which the inspector can reach.
 
 import type { Runtime } from "node:inspector";
-import { createRequire } from "node:module";
+import { createRequire, findPackageJSON } from "node:module";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ModuleState } from "./loaded-modules.ts";
@@ -23,32 +23,45 @@ type Jobs = Map<string, { readonly javascript?: ModuleJob }>;
 const { get, keys } = Map.prototype;
 
 const HAND_OVER = "plasmid.loadCache";
+const SLOT = `process[Symbol.for("${HAND_OVER}")]`;
 
 let obstacle: unknown;
 const jobs: Jobs = findJobs();
 
+/**
+ * Any function of an internal module leads to the loader, unless a package has replaced it. OpenTelemetry and Sentry
+ * replace `getBuiltinModule`, to see what is loaded.
+ */
 function findJobs(): Jobs {
-  const key = Symbol.for(HAND_OVER);
-  try {
-    const session = new (process.getBuiltinModule("node:inspector").Session)();
-    session.connect();
+  for (const internal of [findPackageJSON, process.getBuiltinModule]) {
     try {
-      handOver(session);
-    } finally {
-      session.disconnect();
+      const found = jobsThrough(internal);
+      obstacle = undefined;
+      return found;
+    } catch (error) {
+      obstacle = error;
     }
+  }
+  return new Map();
+}
+
+function jobsThrough(internal: unknown): Jobs {
+  const key = Symbol.for(HAND_OVER);
+  const session = new (process.getBuiltinModule("node:inspector").Session)();
+  session.connect();
+  try {
+    Reflect.set(process, key, internal);
+    handOver(session);
     const found = Reflect.get(process, key) as Jobs;
     keys.call(found);
     return found;
-  } catch (error) {
-    obstacle = error;
-    return new Map();
   } finally {
     Reflect.deleteProperty(process, key);
+    session.disconnect();
   }
 }
 
-/** Finds the `require` of Node's internal modules in the scope of one of their functions, and calls it. */
+/** Replaces the function in `SLOT` with the loader's table, which the `require` in its scope can reach. */
 function handOver(session: import("node:inspector").Session): void {
   // A session in the same thread replies before `post` returns.
   const post = <T>(method: string, params: object): T => {
@@ -63,11 +76,11 @@ function handOver(session: import("node:inspector").Session): void {
     const found = post<Runtime.GetPropertiesReturnType>("Runtime.getProperties", { objectId, ownProperties: true });
     return [...found.result, ...(found.internalProperties ?? [])].find(each => each.name === name)?.value?.objectId;
   };
-  const start = post<Runtime.EvaluateReturnType>("Runtime.evaluate", { expression: "process.getBuiltinModule" });
+  const start = post<Runtime.EvaluateReturnType>("Runtime.evaluate", { expression: SLOT });
   post("Runtime.callFunctionOn", {
     objectId: ["[[Scopes]]", "0", "require"].reduce(member, start.result.objectId),
     functionDeclaration: `function () {
-      process[Symbol.for("${HAND_OVER}")] = this("internal/modules/esm/loader").getOrInitializeCascadedLoader().loadCache;
+      ${SLOT} = this("internal/modules/esm/loader").getOrInitializeCascadedLoader().loadCache;
     }`,
   });
 }
