@@ -1,5 +1,5 @@
 import { constantOf } from "../codec/automatic/constants.ts";
-import { knownNameOf } from "../codec/automatic/names.ts";
+import { writtenNameOf } from "../codec/automatic/names.ts";
 import type { Name } from "../codec/classes/callable.ts";
 import { nameOf } from "../codec/classes/names.ts";
 import { constructorOf, UnsupportedValue } from "../codec/classes/unsupported-reasons.ts";
@@ -46,7 +46,7 @@ export function kindOf(object: object, prototype: object | null, options: TypeOp
   if (type === nullObject) return { traits: traits | f.HAS_NO_PROTOTYPE, className: null };
   if (type !== instance) return null;
   const ctor = constructorOf(object)!;
-  return { traits: traits | f.HAS_CLASS, className: nameOf(ctor) ?? knownNameOf(ctor)! };
+  return { traits: traits | f.HAS_CLASS, className: nameOf(ctor) ?? writtenNameOf(ctor)! };
 }
 
 /** Whether an array or Date with this many own keys differs from a plain one only by being frozen. */

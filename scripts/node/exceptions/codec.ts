@@ -10,6 +10,7 @@ export const FILES: ExceptedFiles = {
   "spec/codec/alone.spec.ts": "it lists the loaded source files, and Node.js runs a bundle",
   "spec/codec/automatic/modules.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/pools.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/stability.spec.ts": "it starts both runtimes itself",
 };
 
 /** Without their prototypes, V8 offers no cheap test for these classes. */

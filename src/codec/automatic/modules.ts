@@ -1,18 +1,27 @@
 // The table of loaded modules that writers and readers search.
 
-import { readFileSync } from "node:fs";
+import { readFileSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { PACKAGE_ROOT } from "../../base/package-root.ts";
 import { hasOwnMeta } from "../../runtime/bundle.ts";
-import { fileOf, listingFailure, loadedModules, type ModuleState, stateOf } from "../../runtime/modules/loaded-modules.ts";
-import { uptimeMs } from "../../runtime/process/process.ts";
+import {
+  fileOf,
+  listingFailure,
+  loadedModules,
+  type ModuleState,
+  stateOf,
+} from "../../runtime/modules/loaded-modules.ts";
+import { mainFile, uptimeMs } from "../../runtime/process/process.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
-import { type Package, packageAt, type Specifier, specifiersOf } from "./packages.ts";
+import { type Package, packageAt, type Specifier, specifiersOf, withoutExtension } from "./packages.ts";
 
 /** This package's classes are registered if they can travel. */
 const OWN_DIRECTORIES = hasOwnMeta ? ["src", "types", "prebuilds"].map(name => join(PACKAGE_ROOT, name, sep)) : [];
+
+/** The real path of the main script, without the extension that a command line may omit. */
+export const mainScript: string = withoutExtension(attempt(() => realpathSync(mainFile())) ?? mainFile());
 
 export function textOf(file: string): string {
   return file.endsWith(".node") ? "" : (attempt(() => readFileSync(file, "utf8")) ?? "");

@@ -1,8 +1,11 @@
+import { warnOnce } from "../../base/arguments.ts";
 import type { Callable } from "../classes/callable.ts";
+import { isClassLike } from "../classes/intrinsics.ts";
 import { adoptClass } from "../classes/names.ts";
 import { ownConstructor } from "../classes/unsupported-reasons.ts";
 import { addConstant } from "./constants.ts";
 import { search } from "./load.ts";
+import { parseModule, shortName } from "./name.ts";
 import type { AutomaticName } from "./naming.ts";
 
 const known = new WeakMap<object, AutomaticName>();
@@ -13,6 +16,29 @@ let lastUnexported: string | undefined;
 /** Returns the automatic name that an earlier lookup has found. */
 export function knownNameOf(value: object): AutomaticName | undefined {
   return known.get(value);
+}
+
+const warned = new WeakSet<AutomaticName>();
+/** The functions that have been sent to tasks without a warning, so that each is examined only once. */
+const excused = new WeakSet<AutomaticName>();
+
+/**
+ * Returns the name that an earlier lookup has found, for a message that will have it. Warns once if a later deploy may
+ * not find it. A function that is sent to a task is not needed for that long, unless it rebuilds instances.
+ */
+export function writtenNameOf(value: object, isForTasks = false): AutomaticName | undefined {
+  const name = known.get(value);
+  if (name?.instability === undefined || warned.has(name) || (isForTasks && excused.has(name))) return name;
+  const isExcused = isForTasks && typeof value === "function" && !isClassLike(value) && !name.isBuilder();
+  (isExcused ? excused : warned).add(name);
+  if (!isExcused) warnUnstable(name);
+  return name;
+}
+
+function warnUnstable(name: AutomaticName): void {
+  const { specifier } = parseModule(name.module);
+  const text = `${shortName(name)} is stored under the name of its module, ${specifier}, which may not last: ${name.instability}. After the next build or deploy, readers may not find it. If stored values must outlive that, register() it under a name of your own in every process.`;
+  warnOnce(text, undefined, "PLASMID_UNSTABLE_NAME");
 }
 
 function findName(value: object): AutomaticName | undefined {

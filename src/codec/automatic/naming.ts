@@ -1,7 +1,5 @@
 // Chooses the automatic name of an exported value.
 
-import { realpathSync } from "node:fs";
-import { attempt } from "../../base/attempt.ts";
 import { isBundled } from "../../runtime/bundle.ts";
 import { HIDES_RUNNING_MODULES, listingFailure } from "../../runtime/modules/loaded-modules.ts";
 import { mainFile } from "../../runtime/process/process.ts";
@@ -10,18 +8,19 @@ import { globalClass, isClassLike, isEngineClass } from "../classes/intrinsics.t
 import { type Site, sitesOf } from "./exports.ts";
 import { forgetLookups, lookUp, preferModule, sameNameReason } from "./lookup.ts";
 import { escaped, exportAt, IDENTIFIER, isBuilder, memberOf } from "./members.ts";
-import { type LoadedModule, textOf, warnIfUnlisted } from "./modules.ts";
+import { type LoadedModule, mainScript, textOf, warnIfUnlisted } from "./modules.ts";
 import { automaticModule, GLOBAL, MAIN_SCRIPT } from "./name.ts";
 import { withoutExtension } from "./packages.ts";
+import { instabilityOf } from "./stability.ts";
 
 export interface AutomaticName extends Name {
   readonly module: string;
   readonly isInLibrary?: boolean;
+  /** Why the next build or deploy may change the name. */
+  readonly instability?: string | undefined;
   /** Whether a reader would call the value if a reducer returned it. */
   isBuilder(): boolean;
 }
-
-const mainScript = withoutExtension(attempt(() => realpathSync(mainFile())) ?? mainFile());
 
 let mainText: string | undefined;
 
@@ -51,7 +50,12 @@ export function nameFor(value: object): AutomaticName | undefined {
   const clash = module.package.isLibrary ? undefined : clashOf(name, value, module.file);
   if (clash !== undefined) return void obstacles.set(value, clash);
   const exports = module.state?.exports;
-  return { ...name, isInLibrary: module.package.isLibrary, isBuilder: () => isBuilder(value, exports) };
+  return {
+    ...name,
+    isInLibrary: module.package.isLibrary,
+    instability: instabilityOf({ module, path }),
+    isBuilder: () => isBuilder(value, exports),
+  };
 }
 
 /** Explains why a reader with the modules of this process could take the name for another value. */

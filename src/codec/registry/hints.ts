@@ -5,7 +5,7 @@ import { isNative } from "../../runtime/values/is-native.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { constantOf, staticOf } from "../automatic/constants.ts";
 import { formatName } from "../automatic/name.ts";
-import { optionalNameOf } from "../automatic/names.ts";
+import { optionalNameOf, writtenNameOf } from "../automatic/names.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isObject } from "../classes/intrinsics.ts";
 import { nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
@@ -54,7 +54,7 @@ function findClassHint(prototype: object, isError: boolean): string | null {
     if (type !== undefined && isNative(type)) break;
     const isUsable = type?.prototype === at && !hasPrivateState(type) && !hasPrivateMembers(type);
     const name = isUsable ? optionalNameOf(type) : undefined;
-    if (name !== undefined) return formatName(name);
+    if (name !== undefined) return formatName(writtenNameOf(type!)!);
     if (!isError) break;
   }
   return null;

@@ -1,4 +1,4 @@
-import { knownNameOf } from "../automatic/names.ts";
+import { writtenNameOf } from "../automatic/names.ts";
 import type { Callable, Name } from "../classes/callable.ts";
 import { nameOf } from "../classes/names.ts";
 import { OpaqueName } from "../classes/opaque.ts";
@@ -13,7 +13,10 @@ export const named: Leaf<Callable> = {
   readers: new Map([[c.EXT_NAMED, readNamed]]),
   unsupportedReason: () => null,
 
-  write: (encoder, value, p) => writeName(encoder, nameOf(value) ?? knownNameOf(value) ?? encoder.refuse(value), p),
+  write(encoder, value, p) {
+    const name = nameOf(value) ?? writtenNameOf(value, encoder.destination?.isOfPool);
+    return writeName(encoder, name ?? encoder.refuse(value), p);
+  },
 };
 
 /** Writes an unresolved name back as it was read. */

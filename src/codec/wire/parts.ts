@@ -84,6 +84,8 @@ export function withPartValues(references: readonly object[]): readonly object[]
 export interface Destination {
   /** Returns the caller's value, if messages wrap it in a record. Paths in warnings start there. */
   valueIn?: (root: unknown) => unknown;
+  /** Whether the store carries the arguments and results of tasks. */
+  isOfPool?: boolean;
   /** Identifies the store on this machine. */
   readonly store: string;
   /** Whether the store's readers understand format 3. Otherwise, a value must have no parts. */
