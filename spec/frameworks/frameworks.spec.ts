@@ -177,6 +177,21 @@ describe("esbuild", () => {
     },
   );
 
+  test.each(RUNTIMES)("a class in a chunk warns that its name is unstable on %s", async (_, runtime) => {
+    write("esbuild", {
+      "lib/money.js": "export class Money {}",
+      "lib/prices.js": 'import { Money } from "./money.js"; export const price = () => new Money();',
+      "shop.js": `import { Store } from "plasmid-store"; import { Money } from "./lib/money.js";
+        using store = Store.open("main", { capacity: "4MiB", lifetime: "last-close" });
+        for (let i = 0; i < 2; i++) if (!(store.peek(store.put(new Money())) instanceof Money)) throw new Error("lost");`,
+    });
+    await esbuild(ESBUILD.replace("server.js lib/tasks.js", "shop.js lib/prices.js"));
+    const output = await succeed([...runtime, "dist/shop.js"], writeApp());
+    expect(output.match(/PLASMID_.*/g)).toEqual([
+      expect.stringMatching(/^PLASMID_UNSTABLE_NAME.* Money .*dist\/chunk-/),
+    ]);
+  });
+
   test.each(RUNTIMES)("a worker that starts the server suggests --splitting on %s", async (_, runtime) => {
     write("esbuild", {
       "merged.js": `import { errorMonitor } from "node:events";
@@ -406,10 +421,9 @@ describe("the standalone output of Next.js, without its project", () => {
       ...recipe("Next.js"),
       ...SITE,
       // Unlike cacheComponents, this allows "use cache" beside the older ways to cache, so one build has them all.
-      "next.config.js": recipe("Next.js")["next.config.js"]!.replace(
-        "export default {",
-        "$& experimental: { useCache: true },",
-      ),
+      "next.config.js": recipe("Next.js")
+        ["next.config.js"]!.replace("export default {", "$& experimental: { useCache: true },")
+        .replace('"./lib/tasks.js"', '$&, "./lib/prices.js", "./lib/money.js"'),
       "cache-handler.js": readFileSync(join(modules, "plasmid-store", "examples", "next", "cache-handler.js"), "utf8"),
       "lib/external.js": USE_STORE,
       "lib/inlined.js": USE_STORE.replaceAll("plasmid-store", "inlined"),
@@ -430,6 +444,17 @@ describe("the standalone output of Next.js, without its project", () => {
       "app/undeployed/route.js": route(
         'import { Counter } from "../../lib/counter.js"; import { openPool } from "../../lib/tasks.js";',
         "await openPool().then(() => Counter.create()).catch(String)",
+      ),
+      "lib/money.js": `import { register } from "plasmid-store";
+        export class Money {} export class Order {} register("Order", Order);`,
+      "lib/prices.js": `import { task } from "plasmid-store/tasks"; import { Money, Order } from "./money.js";
+        export const order = task(import.meta, "order", () => new Order());
+        export const price = task(import.meta, "price", () => new Money());`,
+      "app/classes/route.js": route(
+        `import { Money, Order } from "../../lib/money.js"; import { order, price } from "../../lib/prices.js";
+        import { openPool } from "../../lib/tasks.js";
+        const run = async task => (await openPool()).run(task);`,
+        "[(await run(order)) instanceof Order, (await run(price)) instanceof Money, (await run(order)) instanceof Order]",
       ),
       "app/fail/route.js": route(
         'import { openPool, square } from "../../lib/tasks.js";',
@@ -570,6 +595,15 @@ describe("the standalone output of Next.js, without its project", () => {
       });
       expect(await production.get(path)).toContain(`origin ${tag} 2`);
     }
+  });
+
+  test.each(RUNTIMES)("a task's result has a registered class, and any other warns once, on %s", async (_, runtime) => {
+    using stores = new TestFolder();
+    await using server = await serve([...runtime, "server.js"], output, stores.path);
+    for (let i = 0; i < 2; i++) expect(await server.get("/classes")).toBe("[true,false,true]");
+    expect((await server.terminate()).match(/\[PLASMID_\w+\] \S+ \S+/g)).toEqual([
+      "[PLASMID_SECOND_COPY] PlasmidWarning: Money",
+    ]);
   });
 
   test("runs stores and tasks, and shares pages and revalidation between Node.js and Bun", async () => {

@@ -9,13 +9,15 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
 import { requireModule } from "../classes/module-name.ts";
 import type { Importer, ReaderOptions } from "../classes/resolver.ts";
-import { type Found, forgetLookups, lookUp } from "./lookup.ts";
+import { loaderFor } from "./builds.ts";
+import { type Found, forgetLookups, lookUp, warnOfOtherBuild } from "./lookup.ts";
 import { modulesOf } from "./modules.ts";
 import { formatName, GLOBAL, MAIN_SCRIPT, parseModule } from "./name.ts";
 import { hiddenReason } from "./naming.ts";
 import { type Package, packageAt, specifiersOf, splitSpecifier } from "./packages.ts";
 import { ImportFailure } from "./pending-import.ts";
 import { reader } from "./reader.ts";
+import { checkCopy, trackCopies } from "./second-copies.ts";
 
 const EXTENSIONS = ["", ".ts", ".tsx", ".mts", ".cts", ".js", ".jsx", ".mjs", ".cjs"];
 
@@ -29,14 +31,27 @@ const MAX_EXHAUSTED = 10_000;
  * @throws ImportFailure, or the error of a module in `imports`
  */
 export function findOrImport(name: Name, options: ReaderOptions): Found | undefined {
-  let found = lookUp(name, options.resolve !== undefined || options.unknown === "keep");
-  if (found !== undefined && found.otherVersion === undefined) return found;
+  const loaded = lookUp(name, options.resolve !== undefined || options.unknown === "keep");
+  const found = isFinal(loaded) ? loaded : importOnce(name, loaded, options);
+  if (found !== undefined) checkCopy(name, found);
+  return found;
+}
+
+function isFinal(found: Found | undefined): boolean {
+  return found !== undefined && found.otherVersion === undefined && found.needsOtherBuild !== true;
+}
+
+function importOnce(name: Name, loaded: Found | undefined, options: ReaderOptions): Found | undefined {
+  let found = loaded;
   const tried = getOrInsertComputed(exhausted, options, () => new Set());
   const key = `${reader.file} ${formatName(name)}`;
   if (!tried.has(key)) {
-    found = importName(name, options) ?? found;
+    const load = () => trackCopies(options.importer, () => importName(name, options));
+    // The other build's class is still better than an error.
+    found = (found?.needsOtherBuild ? attempt(load) : load()) ?? found;
     if (tried.size >= MAX_EXHAUSTED) tried.clear();
-    if (found?.value === undefined || found.otherVersion !== undefined) tried.add(key);
+    if (!isFinal(found)) tried.add(key);
+    if (found?.needsOtherBuild) warnOfOtherBuild(name, found);
   }
   if (found?.otherVersion !== undefined) {
     const { specifier, version } = parseModule(name.module!);
@@ -120,8 +135,9 @@ function installedIn(directory: string, name: string): Package | undefined {
 
 function* candidatesIn(owner: Package, specifier: string, path: string): Generator<string, void> {
   const { directory } = owner;
+  const loader = owner.hasExports ? loaderFor(owner) : undefined;
   // A package with `exports` can import itself by name, wherever it is installed.
-  const resolve = (text: string) => attempt(() => resolveFrom(owner.hasExports ? text : directory, directory));
+  const resolve = (text: string) => attempt(() => resolveFrom(owner.hasExports ? text : directory, directory, loader));
   const entry = owner.hasExports || path === "" ? resolve(specifier) : undefined;
   if (entry !== undefined) yield entry;
   const root = owner.isLibrary ? resolve(owner.name) : undefined;

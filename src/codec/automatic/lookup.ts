@@ -2,13 +2,15 @@
 
 import { sep } from "node:path";
 import { isModuleNamespaceObject } from "node:util/types";
+import { warnOnce } from "../../base/arguments.ts";
 import { currentExports } from "../../runtime/modules/loaded-modules.ts";
 import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import type { Name } from "../classes/callable.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
+import { type Entry, formatsOf, isAwaited, isLoaded, unloadedBuild } from "./builds.ts";
 import { exportAt } from "./members.ts";
 import { type LoadedModule, listModules, modulesOf, warnIfUnlisted } from "./modules.ts";
-import { formatName, GLOBAL, MAIN_SCRIPT, parseModule } from "./name.ts";
+import { formatName, GLOBAL, MAIN_SCRIPT, parseModule, shortName } from "./name.ts";
 import { splitSpecifier } from "./packages.ts";
 import { reader } from "./reader.ts";
 
@@ -22,6 +24,10 @@ export interface Found {
   readonly exports: unknown;
   /** Set if the module's version is not compatible with the writer's. */
   readonly otherVersion?: string | undefined;
+  /** The package's other build, if that is not loaded. Once it is, the name is looked up again. */
+  readonly otherBuild?: Entry | undefined;
+  /** Whether the application uses only `otherBuild`. */
+  readonly needsOtherBuild?: boolean;
 }
 
 /** By the reader's file, the name's module, and its path. */
@@ -45,14 +51,18 @@ export function forgetLookups(): void {
 export function lookUp(name: Name, isOptional: boolean): Found | undefined {
   const cache = getOrInsertComputed(caches, reader.file, newMap);
   const known = cache.get(name.module!)?.get(name.name);
-  if (known !== undefined && (known.module === undefined || currentExports(known.module.key) === known.exports))
-    return known;
+  if (known !== undefined && isCurrent(known)) return known;
   listModules(isOptional);
   const found = search(name);
   if (found === undefined) return void warnIfUnlisted();
   if (cache.size >= MAX_CACHED_MODULES) cache.clear();
   getOrInsertComputed(cache, name.module!, newMap).set(name.name, found);
   return found;
+}
+
+function isCurrent({ module, exports, otherBuild }: Found): boolean {
+  if (otherBuild !== undefined && isLoaded(otherBuild)) return false;
+  return module === undefined || currentExports(module.key) === exports;
 }
 
 function search(name: Name): Found | undefined {
@@ -73,7 +83,7 @@ function search(name: Name): Found | undefined {
       -sharedDepth(module.package.directory, reader.file),
       +(module.package.isLibrary && module !== own),
       rank!,
-      // If both builds are loaded, the application is more likely to use this one, and its dependencies the other.
+      // Breaks ties, so that the order of loading does not matter.
       +!isModuleNamespaceObject(exports),
     ];
     return [{ value, module, exports, scores }];
@@ -83,10 +93,34 @@ function search(name: Name): Found | undefined {
   );
   if (found === undefined) return undefined;
   const { file, package: owner } = found.module;
-  const isTied = ({ scores }: typeof found) => scores.slice(0, -1).every((score, i) => score === found.scores[i]);
-  const twin = others.find(other => other.value !== found.value && other.module.file !== file && isTied(other));
-  if (twin !== undefined && !owner.isLibrary) throw new Error(sameNameReason(file, twin.module.file));
-  return { ...found, otherVersion: areCompatible(owner.version, version) ? undefined : owner.version };
+  const rivals = others.filter(other => other.value !== found.value && other.module.file !== file);
+  if (owner.isLibrary) {
+    const otherVersion = areCompatible(owner.version, version) ? undefined : owner.version;
+    const rival = rivals.find(other => other.module.package === owner && isEs(other) !== isEs(found));
+    if (rival !== undefined) return { ...chooseBuild(name, found, rival, found.module === own), otherVersion };
+    const otherBuild = unloadedBuild(found.module);
+    const needsOtherBuild = otherBuild !== undefined && found.module !== own && isAwaited(owner, otherBuild);
+    return { ...found, otherVersion, otherBuild, needsOtherBuild };
+  }
+  const twin = rivals.find(({ scores }) => scores.slice(0, -1).every((score, i) => score === found.scores[i]));
+  if (twin !== undefined) throw new Error(sameNameReason(file, twin.module.file));
+  return found;
+}
+
+const isEs = ({ exports }: Found): boolean => isModuleNamespaceObject(exports);
+
+/** Selects the build that this thread has written, or else the application's. Warns if that uses the other one too. */
+function chooseBuild(name: Name, first: Found, second: Found, isWritten: boolean): Found {
+  const { used, prefersEs } = formatsOf(first.module!.package);
+  const chosen = !isWritten && prefersEs === isEs(second) ? second : first;
+  if (used.includes(!isEs(chosen))) warnOfOtherBuild(name, chosen);
+  return chosen;
+}
+
+export function warnOfOtherBuild(name: Name, found: Found): void {
+  const [read, other] = isEs(found) ? ["ES", "CommonJS"] : ["CommonJS", "ES"];
+  const text = `${shortName(name)} is read from the ${read} build of ${found.module!.package.name}, but the application uses its ${other} build, for whose class instanceof is false. Load the package in only one way, and before reading, or register() the class that you use.`;
+  warnOnce(text, undefined, "PLASMID_SECOND_COPY");
 }
 
 export function sameNameReason(file: string, other: string): string {

@@ -8,9 +8,9 @@ import { globalClass, isClassLike, isEngineClass } from "../classes/intrinsics.t
 import { type Site, sitesOf } from "./exports.ts";
 import { forgetLookups, lookUp, preferModule, sameNameReason } from "./lookup.ts";
 import { escaped, exportAt, IDENTIFIER, isBuilder, memberOf } from "./members.ts";
-import { type LoadedModule, mainScript, textOf, warnIfUnlisted } from "./modules.ts";
+import { mainScript, textOf, warnIfUnlisted } from "./modules.ts";
 import { automaticModule, GLOBAL, MAIN_SCRIPT } from "./name.ts";
-import { withoutExtension } from "./packages.ts";
+import { isEntry, withoutExtension } from "./packages.ts";
 import { instabilityOf } from "./stability.ts";
 
 export interface AutomaticName extends Name {
@@ -84,11 +84,7 @@ function isGlobalClass(value: unknown, name: string): boolean {
 /** Whether a bundler has numbered an export between its chunks. The next build could give that name to another class. */
 function isMinified({ module, path }: Site, ownName: string): boolean {
   const [first] = path.split(".") as [string];
-  return first.length <= 2 && first !== ownName && !isEntry(module) && path === first;
-}
-
-function isEntry({ specifiers }: LoadedModule): boolean {
-  return specifiers[0]!.rank === 0 || specifiers[0]!.rank === 1;
+  return first.length <= 2 && first !== ownName && !isEntry(module.specifiers[0]!) && path === first;
 }
 
 /**

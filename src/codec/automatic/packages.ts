@@ -37,6 +37,9 @@ export interface Specifier {
 
 const RANK = { root: 0, subpath: 1, inBuild: 2, path: 3 } as const;
 
+/** Whether a package declares the specifier, so that it can be imported. */
+export const isEntry = ({ rank }: Specifier): boolean => rank === RANK.root || rank === RANK.subpath;
+
 const OUTPUTS = ["dist", "build", "out"];
 const SOURCE_OR_OUTPUT = /^(?:src|dist|build|out)(?=\/)/;
 

@@ -58,6 +58,10 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
   const own = valuesByModule.get(null) as Map<string, Callable>;
   const known = own.get(name);
   if (known === value) return value;
+  if (known !== undefined && isLoadingCopies) {
+    supersede({ name, module: null }, value);
+    return value;
+  }
   const site = siteOf();
   if (known !== undefined) {
     if (!isReload(name, known, value, site)) {
@@ -72,7 +76,9 @@ export function registerAt<T extends Callable>(name: string, value: T, siteOf: (
     replace({ name, module: null }, known);
   }
   own.set(name, value);
-  sites.set(name, site);
+  // Without a site, the application's own class can take the name later.
+  if (isLoadingCopies) sites.delete(name);
+  else sites.set(name, site);
   assignName(value, { name, module: null });
   return value;
 }
@@ -82,10 +88,23 @@ const sites = new Map<string, CallSite | null>();
 /** Names of classes that were superseded when their module was reloaded. */
 const formerNames = keptWhenHot("formerNames", () => new WeakMap<Callable, Name>());
 
-/** Whether a name in use may be reassigned to `value`, because the module that registered it is being reloaded. */
+let isLoadingCopies = false;
+
+/** Loads modules of which the application has its own, bundled copies. Those keep the names that both register. */
+export function loadCopies<T>(load: () => T): T {
+  const before = isLoadingCopies;
+  isLoadingCopies = true;
+  try {
+    return load();
+  } finally {
+    isLoadingCopies = before;
+  }
+}
+
+/** Whether `value` may be registered under a name in use, because the module that registered it is loaded again. */
 export function canReregister(name: string, value: Callable): boolean {
   const known = findNamed(name, null);
-  return known !== undefined && isReload(name, known, value, callSite());
+  return known !== undefined && (isLoadingCopies || isReload(name, known, value, callSite()));
 }
 
 function isReload(name: string, known: Callable, value: Callable, site: CallSite | null): boolean {
@@ -102,9 +121,14 @@ function replace(name: Name, known: Callable): void {
   const current = nameOf(known);
   if (current?.name !== name.name || current.module !== name.module) return;
   namesByValue.delete(known);
-  formerNames.set(known, name);
-  const prototype = prototypeOf(known);
-  if (typeof prototype === "object" && prototype !== null) classes.set(prototype, known);
+  supersede(name, known);
+}
+
+/** Lets a value be written under a name that readers resolve to another. */
+function supersede(name: Name, value: Callable): void {
+  formerNames.set(value, name);
+  const prototype = prototypeOf(value);
+  if (typeof prototype === "object" && prototype !== null) classes.set(prototype, value);
 }
 
 /**
@@ -145,6 +169,10 @@ export function registerModule(specifier: string, namespace: object): void {
   const before = modulesFor(specifier).get(specifier);
   const bindings = new Map<string, Callable>();
   for (const [name, value] of Object.entries(namespace)) if (typeof value === "function") bindings.set(name, value);
+  if (before !== undefined && isLoadingCopies) {
+    for (const [name, value] of bindings) supersede({ name, module: specifier }, value);
+    return;
+  }
   modulesFor(specifier).set(specifier, bindings);
   if (COPY_NUMBER > 0) for (const [name, known] of before ?? []) replace({ name, module: specifier }, known);
   if (before !== undefined) renameAll(before.values());

@@ -44,6 +44,8 @@ export interface ReaderOptions extends ResolveOptions {
 export interface Importer {
   /** The directories from which packages are found. */
   directories(): string[];
+  /** The files whose code has run in this thread, and which a bundler may have compiled. */
+  claimedModules(): Iterable<string>;
   /** @throws if the file must not be imported */
   readonly check?: ((file: string) => void) | undefined;
 }

@@ -4,7 +4,8 @@
 import type { Runtime } from "node:inspector";
 import { createRequire, findPackageJSON } from "node:module";
 import { isAbsolute } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import type { Loader } from "../process/process.ts";
 import type { ModuleState } from "./loaded-modules.ts";
 
 const { cache } = createRequire(import.meta.path);
@@ -99,6 +100,10 @@ export function loadedModules(): string[] {
 export function fileOf(key: string): string | undefined {
   if (key.startsWith("file:")) return fileURLToPath(key);
   return isAbsolute(key) ? key : undefined;
+}
+
+export function keyOf(file: string, loader: Loader): string {
+  return loader === "import" ? pathToFileURL(file).href : file;
 }
 
 export function stateOf(key: string): ModuleState | undefined {

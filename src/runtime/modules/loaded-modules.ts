@@ -4,6 +4,7 @@
 import { createRequire } from "node:module";
 import { isAbsolute } from "node:path";
 import { isModuleNamespaceObject } from "node:util/types";
+import type { Loader } from "../process/process.ts";
 
 // bun-ignore TS100096: it loads only modules that are loaded already.
 const load = createRequire(import.meta.path);
@@ -32,6 +33,11 @@ export function loadedModules(): string[] {
 /** Returns undefined for a module that is not a file. */
 export function fileOf(key: string): string | undefined {
   return isAbsolute(key) ? key.replace(/\?[^/?]*$/, "") : undefined;
+}
+
+/** Returns the key that a file has, or will have, if it is loaded in this way. */
+export function keyOf(file: string, _loader: Loader): string {
+  return file;
 }
 
 /** Returns undefined if the module has been unloaded, or has not started. */

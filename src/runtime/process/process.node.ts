@@ -1,6 +1,6 @@
 import { createRequire, findPackageJSON } from "node:module";
 import { performance } from "node:perf_hooks";
-import type { Obstacle } from "./process.ts";
+import type { Loader, Obstacle } from "./process.ts";
 
 export function nativeCoreObstacle(): Obstacle | undefined {
   if (process.versions.electron !== undefined) {
@@ -47,8 +47,8 @@ export function runtimeFlags(): string {
   return [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
 }
 
-/** For a dual package, resolves to the ES module build, unless the application has required the CommonJS build. */
-export function resolveFrom(specifier: string, directory: string): string {
+/** Without `loader`, resolves a dual package to its ES module build, unless the CommonJS build has been required. */
+export function resolveFrom(specifier: string, directory: string, loader?: Loader): string {
   const { cache, resolve } = createRequire(`${directory}/`);
   const attempt = (options?: object) => {
     try {
@@ -57,7 +57,8 @@ export function resolveFrom(specifier: string, directory: string): string {
       return undefined;
     }
   };
-  const required = attempt();
+  if (loader === "require") return resolve(specifier);
+  const required = loader === undefined ? attempt() : undefined;
   if (required !== undefined && required in cache) return required;
   return attempt({ conditions: new Set(["node", "import", "module-sync"]) }) ?? resolve(specifier);
 }

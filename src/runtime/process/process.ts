@@ -35,14 +35,19 @@ export function mainFile(): string {
   return Bun.main;
 }
 
+/** Selects among the builds of a package. */
+export type Loader = "import" | "require";
+
 /** The flags of the runtime itself, separated by spaces. */
 export function runtimeFlags(): string {
   return process.execArgv.join(" ");
 }
 
 /** Resolves a module specifier from a directory. @throws if there is no such module */
-export function resolveFrom(specifier: string, directory: string): string {
-  return Bun.resolveSync(specifier, directory);
+export function resolveFrom(specifier: string, directory: string, loader?: Loader): string {
+  if (loader !== "require") return Bun.resolveSync(specifier, directory);
+  // bun-ignore TS100096: it only resolves paths on disk.
+  return process.getBuiltinModule("node:module").createRequire(`${directory}/`).resolve(specifier);
 }
 
 export function importFile(path: string): Promise<unknown> {

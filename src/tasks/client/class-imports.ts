@@ -3,7 +3,7 @@ import { reader } from "../../codec/automatic/reader.ts";
 import { mainFile } from "../../runtime/process/process.ts";
 import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
-import { definingModules } from "../protocol/definitions.ts";
+import { claimedModules, definingModules } from "../protocol/definitions.ts";
 
 /** Lets reads from a pool's store import the modules of automatic names. `check` throws for a file that is not allowed. */
 export function importClasses(store: Store, check?: (file: string) => void): void {
@@ -11,5 +11,5 @@ export function importClasses(store: Store, check?: (file: string) => void): voi
     const files = [reader.file ?? mainFile(), ...definingModules()];
     return [...new Set([...files.map(file => dirname(file)), process.cwd()])];
   };
-  valuesOf(store).codec.importWith({ directories, check });
+  valuesOf(store).codec.importWith({ directories, claimedModules, check });
 }

@@ -40,6 +40,13 @@ export function definingModules(): Iterable<string> {
   return definingCopies.keys();
 }
 
+const claimed = new Set<string>();
+
+/** Like `definingModules`, without the files that the runtime has certainly loaded itself. */
+export function claimedModules(): Iterable<string> {
+  return claimed;
+}
+
 /** A module's `import.meta`, or the `module` of CommonJS. */
 export type ModuleMeta = Partial<ImportMeta> & { readonly exports?: unknown };
 
@@ -106,6 +113,8 @@ export class Definitions<T> {
   add(meta: ModuleMeta, name: string, code: Callable, create: (identity: Identity) => T): T {
     const { definitions, countsBySite } = this.#groupOf(meta, name);
     definingCopies.set(pathOf(meta)!, PACKAGE_ROOT);
+    // Only Bun's own `import.meta` inherits this. Bun doesn't list a module while it runs, which would look like a bundle.
+    if (!("path" in meta) || Object.hasOwn(meta, "path")) claimed.add(pathOf(meta)!);
     const text = hash(Function.prototype.toString.call(code));
     const sameSource = definitions.filter(other => other.text === text);
     const same = sameSource.find(other => other.code === code || isSelfContained(code));
