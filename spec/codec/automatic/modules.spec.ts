@@ -171,7 +171,7 @@ describe.each(PAIRS)("from %s to %s", (writer, reader) => {
       class Own {}
       await print([
         await failure(load),
-        await failure(cached),
+        cached() === undefined,
         (await load({ resolve: ({ name }) => (name === "Money" ? Own : undefined) })) instanceof Own,
         cached({ resolve: () => Own }) instanceof Own,
         cached({ unknown: "keep" }).class.name,
@@ -181,8 +181,8 @@ describe.each(PAIRS)("from %s to %s", (writer, reader) => {
       ]);`;
     expect(await project.run(reader, read)).toEqual([
       expect.stringContaining("import the module src/money of shop before reading"),
-      expect.stringContaining('import "dual" before reading'),
-      ...[true, true, "Tree", 2.5, "esm", []],
+      ...[true, true, true, "Tree", 2.5, "esm"],
+      [expect.stringMatching(/^PLASMID_UNDECODABLE .*import "dual" before reading/)],
     ]);
   });
 
