@@ -1,7 +1,7 @@
 // What the lower layers may ask of an encoder or decoder. `Encoder` and `Decoder` satisfy these interfaces.
 
 import type { AutomaticNames } from "./automatic/names.ts";
-import type { Name } from "./classes/callable.ts";
+import type { Callable, Name } from "./classes/callable.ts";
 import type { ReaderOptions } from "./classes/resolver.ts";
 import type { BackReferenceReader } from "./tables/back-reference-reader.ts";
 import type { BackReferenceWriter } from "./tables/back-reference-writer.ts";
@@ -69,6 +69,9 @@ export interface ValueEncoder extends EncodeContext {
   writeList(values: readonly unknown[], count: number, p: number, depth: number): number;
 }
 
+/** Lists the values to compare for a decoded function and one of this process. Returns null if they differ anyway. */
+export type FunctionLister = (copy: Callable, own: Callable) => [unknown[], unknown[]] | null;
+
 /** The decoder interface available to extension types. */
 export interface DecodeContext extends BackReferenceReader {
   /** Whether source text in the message may be evaluated. */
@@ -77,6 +80,12 @@ export interface DecodeContext extends BackReferenceReader {
   readonly options: ReaderOptions | undefined;
   /** Whether it reads the entries of a collection, which happens only when they are used. */
   readonly isForEntries: boolean;
+  /** This process's exported classes whose state is not the one in the message. */
+  readonly copiedClasses: readonly object[];
+  /** Decodes the message again, with a class added to `copiedClasses`. */
+  restartWithCopyOf(type: object): never;
+  /** Whether the decoded parts of a class equal those of this process, so that they can be dropped. */
+  isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean;
   readKey(): string | null;
   readExtSize(lead: number): number;
   /** Creates the object of a `Composite`. */

@@ -9,7 +9,7 @@ import type { Callable, Name } from "./classes/callable.ts";
 import { findNamed, registeredName, showName } from "./classes/names.ts";
 import { OpaqueName } from "./classes/opaque.ts";
 import { type ReaderOptions, type ResolveOptions, resolveName } from "./classes/resolver.ts";
-import { CompositeReader } from "./graph/composite-reader.ts";
+import { CompositeReader, Restart } from "./graph/composite-reader.ts";
 import { openFrame, readIteratively } from "./graph/iterative-reader.ts";
 import { type ObjectReader, objectReaders } from "./jit/object-reader.ts";
 import { signatureOf } from "./jit/shape-profile.ts";
@@ -157,13 +157,15 @@ export class Decoder extends CompositeReader {
     this.format = 1;
     this.buffers = buffers;
     this.references = references;
+    let copied: object | undefined;
     try {
       if (source[start]! >= c.EXT8 && source[start]! <= c.EXT32) this.readHeader();
       const value = this.read(0);
       if (this.p !== end) this.fail("trailing bytes after the value");
       return value;
     } catch (error) {
-      if (!detectFrozenPrototype()) throw withCallerStack(error);
+      if (error instanceof Restart) copied = error.type;
+      else if (!detectFrozenPrototype()) throw withCallerStack(error);
     } finally {
       this.active = false;
       this.objects = null;
@@ -173,7 +175,17 @@ export class Decoder extends CompositeReader {
       this.buffers = null;
       this.references = null;
     }
-    return this.decodeFrom(source, start, end, buffers, references);
+    return this.decodeAgain(copied, source, start, end, buffers, references);
+  }
+
+  private decodeAgain(copied: object | undefined, ...message: Parameters<Decoder["decodeFrom"]>): unknown {
+    const { copiedClasses } = this;
+    if (copied !== undefined) this.copiedClasses = [...copiedClasses, copied];
+    try {
+      return this.decodeFrom(...message);
+    } finally {
+      this.copiedClasses = copiedClasses;
+    }
   }
 
   protected pathContext(): PathContext {

@@ -34,7 +34,7 @@ export function classId(type: Function): string {
 export function namedClassId(type: Function): string | undefined {
   const family = byPrototype.get(type.prototype);
   if (family?.id.includes(" ")) return family.id;
-  const name = family?.isOwn === false ? undefined : optionalNameOf(type as Callable);
+  const name = family?.isOwn === false ? undefined : optionalNameOf((family?.known.deref() ?? type) as Callable);
   if (name === undefined) return undefined;
   const id = `${classId(type)} ${formatName(name)}`;
   // A reader without the module may send its copy back.
@@ -50,9 +50,12 @@ export function rememberClass(id: string, type: Function, isOwn = true): Family 
   return family;
 }
 
-/** Records a decoded class. One that is about to be `closed` could not get `hasInstance` when a second copy arrives. */
-export function addCopy(id: string, copy: Function, closed: boolean): void {
-  const family = familyOf(id) ?? rememberClass(id, copy, false);
+/**
+ * Records a decoded class, which is a copy of the class `own` if this process has loaded its module. One that is about to
+ * be `closed` could not get `hasInstance` when a second copy arrives.
+ */
+export function addCopy(id: string, copy: Function, closed: boolean, own: Function | undefined): void {
+  const family = familyOf(own === undefined ? id : classId(own)) ?? rememberClass(id, copy, false);
   const known = family.known.deref();
   byPrototype.set(copy.prototype, family);
   if (known === copy && !closed) return;

@@ -1,3 +1,4 @@
+import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
@@ -9,12 +10,13 @@ import { BuiltinValue, builtinName, builtinNamed, nameOfDefault } from "./builti
 import { capture } from "./capture.ts";
 import { addCopy, classId, namedClassId } from "./class-copies.ts";
 import { reusableClass, stateOf, UNIQUE } from "./class-state.ts";
-import { BuiltEnvironment, captured } from "./environment.ts";
+import { BuiltEnvironment, captured, type Environment } from "./environment.ts";
 import { decodedImports } from "./environment-type.ts";
 import { buildStandalone } from "./factory.ts";
 import { membersOf, parentOf, setMember } from "./members.ts";
 import { restoredSource } from "./restore-names.ts";
 import { Imported } from "./runtime.ts";
+import { functionStatesOf, statesOf } from "./same-state.ts";
 import { KIND, preparedText, sourceOf } from "./source.ts";
 import { isEncodedByName, refuseCode, unsupportedCode } from "./unsupported-code.ts";
 
@@ -60,8 +62,10 @@ export const functionType: Composite<Function> = {
     if (typeof text !== "string" || typeof traits !== "number") return null;
     if (id !== null && typeof id !== "string") return null;
     if (environment !== null && !(environment instanceof BuiltEnvironment)) return null;
-    const known =
-      id === null ? undefined : (loadedClass(id, decoder) ?? reusableClass(id, Math.floor(traits / STATE_UNIT)));
+    // An exported class is assumed to be in the sender's state, until `fill` has seen that.
+    const own = id === null ? undefined : loadedClass(id, decoder);
+    if (own !== undefined && !decoder.copiedClasses.includes(own)) return own;
+    const known = id === null || own !== undefined ? undefined : reusableClass(id, Math.floor(traits / STATE_UNIT));
     if (known !== undefined) return known;
     const fn = build(text, traits, environment, decoder);
     if (fn === null) return null;
@@ -70,12 +74,16 @@ export const functionType: Composite<Function> = {
     return fn;
   },
 
-  fill(fn, fields) {
-    // If `create` returned a class that this process already had, leave the class unchanged.
-    if (!unfilled.delete(fn)) return true;
+  fill(fn, fields, decoder) {
     const traits = fields[1] as number;
     const id = fields[2];
     if (fields.length < HEAD || (fields.length - HEAD) % 3 !== 0) return false;
+    const own = typeof id === "string" ? loadedClass(id, decoder) : undefined;
+    // If `create` returned a class that this process already had, leave the class unchanged.
+    if (!unfilled.delete(fn)) {
+      if (fn === own) checkState(fn, fields, decoder);
+      return true;
+    }
     if (!inherit(fn, fields[HEAD - 1], traits)) return false;
     if (traits & TRAIT.noConstructor) delete (fn.prototype as { constructor?: unknown } | undefined)?.constructor;
     for (let i = HEAD; i < fields.length; i += 3) {
@@ -83,7 +91,7 @@ export const functionType: Composite<Function> = {
       if (key !== null && typeof key !== "string" && typeof key !== "symbol") return false;
       if (!setMember(fn, fields[i] as number, key as string, fields[i + 2])) return false;
     }
-    if (typeof id === "string") addCopy(id, fn, (traits & TRAIT.closed) !== 0);
+    if (typeof id === "string") addCopy(id, fn, (traits & TRAIT.closed) !== 0, own);
     // `preventExtensions` also restores sealed and frozen objects, because each member already has its own flags.
     if (traits & TRAIT.closed) Object.preventExtensions(fn);
     if (traits & TRAIT.closedPrototype) Object.preventExtensions(fn.prototype);
@@ -95,6 +103,15 @@ export const functionType: Composite<Function> = {
 function loadedClass(id: string, decoder: DecodeContext): Function | undefined {
   const type = loadedValue(id.slice(id.indexOf(" ") + 1), decoder.options);
   return typeof type === "function" ? type : undefined;
+}
+
+/** Makes the decoder start again with a copy, unless this process's own class has the state that the message has. */
+function checkState(own: Function, fields: readonly unknown[], decoder: DecodeContext): void {
+  const sent = { members: fields.slice(HEAD), parent: fields[HEAD - 1], environment: fields[3] as Environment | null };
+  if (attempt(() => decoder.isSame(...statesOf(sent, own), functionStatesOf))) return;
+  const warning = `The static fields or captured variables of the class ${own.name} differ from the sender's, or have hidden state, so the reader gets a copy of the class with the sender's. instanceof accepts its instances, but their constructor is not ${own.name}. To use the reader's class, register() it on both sides.`;
+  warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
+  decoder.restartWithCopyOf(own);
 }
 
 export function traitsOf(fn: Function): number {

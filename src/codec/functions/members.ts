@@ -51,6 +51,19 @@ export function membersOf(fn: Function): unknown[] {
   return members;
 }
 
+/** Returns the keys and values of the fields among the result of `membersOf`, without methods and accessors. */
+export function dataOf(members: readonly unknown[]): unknown[] {
+  const data: unknown[] = [];
+  for (let i = 0; i < members.length; i += 3) {
+    const [flags, key, value] = members.slice(i, i + 3) as [number, unknown, unknown];
+    const isEnumerable = (flags & MEMBER.enumerable) !== 0;
+    if (flags & (MEMBER.getter | MEMBER.setter) || (!isEnumerable && (key === "name" || key === "length"))) continue;
+    const isMethod = typeof value === "function" && (!isEnumerable || (flags & MEMBER.ofPrototype) !== 0);
+    if (!isMethod || flags & MEMBER.inherits) data.push(key, value);
+  }
+  return data;
+}
+
 function pushPrototype(members: unknown[], fn: Function, prototype: object, source: Source): void {
   for (const key of Reflect.ownKeys(prototype)) {
     if (key === "constructor" && (prototype as { constructor: unknown }).constructor === fn) continue;

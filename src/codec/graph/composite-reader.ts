@@ -1,7 +1,9 @@
 import type { Name } from "../classes/callable.ts";
 import type { ReaderOptions } from "../classes/resolver.ts";
-import type { DecodeContext } from "../context.ts";
+import type { DecodeContext, FunctionLister } from "../context.ts";
 import type { Composite } from "../extension.ts";
+import { discardCopies, discardStatics } from "../registry/own-constants.ts";
+import { matchContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
 import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
 import { BackReferenceReader } from "../tables/back-reference-reader.ts";
@@ -10,8 +12,14 @@ import { isStoredError } from "../wire/errors.ts";
 
 /** Maximum number of values that `refersBefore` scans to improve an error message. */
 const MAX_SCANNED_FIELDS = 1000;
+const NO_CLASSES: readonly object[] = [];
 const MAYBE_INCOMPLETE =
   "; its data refers to objects that may not be complete yet, because they contain this one; store the references and read them later";
+
+/** Thrown by `restartWithCopyOf`. */
+export class Restart {
+  constructor(readonly type: object) {}
+}
 
 /** Reads the fields of a `Composite`, and builds its object. `DecodeContext` documents the abstract members. */
 export abstract class CompositeReader extends BackReferenceReader implements DecodeContext {
@@ -23,6 +31,8 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   shapes: ReadShapes | null = null;
   /** @internal */
   isForEntries = false;
+  /** @internal */
+  copiedClasses: readonly object[] = NO_CLASSES;
 
   /** @internal */
   abstract read(depth: number): unknown;
@@ -122,6 +132,19 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
     return result === true ? object : result;
   }
 
+  /** @internal */
+  restartWithCopyOf(type: object): never {
+    discardStatics(type);
+    throw new Restart(type);
+  }
+
+  /** @internal */
+  isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean {
+    const parts = matchContents(decoded, existing, listFunctions);
+    if (parts !== null) discardCopies(parts);
+    return parts !== null;
+  }
+
   /** Whether `fields` refer to an earlier object, which may be an ancestor that is still being decoded. */
   private refersBefore(fields: readonly unknown[], slot: number): boolean {
     const earlier = new Set(this.objects?.slice(0, Math.max(slot, 0)));
@@ -139,7 +162,8 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   }
 
   private failFields(type: Composite, at: number, error?: unknown, hint = ""): never {
-    if ((error !== undefined && error === this.failure) || isStoredError(error)) throw error;
+    if ((error !== undefined && error === this.failure) || isStoredError(error) || error instanceof Restart)
+      throw error;
     if (error === undefined) this.fail(`invalid contents for extension type ${type.code}`, at);
     this.fail((error instanceof Error ? error.message : String(error)) + hint, at, error);
   }

@@ -3,6 +3,7 @@
 import { warnOnce } from "../../base/arguments.ts";
 import { addCopy, isSameKind, staticOf } from "../automatic/constants.ts";
 import { isOneOfSeveral } from "../automatic/enums.ts";
+import { keysOf, memberOf } from "../automatic/members.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isForUpdate } from "../automatic/updating.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
@@ -65,4 +66,12 @@ function warnOfDefault(copy: object, own: object, place: string): void {
 /** Withdraws the warnings about decoded objects that the reader won't get. */
 export function discardCopies(parts: ReadonlyMap<object, object>): void {
   for (const [copy, own] of parts) if (firstCopies.get(own) === copy) firstCopies.delete(own);
+}
+
+/** Withdraws the warnings about the static fields of a class that the reader won't use. */
+export function discardStatics(type: object): void {
+  for (const key of keysOf(type)) {
+    const own = memberOf(type, key) as object;
+    if (firstCopies.get(own)) firstCopies.delete(own);
+  }
 }

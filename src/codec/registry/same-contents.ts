@@ -1,35 +1,53 @@
+import { getOrInsert } from "../../runtime/values/maps.ts";
 import { constantOf } from "../automatic/constants.ts";
+import type { Callable } from "../classes/callable.ts";
 import { customOf } from "../classes/serializers.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
+import type { FunctionLister } from "../context.ts";
 import { hasPrivateState } from "./private-state.ts";
 
 /**
  * Compares a decoded object with one of this process. If they have the same classes and data, returns the counterpart of
- * each object in it that they don't share. Returns null if they differ, or if that can't be seen.
+ * each object in it that they don't share. Returns null if they differ, or if that can't be seen. Without
+ * `listFunctions`, functions must be identical.
  */
-export function matchContents(decoded: object, existing: object): Map<object, object> | null {
+export function matchContents(
+  decoded: object,
+  existing: object,
+  listFunctions?: FunctionLister,
+): Map<object, object> | null {
   const pairs = new Map<object, object>([[decoded, existing]]);
+  const isPart = (value: unknown): value is object =>
+    typeof value === "function" ? listFunctions !== undefined : typeof value === "object" && value !== null;
+  const mayMatch = (member: unknown, other: unknown): boolean => {
+    if (Object.is(member, other)) return true;
+    if (!isPart(member) || !isPart(other) || typeof member !== typeof other) return false;
+    return getOrInsert(pairs, member, other) === other;
+  };
   for (const [copy, own] of pairs) {
-    if (Object.getPrototypeOf(copy) !== Object.getPrototypeOf(own)) return null;
-    // Constants may refer to each other. This one contains the object, and is compared once it has been read.
-    if (copy !== decoded && constantOf(own) !== undefined && Reflect.ownKeys(copy).length === 0) continue;
-    if (isValue(copy)) {
-      if (!process.getBuiltinModule("node:util").isDeepStrictEqual(copy, own)) return null;
+    if (typeof copy === "function") {
+      const lists = listFunctions!(copy as Callable, own as Callable);
+      if (lists === null || !allMatch(...lists, mayMatch)) return null;
       continue;
     }
-    const [members, others] = [membersOf(copy, copy), membersOf(own, copy)];
-    if (hasHiddenState(copy) || members.length !== others.length) return null;
-    for (const [i, member] of members.entries()) {
-      const other = others[i];
-      if (Object.is(member, other)) continue;
-      if (!isPart(member) || !isPart(other) || (pairs.get(member) ?? other) !== other) return null;
-      pairs.set(member, other);
+    if (Object.getPrototypeOf(copy) !== Object.getPrototypeOf(own)) {
+      // A class that was sent as source may be a copy of the other's.
+      const type = constructorOf(copy);
+      if (type === constructorOf(own) || !mayMatch(type, constructorOf(own))) return null;
     }
+    // Constants may refer to each other. This one contains the object, and is compared once it has been read.
+    if (copy !== decoded && constantOf(own) !== undefined && Reflect.ownKeys(copy).length === 0) continue;
+    const isSame = isValue(copy)
+      ? process.getBuiltinModule("node:util").isDeepStrictEqual(copy, own)
+      : !hasHiddenState(copy) && allMatch(membersOf(copy, copy), membersOf(own, copy), mayMatch);
+    if (!isSame) return null;
   }
   return pairs;
 }
 
-const isPart = (value: unknown): value is object => typeof value === "object" && value !== null;
+function allMatch(members: unknown[], others: unknown[], test: (member: unknown, other: unknown) => boolean): boolean {
+  return members.length === others.length && members.every((member, i) => test(member, others[i]));
+}
 
 function isValue(object: object): boolean {
   return ArrayBuffer.isView(object) || [Date, RegExp, URL, ArrayBuffer].some(type => object.constructor === type);
