@@ -64,6 +64,7 @@ export class PaymentError extends Error {
     return `${this.status} ${this.message}`;
   }
 }
+export class RefundError extends Error {}
 export class SealedError extends Error {
   #detail = 1;
   toJSON(): number {

@@ -14,6 +14,18 @@ const project = new Project({
   "app/slow.js": `await 0; ${classOf("Slow")}`,
   "app/slower.js": `await 0; ${classOf("Slower")}`,
   "app/errors.js": `import { Money } from "./money.ts"; export class Declined extends Error { amount = new Money(); }`,
+  "app/relay.js": `
+    import { actor, Pool, task } from "plasmid-store/tasks";
+    const raise = error => { throw error; };
+    export const echo = task(import.meta, "echo", value => value);
+    export const stream = task(import.meta, "stream", function* (error) { yield error; raise(error); });
+    export const Relay = actor(import.meta, "Relay", class {
+      constructor(error, fails) { this.error = fails ? raise(error) : error; }
+      kept() { return this.error; }
+      raise() { raise(this.error); }
+      wrap() { raise(new AggregateError([this.error], "all", { cause: this.error })); }
+      call(failed) { return Pool.current.get(failed[0]); }
+    });`,
   "outside.js": `if (process.env.PLASMID_TASK_WORKER) console.error("imported"); ${classOf("Outside")}`,
   "node_modules/grid/package.json": { name: "grid", version: "1.0.0", type: "module", exports: "./lib/index.js" },
   "node_modules/grid/lib/index.js": `import { Cell } from "./cell.js"; export const cell = () => new Cell(); ${classOf("Grid")}`,
@@ -43,6 +55,20 @@ const IMPORTS = `
   import { Pool } from "plasmid-store/tasks";
   import { SharedList } from "plasmid-store/collections";
   import { fail, Keeper, kind, kinds, make } from "./app/tasks.js";`;
+
+/** Sends an error through processes that lack its class. */
+const RELAYS = `
+  import { Declined } from "./app/errors.js"; import { echo, Relay, stream } from "./app/relay.js";
+  const causeOf = promise => promise.catch(error => error.cause);
+  const error = new Declined();
+  await using relay = await Relay.create({ args: [error] });
+  const all = await causeOf(relay.wrap());
+  const errors = [await pool.run(echo, error), await relay.kept(), await causeOf(relay.raise()), all.cause, all.errors[0]];
+  errors.push(await causeOf(Relay.create({ args: [error, true] })));
+  errors.push(await causeOf((async () => { for await (const ref of stream.submit(error)) errors.push(await pool.get(ref)); })()));
+  errors.push(await causeOf(relay.call([fail.submit()])));
+  await print(errors.map(one => [one instanceof Declined, one.amount.kind, Object.hasOwn(one, "plasmid.class")]));`;
+const RELAYED = Array(9).fill([true, "Money", false]);
 
 describe.each(EACH)("a pool on %s", runtime => {
   const inPool = (text: string, file = "") =>
@@ -89,6 +115,10 @@ describe.each(EACH)("a pool on %s", runtime => {
     expect(await inPool(program)).toEqual([["Receipt", "Slow", "Slower", "Grid"], "Error", true, "Money"]);
   });
 
+  test("an error keeps its class through workers and actors that lack it", async () => {
+    expect(await inPool(RELAYS)).toEqual(RELAYED);
+  });
+
   test("a worker never imports the caller's main script, or a path outside of a package", async () => {
     const program = `
       import { OpaqueName } from "plasmid-store/codec";
@@ -120,6 +150,8 @@ test("a server's workers import only within --modules", async () => {
       "Receipt",
       expect.stringMatching(/does not allow the module .*outside.js.*--modules/),
     ]);
+  const relays = `${IMPORTS} await using pool = await Pool.connect("main"); ${RELAYS}`;
+  expect(await project.run("bun", relays)).toEqual(RELAYED);
   expect(server.log).not.toContain("imported");
 });
 

@@ -243,6 +243,19 @@ describe("a value that needs no automatic name gets none", () => {
     expect(decode(encode(decode(write(error), { unknown: "keep" })), AUTOMATIC)).toBeInstanceOf(PaymentError);
   });
 
+  test("a reader without the class passes it on, unless it gives the error another", () => {
+    const bytes = Buffer.from(write(new PaymentError(Role.ADMIN))).toString("latin1");
+    const rename = (text: string, from: string, to: string) => Buffer.from(text.replaceAll(from, to), "latin1");
+    const plain = decode(rename(bytes, "/exported", "/unloaded"), AUTOMATIC) as app.PaymentError;
+    expect([Object.getPrototypeOf(plain), Object.keys(plain)]).toEqual([Error.prototype, ["amount"]]);
+    const passedOn = () =>
+      decode(rename(Buffer.from(write(plain)).toString("latin1"), "/unloaded", "/exported"), AUTOMATIC) as Error;
+    expect(passedOn()).toBeInstanceOf(PaymentError);
+    expect((passedOn() as app.PaymentError).amount).toBe(Role.ADMIN);
+    Object.setPrototypeOf(plain, app.RefundError.prototype);
+    expect(passedOn()).toBeInstanceOf(app.RefundError);
+  });
+
   test("an error of a private class gets its nearest exported one", () => {
     expect(copy(new (class Declined extends PaymentError {})())).toBeInstanceOf(PaymentError);
   });

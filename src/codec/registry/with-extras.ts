@@ -63,6 +63,9 @@ export const withExtras: Composite = {
     const extra = extraKeys(value, base, encoder).filter(key => key !== OPAQUE_CLASS || !isOpaqueClass(type));
     const inherited = inheritedKeysOf(value, base, encoder);
     const keys = new Set([...extra, ...fixedKeys(value, base, level), ...inherited]);
+    const hints = base === null ? [] : hintsOf(value, encoder);
+    // A hint that was passed on is outdated if the program has since given the object a class.
+    for (const [key] of hints) keys.delete(key);
     const { sent } = accessorsOf(value, base, encoder);
     let flags = sent.length === 0 ? "" : String(CONFIGURABLE);
     const members: unknown[] = sent.length === 0 ? [] : [ACCESSORS, sent];
@@ -76,7 +79,7 @@ export const withExtras: Composite = {
       flags += flagsOf(descriptor);
       members.push(portableKey(value, key) ?? key, member);
     }
-    for (const [key, text] of base === null ? [] : hintsOf(value, encoder)) {
+    for (const [key, text] of hints) {
       flags += CONFIGURABLE;
       members.push(key, text);
     }
@@ -119,8 +122,8 @@ export const withExtras: Composite = {
       if (isHint(fields, FIRST_KEY + 1 + i * 2)) {
         if (key === CONSTANT_HINT) constant = value as string;
         else lacksClass ||= type === null && !applyClassHint(object, value as string, decoder);
-        // A decoder that keeps unknown classes passes the hint on.
-        const isKept = lacksClass && decoder.options?.unknown === "keep";
+        // The value may be on its way to a reader that has the class.
+        const isKept = lacksClass && (decoder.options?.automaticNames === true || decoder.options?.unknown === "keep");
         if (!isKept || isRefusedHint(fields, FIRST_KEY + 1 + i * 2, decoder)) continue;
       }
       if (key === ACCESSORS) {
