@@ -102,7 +102,7 @@ export const view: Leaf<ArrayBufferView> = {
     const buffer = value.buffer as ArrayBuffer;
     const bytes = value.byteLength;
     if (bytes === 0 && isDetached(buffer)) encoder.refuse(value);
-    if (isArrayBuffer(buffer) ? isResizable(buffer) : !encoder.copiesShared)
+    if (isArrayBuffer(buffer) ? isResizable(buffer) : !isCopied(encoder, bytes))
       return writeUntrimmedView(encoder, value, p);
     const kind = viewKind(value);
     const start = value.byteOffset;
@@ -219,9 +219,18 @@ function writeResizable(encoder: EncodeContext, value: ArrayBuffer, p: number): 
   return end;
 }
 
+/** How many small parts of shared memory this thread has copied. A write to a large one causes a warning by itself. */
+export const sharedCopies = { count: 0 };
+
+/** Whether to copy `bytes` of a SharedArrayBuffer. */
+function isCopied({ copiesShared, bufferThreshold }: EncodeContext, bytes: number): boolean {
+  if (copiesShared && bytes > 0 && bytes < bufferThreshold) sharedCopies.count++;
+  return copiesShared;
+}
+
 function writeShared(encoder: EncodeContext, value: SharedArrayBuffer, p: number): number {
   if (!types.isSharedArrayBuffer(value)) throw new TypeError("not a SharedArrayBuffer");
-  if (encoder.copiesShared) return writeCopy(encoder, value as unknown as ArrayBuffer, p);
+  if (isCopied(encoder, lengthOfAnyBuffer(value))) return writeCopy(encoder, value as unknown as ArrayBuffer, p);
   const table = encoder.shared ?? encoder.refuse(value);
   const known = table.indexOf(value);
   return encoder.writeIndexExt(c.EXT_SHARED, known >= 0 ? known : table.push(value) - 1, p);

@@ -22,6 +22,7 @@ import { ARGUMENT_SPACE_TIMEOUT_MS, CLOSE_SPACE_TIMEOUT_MS, DRAIN_POLL_MS, HELD_
 import { CallBudget } from "./call-budget.ts";
 import { beforeReturn, currentCaller, currentContext } from "./context.ts";
 import { captureContext, withContext } from "./propagation.ts";
+import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 
 /** Minimum number of outboxes before the idle ones are dropped. */
 const MIN_SWEEP = 64;
@@ -220,6 +221,7 @@ export class CallSender {
   // Stores the arguments of a new call if the budget admits them, and otherwise copies them to private memory.
   #put({ budget, spaceWait, held }: Outbox, list: unknown, kind?: TaskRequest<0>["kind"]): Arguments {
     let bytes = 0;
+    const mark = sharedMemoryMark();
     const args = valuesOf(budget.store).writer.putWhenFits(list, spaceWait, size => {
       // The calls of a synchronous loop may exceed memory, so they go to disk if they can.
       const isFree = kind === "submit" && (size < MIN_HELD_BYTES || attachmentOf(budget.store).segment.spills);
@@ -227,6 +229,7 @@ export class CallSender {
       spaceWait.blocks = kind === "submit" && (isFree || bytes > budget.capacity || this.#pool.isIdle());
       return held.length === 0 && (isFree || budget.admits(bytes));
     });
+    warnOfSharedMemory(mark);
     return { args, bytes };
   }
 
@@ -546,5 +549,8 @@ async function awaitFreeEntry(store: Store, wait: SpaceWait): Promise<void> {
 export function putArguments(store: Store, args: unknown, wait?: SpaceWait): ObjectRef | Promise<ObjectRef> {
   const { signal, isBare } = wait ?? {};
   const options = { timeoutMs: ARGUMENT_SPACE_TIMEOUT_MS, signal, isBare, [OVERFLOWS]: true };
-  return valuesOf(store).writer.putWhenFits(args, options);
+  const mark = sharedMemoryMark();
+  const stored = valuesOf(store).writer.putWhenFits(args, options);
+  warnOfSharedMemory(mark);
+  return stored;
 }

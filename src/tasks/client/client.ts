@@ -19,6 +19,7 @@ import { CallSender, DEPENDENT, type TaskRequest } from "./call-sender.ts";
 import { checkMap, type MapOptions, type MapPool, runMap } from "./map.ts";
 import { captureContext, withContext } from "./propagation.ts";
 import { SentFunctions } from "./sent-functions.ts";
+import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 import { Shutdown } from "./shutdown.ts";
 import { Signals } from "./signals.ts";
 import { cancelWhenDropped, RefStream, resumeStream, type StreamCell, withoutValues } from "./stream.ts";
@@ -164,7 +165,9 @@ export abstract class PoolClient implements TaskPool {
     call.stopped?.throwIfAborted();
     if (this.#isQueueFull) {
       // Copy the arguments to private memory while waiting. Running tasks may need the store's space to finish.
+      const mark = sharedMemoryMark();
       const copy = isRef(list) ? undefined : valuesOf(this.store).codec.encodeCopy(list);
+      warnOfSharedMemory(mark);
       const [waiting, source] = [{ ...call, options: { ...call.options } }, copy ?? list];
       const submitted = this.#whenQueueHasSpace(() => this.#submitWhenFits(waiting, source));
       submitted.catch(() => copy?.[Symbol.dispose]());

@@ -7,6 +7,7 @@ import { valuesOf } from "../../store/access.ts";
 import type { Store } from "../../store/store.ts";
 import { freeArguments } from "../protocol/arguments.ts";
 import { BUDGET_SHARE } from "../protocol/budget.ts";
+import { sharedMemoryMark, warnOfSharedMemory } from "./shared-memory.ts";
 
 /** Limit on the bytes copied from items that wait to be sent, so a `map` over gigabytes does not double memory use. */
 const MAX_COPIED_BYTES = 32 * 2 ** 20;
@@ -135,7 +136,9 @@ export class ChunkCopies {
   /** @throws EncodeError */
   add(list: readonly unknown[]): ChunkCopy {
     const { codec, writer } = valuesOf(this.#store);
+    const mark = sharedMemoryMark();
     return codec.withEncoded(list, encoded => {
+      warnOfSharedMemory(mark);
       const bytes = payloadBytes(encoded);
       const ref = bytes >= MIN_STORED_BYTES && bytes <= this.#bytesLeft ? writer.tryPut(encoded) : undefined;
       const copy = ref ?? new EncodedCopy(encoded);
