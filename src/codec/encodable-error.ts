@@ -17,8 +17,9 @@ import { isOrigin } from "./types/error.ts";
  * instances of such classes become plain objects. Properties that cannot be encoded, such as functions and sockets, are
  * omitted. A reader that has loaded an exported class restores it from a hint. Buffers are shared with the original.
  */
-export function encodableError(thrown: unknown, options?: EncoderOptions): unknown {
-  return new ErrorCopier(new Encoder({ ...options, plainErrors: false }), false, true).run(thrown);
+export function encodableError(thrown: unknown, options?: EncoderOptions, warns = true): unknown {
+  const encoder = new Encoder({ ...options, plainErrors: false });
+  return new ErrorCopier(encoder, { usesJson: false, hintsClasses: true, warns }).run(thrown);
 }
 
 /**
@@ -26,7 +27,7 @@ export function encodableError(thrown: unknown, options?: EncoderOptions): unkno
  * state, at any depth.
  */
 export function losslessError(thrown: unknown): { readonly copy: unknown } | undefined {
-  const copy = encodableError(thrown);
+  const copy = encodableError(thrown, undefined, false);
   const options = { automaticNames: true };
   return attempt(() => hasAllOf(decode(encode(copy, options), options), thrown)) ? { copy } : undefined;
 }

@@ -295,7 +295,8 @@ export class Encoder extends ValueWriter {
     let trial: Encoder | undefined;
     return findRepairs(this, value, error => {
       trial ??= new Encoder({ acceptReferences: this.acceptReferences, plainErrors: false });
-      return new ErrorCopier(trial, true, this.hintsClasses).run(error) as object;
+      const { hintsClasses, warns } = this;
+      return new ErrorCopier(trial, { usesJson: true, hintsClasses, warns }).run(error) as object;
     });
   }
 

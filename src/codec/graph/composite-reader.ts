@@ -3,6 +3,7 @@ import type { ReaderOptions } from "../classes/resolver.ts";
 import type { DecodeContext, FunctionLister } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { discardCopies, discardStatics } from "../registry/own-constants.ts";
+import { checkRestoredClass } from "../registry/private-state.ts";
 import { matchContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
 import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
@@ -33,6 +34,8 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
   isForEntries = false;
   /** @internal */
   copiedClasses: readonly object[] = NO_CLASSES;
+  /** Spares consecutive instances of one class a lookup. */
+  private checkedClass: unknown = null;
 
   /** @internal */
   abstract read(depth: number): unknown;
@@ -116,6 +119,11 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
       this.failFields(type, at, error, this.refersBefore(fields, slot) ? MAYBE_INCOMPLETE : "");
     }
     if (object === null) return this.failFields(type, at);
+    if (type.code === c.EXT_INSTANCE && fields[1] !== this.checkedClass) {
+      checkRestoredClass(fields[1], this.code);
+      // A class that was sent as code must not outlive its message.
+      if (!this.code) this.checkedClass = fields[1];
+    }
     if (slot >= 0) this.settle(slot, object);
     return object;
   }

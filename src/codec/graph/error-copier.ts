@@ -4,8 +4,9 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
-import { CLASS_HINT, CONSTANT_HINT, classHintOf, constantHintOf } from "../registry/hints.ts";
+import { CLASS_HINT, CONSTANT_HINT, classHintOf, constantHintOf, lostMethodReason } from "../registry/hints.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
+import { warnOfLoss } from "./losses.ts";
 import { isReference } from "./walk.ts";
 
 /** Maximum number of objects copied per thrown value. Further objects are kept if encodable, otherwise omitted. */
@@ -21,19 +22,24 @@ interface TrialEncoder {
   encode(value: unknown): unknown;
 }
 
+interface CopyOptions {
+  /** Whether an unregistered id, date or decimal becomes the string of its `toJSON`, instead of its fields. */
+  readonly usesJson: boolean;
+  readonly hintsClasses: boolean;
+  /** Whether to warn about an error whose hint names a class with other methods. */
+  readonly warns: boolean;
+}
+
 /** Copies one thrown value without the parts that an encoder rejects; see `encodableError`. */
 export class ErrorCopier {
   readonly #encoder: TrialEncoder;
-  readonly #usesJson: boolean;
-  readonly #hintsClasses: boolean;
+  readonly #options: CopyOptions;
   /** Maps originals to copies. Copies start empty and are filled later, so that cycles need no recursion. */
   readonly #copies = new Map<object, object>();
   readonly #encodablePrototypes = new Map<object, boolean>();
 
-  /** With `usesJson`, an unregistered id, date or decimal becomes the string of its `toJSON`, instead of its fields. */
-  constructor(encoder: TrialEncoder, usesJson: boolean, hintsClasses: boolean) {
-    this.#hintsClasses = hintsClasses;
-    this.#usesJson = usesJson;
+  constructor(encoder: TrialEncoder, options: CopyOptions) {
+    this.#options = options;
     this.#encoder = encoder;
     encoder.warns = false;
   }
@@ -54,7 +60,8 @@ export class ErrorCopier {
   #copy(value: unknown): unknown {
     if (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol") return value;
     if (typeof value === "object" && value !== null) {
-      const text = this.#usesJson && !ArrayBuffer.isView(value) ? attempt(() => (value as Date).toJSON()) : undefined;
+      const text =
+        this.#options.usesJson && !ArrayBuffer.isView(value) ? attempt(() => (value as Date).toJSON()) : undefined;
       if (typeof text === "string" && !(value instanceof Error) && !this.#isEncodable(value)) return text;
       const copy = this.#copies.get(value) ?? attempt(() => this.#createEmpty(value));
       if (copy !== undefined) {
@@ -110,8 +117,10 @@ export class ErrorCopier {
     }
     // The methods of other classes may need what was omitted. An error is mostly tested with `instanceof`.
     const hasLostClass = Object.getPrototypeOf(copy) !== Object.getPrototypeOf(original);
-    if (!this.#hintsClasses || !(isError || isComplete)) return;
+    if (!this.#options.hintsClasses || !(isError || isComplete)) return;
     const type = hasLostClass ? classHintOf(original) : undefined;
+    const loss = isError && hasLostClass && this.#options.warns ? lostMethodReason(original) : null;
+    if (loss !== null) warnOfLoss(original, loss);
     // Looking up the class has also found its exported constants.
     const constant = hasLostClass && type === undefined ? undefined : constantHintOf(original, true);
     if (type !== undefined) Object.defineProperty(copy, CLASS_HINT, { value: type, configurable: true });

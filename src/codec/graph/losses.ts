@@ -10,6 +10,7 @@ import { constructorOf, conversionAdvice, rebuildAdvice } from "../classes/unsup
 import type { EncodeContext } from "../context.ts";
 import { baseTypeOf } from "../registry/by-prototype.ts";
 import { lostAccessors, omittedKeys, sentClassOf } from "../registry/extras.ts";
+import { lostMethodReason } from "../registry/hints.ts";
 import { outsideStateReason } from "../registry/outside-state.ts";
 import { uncopiedStateReason } from "../registry/private-state.ts";
 import { checkedPrototypes } from "../registry/select.ts";
@@ -28,16 +29,18 @@ export function warnOfLosses(encoder: EncodeContext, root: unknown, rootPath: st
     if (prototype !== null) checkedPrototypes.add(prototype);
     const reason = lossOf(suspect, encoder);
     if (reason === null) continue;
-    const text = `${describe(suspect)} is not fully preserved: ${reason}`;
     // A getter or serializer may return a new object each time.
     const isAlike = (other: object) => Object.getPrototypeOf(other) === prototype && lossOf(other, encoder) === reason;
-    warnOnce(
-      `${numberOfClass(suspect)} ${attempt(() => hiddenCodeOf(suspect)) || text}`,
-      () => `${rootPath}${pathOfFirst(encoder, root, isAlike).slice(1)}: ${text}`,
-      "PLASMID_LOSSY_VALUE",
-    );
+    warnOfLoss(suspect, reason, () => `${rootPath}${pathOfFirst(encoder, root, isAlike).slice(1)}: `);
   }
   encoder.suspects.clear();
+}
+
+/** Warns once for each kind of object. */
+export function warnOfLoss(value: object, reason: string, prefix = () => ""): void {
+  const text = `${describe(value)} is not fully preserved: ${reason}`;
+  const subject = `${numberOfClass(value)} ${attempt(() => hiddenCodeOf(value)) || text}`;
+  warnOnce(subject, () => prefix() + text, "PLASMID_LOSSY_VALUE");
 }
 
 const classNumbers = new WeakMap<Callable, number>();
@@ -53,7 +56,8 @@ function numberOfClass(value: object): number {
 
 /** Identifies a kind of object without a class by the source of its getters and non-enumerable methods. */
 function hiddenCodeOf(value: object): string {
-  if (Array.isArray(value) || ArrayBuffer.isView(value)) return "";
+  // In V8, all errors have the same getter for their stack.
+  if (Array.isArray(value) || ArrayBuffer.isView(value) || value instanceof Error) return "";
   const members = Object.values(Object.getOwnPropertyDescriptors(value));
   const code = members.map(
     ({ get, value, enumerable }) => get ?? (!enumerable && typeof value === "function" ? value : ""),
@@ -84,7 +88,8 @@ function lostSubclass(value: object): string | null {
 }
 
 function lostMembers(value: object, encoder: EncodeContext): string | null {
-  if (isPlainError(value, encoder) || encoder.repairs?.copies.has(value)) return null;
+  if (isPlainError(value, encoder) || encoder.repairs?.copies.has(value))
+    return encoder.hintsClasses ? lostMethodReason(value) : null;
   const type = sentClassOf(value, encoder);
   if (type !== undefined) {
     // The classes of the runtime and this package's errors are known to work.

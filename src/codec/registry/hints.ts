@@ -8,11 +8,11 @@ import { formatName } from "../automatic/name.ts";
 import { optionalNameOf, writtenNameOf } from "../automatic/names.ts";
 import { loadedValue } from "../automatic/resolve.ts";
 import { isObject } from "../classes/intrinsics.ts";
-import { nativeAncestor, ownConstructor } from "../classes/unsupported-reasons.ts";
+import { nativeAncestor, ownConstructor, rebuildAdvice } from "../classes/unsupported-reasons.ts";
 import type { DecodeContext, TypeOptions } from "../context.ts";
-import { isPlainError } from "../types/error.ts";
+import { isBuiltinPrototype, isPlainError } from "../types/error.ts";
 import { basePrototypeOf } from "./by-prototype.ts";
-import { hasPrivateMembers, hasPrivateState } from "./private-state.ts";
+import { checkRestoredClass, hasPrivateMembers, hasPrivateState } from "./private-state.ts";
 import { matchContents } from "./same-contents.ts";
 
 /** Holds the automatic name of the class that an error, or an object in it, had before it became plain. */
@@ -60,6 +60,27 @@ function findClassHint(prototype: object, isError: boolean): string | null {
   return null;
 }
 
+/** Explains which method of an error a reader replaces with another, because it gets a superclass. Null if none. */
+export function lostMethodReason(error: object): string | null {
+  for (let at = Object.getPrototypeOf(error); !isBuiltinPrototype(at); at = Object.getPrototypeOf(at)) {
+    const type = ownConstructor(at);
+    if ((type !== undefined && isNative(type)) || findClassHint(at, false) !== null) break;
+    const isOverride = (key: string | symbol) =>
+      key !== "constructor" &&
+      typeof Object.getOwnPropertyDescriptor(at, key)!.value === "function" &&
+      (key === "toJSON" || key in (Object.getPrototypeOf(at) ?? {})) &&
+      // It is stored or reported like any other property.
+      !Object.hasOwn(error, key);
+    const key = Reflect.ownKeys(at).find(isOverride);
+    if (key === undefined) continue;
+    const lost = `a reader gets a superclass, without its method ${String(key)}`;
+    return type !== undefined && (hasPrivateState(type) || hasPrivateMembers(type))
+      ? `its class has private members, so ${lost}; ${rebuildAdvice(error)}`
+      : `no loaded module exports its class, so ${lost}; export the class, or register() it on both sides`;
+  }
+  return null;
+}
+
 export function constantHintOf(value: object, allowsAutomatic: boolean): string | undefined {
   const { key, name, original } = constantOf(value) ?? {};
   if (original !== undefined)
@@ -84,5 +105,7 @@ function setHintedClass(object: object, text: string, decoder: DecodeContext): b
   if (!isObject(prototype)) return false;
   const base = basePrototypeOf(prototype);
   if (base === null && nativeAncestor(Object.create(prototype)) !== null) return false;
-  return (base ?? Object.prototype) === Object.getPrototypeOf(object) && Reflect.setPrototypeOf(object, prototype);
+  if ((base ?? Object.prototype) !== Object.getPrototypeOf(object)) return false;
+  checkRestoredClass(type, false);
+  return Reflect.setPrototypeOf(object, prototype);
 }

@@ -1,5 +1,6 @@
 // Signs that an instance depends on state which only its own process has. They prove nothing, so they only cause a warning.
 
+import { isProxy } from "node:util/types";
 import { isNative } from "../../runtime/values/is-native.ts";
 import { search } from "../automatic/load.ts";
 import { knownNameOf } from "../automatic/names.ts";
@@ -17,6 +18,9 @@ const LOOKS_ITSELF_UP = /(?<![\w$.])[\w$]+\.get\(this\)/;
 /** Returns null if there is no sign. The weaker ones don't count for a registered class, so `register` ends a false alarm. */
 export function outsideStateReason(value: object, type: Callable): string | null {
   if (value instanceof Error) return null;
+  // A Proxy that was added later, as by Vue's `reactive`, is not something that the class relies on.
+  if (isProxy(value) && constructsProxy(type))
+    return `its constructor returns a Proxy, whose traps a copy lacks; ${rebuildAdvice(value)}`;
   const members = membersOf(value);
   const releaseAmong = (keys: typeof RELEASES) => keys.find(key => members.get(key)?.value?.length === 0);
   const resource = (key: string | symbol) =>
@@ -33,6 +37,13 @@ export function outsideStateReason(value: object, type: Callable): string | null
   const sentinel = knownNameOf(type) && search().sentinelOf(type, methods, usesOuter);
   if (sentinel === undefined) return null;
   return `its methods compare with the object ${sentinel} of their module, and don't recognize a copy of that; ${advice}`;
+}
+
+function constructsProxy(type: unknown): boolean {
+  if (typeof type !== "function" || isNative(type as Callable)) return false;
+  const { mayReturnProxy } =
+    require("../functions/constructor-result.ts") as typeof import("../functions/constructor-result.ts");
+  return mayReturnProxy(type) || constructsProxy(Object.getPrototypeOf(type));
 }
 
 function usesOuter(method: Callable, name: string): boolean {

@@ -18,6 +18,7 @@ import {
 } from "./extras.ts";
 import { applyClassHint, CLASS_HINT, CONSTANT_HINT, hintsOf } from "./hints.ts";
 import { applyConstantHint } from "./own-constants.ts";
+import { checkRestoredClass } from "./private-state.ts";
 
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;
@@ -111,6 +112,7 @@ export const withExtras: Composite = {
       // The class must extend the built-in type that was actually decoded.
       if (basePrototypeOf(prototype) !== Object.getPrototypeOf(object)) return false;
       Object.setPrototypeOf(object, prototype);
+      checkRestoredClass(type, decoder.code);
     }
     let accessors: unknown[] | undefined;
     let constant: string | undefined;

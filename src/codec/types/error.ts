@@ -129,7 +129,7 @@ export function isUnknownError(value: unknown): value is Error {
   return ctor === undefined || nameOf(ctor) === undefined;
 }
 
-function isBuiltinPrototype(prototype: object | null): boolean {
+export function isBuiltinPrototype(prototype: object | null): boolean {
   if (prototype === null || isStandardPrototype(prototype) || isCodedPrototype(prototype)) return true;
   const ctor = ownConstructor(prototype);
   // A class that replaces a global one stands for it.

@@ -1,0 +1,22 @@
+import type { AnyNode, Node } from "acorn";
+import { attempt } from "../../base/attempt.ts";
+import { childrenOf, onlyExpression, parse } from "./parser.ts";
+
+/** Whether a constructor can return a Proxy, judging by its source. Call it only for the class of an actual Proxy. */
+export function mayReturnProxy(type: Function): boolean {
+  const text = `(${Function.prototype.toString.call(type)})`;
+  const parsed = attempt(() => parse(text, "module")) ?? attempt(() => parse(text, "script"));
+  const node = parsed && onlyExpression(parsed.program);
+  // Functions also return instances when they are called without `new`, or were compiled from a derived class.
+  if (node?.type === "FunctionExpression") return /\bProxy\b/.test(text) && returnsOther(node.body);
+  if (node?.type !== "ClassExpression") return false;
+  return node.body.body.some(
+    member => member.type === "MethodDefinition" && member.kind === "constructor" && returnsOther(member.value.body),
+  );
+}
+
+function returnsOther(part: Node): boolean {
+  const node = part as AnyNode;
+  if (node.type === "ReturnStatement") return (node.argument?.type ?? "ThisExpression") !== "ThisExpression";
+  return !node.type.includes("Function") && childrenOf(node).some(returnsOther);
+}
