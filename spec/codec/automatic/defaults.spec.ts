@@ -113,7 +113,7 @@ describe.each(EACH)("constants on %s", runtime => {
     ]);
   });
 
-  test("the others keep their identity without a warning, and are not frozen by a cache", async () => {
+  test("the others keep their identity, are not frozen by a cache, and warn only if an update modifies them", async () => {
     const program = `${SETUP}
       const fixed = [m.Sealed.ONE, m.Role.ADMIN, m.LOW, m.Mode.FAST, m.SLOW, m.Shape.DOT];
       const all = [...fixed, m.Tally.ZERO, m.Rule.ANY, m.Grant.NONE];
@@ -125,8 +125,11 @@ describe.each(EACH)("constants on %s", runtime => {
       let inUpdate;
       store.update("fixed", old => (inUpdate = old));
       const frozen = [...all.slice(1), m.Sealed.ONE.items, m.Role.ADMIN.rights, m.Layout.DEFAULT].filter(Object.isFrozen);
-      await print([results.flatMap(read => lost(read, all)), lost(inUpdate, fixed), frozen, await warned()]);`;
-    expect(await project.run(runtime, program)).toEqual([[], [], [], []]);
+      const early = await warned();
+      store.update("fixed", old => (old[0].items.push(1), old));
+      await print([results.flatMap(read => lost(read, all)), lost(inUpdate, fixed), frozen, early, await warned()]);`;
+    const modified = expect.stringContaining("Sealed.ONE was modified");
+    expect(await project.run(runtime, program)).toEqual([[], [], [], [], [modified]]);
   });
 
   test("a reader that has written nothing sees which exports have siblings", async () => {

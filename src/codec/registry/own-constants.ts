@@ -1,6 +1,7 @@
 // Decides whether a reader gets its own constant in place of the copy in a message.
 
 import { warnOnce } from "../../base/arguments.ts";
+import { attempt } from "../../base/attempt.ts";
 import { addCopy, isSameKind, staticOf } from "../automatic/constants.ts";
 import { isOneOfSeveral } from "../automatic/enums.ts";
 import { keysOf, memberOf } from "../automatic/members.ts";
@@ -23,15 +24,16 @@ export function applyConstantHint(copy: object, place: string, decoder: DecodeCo
     warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
     return copy;
   }
+  const isUpdated = isForUpdate(decoder.isForEntries);
   // A lone constant such as `Cart.EMPTY` may be a default. A change to it would reach every value that has it.
   if (!Object.isFrozen(own) && !isOneOfSeveral(own, decoder.options?.automaticNames === true)) {
-    const isUpdated = isForUpdate(decoder.isForEntries);
     if (isUpdated) addCopy(copy, own);
     if (isUpdated || parts.values().some(part => hasMutableSlots(part) || (part !== own && !isFixed(part)))) {
       warnOfDefault(copy, own, place);
       return copy;
     }
   }
+  if (isUpdated) watchForChange(copy, own, place);
   discardCopies(parts);
   decoder.replace(copy, own);
   return markForeign(own);
@@ -46,6 +48,20 @@ const isFixed = (object: object): boolean => Object.isFrozen(object) || object i
 /** Whether an object has state besides its properties, like a Map or a Date. */
 function hasMutableSlots(object: object): boolean {
   return nativeAncestor(object) !== null && ![Array, Error, RegExp].some(type => object instanceof type);
+}
+
+const watched = new WeakSet<object>();
+
+// `Object.freeze` is shallow, and a class may have several defaults, so an update can still modify a constant.
+function watchForChange(copy: object, own: object, place: string): void {
+  if (watched.has(own)) return;
+  watched.add(own);
+  queueMicrotask(() => {
+    watched.delete(own);
+    if (attempt(() => matchContents(copy, own)) !== null) return;
+    const warning = `The constant ${shownName(own, place)} was modified after an update had read it, which affects every value that has it. Freeze it and the objects that it holds, and modify only copies.`;
+    warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
+  });
 }
 
 /** The first copy of each constant that may be a default, or null once that has caused the warning. */
