@@ -7,6 +7,6 @@ cleanUpAfterEach();
 
 test(
   "a store matches a simple model after random commands that cover all features",
-  () => runModel({ numRuns: scaled(6, 10), maxCommands: 80 }),
+  () => runModel({ numRuns: scaled(8, 20), maxCommands: 80 }),
   300_000,
 );

@@ -56,6 +56,12 @@ export interface Orders {
   max: number;
 }
 
+/** A value with instances of the application's class, which was in the module `place`. Without that, it has none. */
+export interface Price {
+  readonly id: number;
+  readonly place: string | undefined;
+}
+
 /** What survives a save and a load. */
 export class Model {
   names = new Map<string, Truth>();
@@ -65,6 +71,7 @@ export class Model {
   counters = new Map<string, bigint>();
   orders: Orders | undefined;
   cache = new Map<string, CacheEntry>();
+  prices: { cached: Map<string, Price>; queued: Price[]; named?: Price } = { cached: new Map(), queued: [] };
   /** Whether an evictable name or a cache entry may be missing, although this store or cache has evicted nothing. */
   mayLack = { names: false, cache: false };
 }

@@ -144,7 +144,10 @@ function check(world: World): void {
     deepStrictEqual([id, info?.pins, info?.pinned.byName], [id, pins + +isPinnedByName, isPinnedByName]);
   }
   for (const { name } of infos.values())
-    ok(name === undefined || name.startsWith("orders/") || model.names.has(name), `the name ${name} should not exist`);
+    ok(
+      name === undefined || /^(orders\/|price$)/.test(name) || model.names.has(name),
+      `the name ${name} should not exist`,
+    );
   world.checkObjects(roots);
   for (const { truth, value } of world.process.held) world.checkValue(value, truth);
 }

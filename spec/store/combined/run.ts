@@ -1,5 +1,5 @@
 /**
- * One model test across features. Each run picks a configuration and a subset of the commands, and checks that
+ * One model test across features. Each run picks a configuration, a subset of the features and of their commands, and checks that
  *
  * - what is pinned or queued is never lost, also across a save and a load (`Feature.check`);
  * - an operation fails for lack of space only if the sizing rules say that it may (`World.attempt`);
@@ -8,6 +8,9 @@
 import { deepStrictEqual, equal, ok } from "node:assert/strict";
 import type { ObjectInfo } from "../../../src/index.ts";
 import fc from "../../support/fast-check.ts";
+import { until } from "../../support/until.ts";
+import { calls, promptOverflow } from "./calls.ts";
+import { deploys } from "./deploys.ts";
 import { anyRoom, fill, objects, put } from "./objects.ts";
 import { orders } from "./orders.ts";
 import { reboot, saveAll, snapshots, start } from "./snapshots.ts";
@@ -17,19 +20,32 @@ import { follow, MERGES, updateInTurn, updates } from "./updates.ts";
 import { type Generated, KIB, MIB, paddedShape, shapeWithCollections } from "./values.ts";
 import { type Action, type Feature, World } from "./world.ts";
 
-const FEATURES: readonly Feature[] = [objects, updates, channels, counters, limiters, cache, orders, snapshots, starts];
+/** The pool closes before the objects are freed. */
+const BY_NAME = { calls, objects, updates, channels, counters, limiters, cache, orders, snapshots, starts, deploys };
+const FEATURES: readonly Feature[] = Object.values(BY_NAME);
+const FEATURE_NAMES = Object.keys(BY_NAME) as (keyof typeof BY_NAME)[];
 const COMMANDS = FEATURES.flatMap(feature => Object.entries(feature.commands));
+
+/** A run draws this many times as many commands as it may run, so that a run with few features is long too. */
+const SPARE_COMMANDS = 2;
 
 /** Each attempt to shrink a failure is a whole run. */
 const MAX_SHRINK_MS = 20_000;
 
 /** The model itself is in the world. fast-check only decides which commands apply. */
-type Command = fc.AsyncCommand<{ readonly omitted: readonly string[] }, World>;
+type Command = fc.AsyncCommand<Selection, World>;
+
+interface Selection {
+  readonly allowed: ReadonlySet<string>;
+  /** The number of commands that may still run. */
+  left: number;
+}
 
 function commandOf([name, actions]: [string, fc.Arbitrary<Action>]): fc.Arbitrary<Command> {
   return actions.map(action => ({
-    check: ({ omitted }) => !omitted.includes(name),
-    async run(_, world) {
+    check: ({ allowed, left }) => allowed.has(name) && left > 0,
+    async run(selection, world) {
+      selection.left--;
       await action.run(world);
       // Followers wake up, and what the command has dropped becomes garbage.
       await new Promise(setImmediate);
@@ -43,35 +59,55 @@ const anySetup = fc.record({
   capacity: fc.constantFrom(4 * MIB, 6 * MIB, 8 * MIB, 10 * MIB),
   spills: fc.constantFrom(false, false, process.env.PLASMID_BACKEND !== "memory"),
   cacheCapacity: fc.constantFrom(2 * MIB, 16 * MIB),
+  workers: fc.constantFrom(0, 0, 0, 1),
   first: shapeWithCollections,
   isFollowed: fc.boolean(),
   isLayered: fc.constantFrom(true, true, false),
   room: fc.option(anyRoom, { nil: undefined, freq: 3 }),
   // Random commands seldom merge while the store is just as full as `room` says.
   opening: fc.oneof(...Object.entries(MERGES).map(commandOf)),
+  // Two features of few commands seldom meet among all the others.
+  features: fc.oneof(
+    { arbitrary: fc.subarray(FEATURE_NAMES, { minLength: 2, maxLength: 5 }), weight: 2 },
+    { arbitrary: fc.subarray(FEATURE_NAMES, { minLength: 6 }), weight: 1 },
+  ),
+  /** The share of `maxCommands` that may run. */
+  length: fc.constantFrom(0.1, 0.3, 1),
   omitted: fc.subarray(
     COMMANDS.map(([name]) => name),
-    { maxLength: COMMANDS.length >> 1 },
+    { maxLength: COMMANDS.length >> 2 },
   ),
   last: fc.record({ hasTraffic: fc.boolean(), shrinks: fc.boolean() }),
 });
 
-async function runOnce(world: World, setup: Generated<typeof anySetup>, commands: Iterable<Command>): Promise<void> {
+async function runOnce(
+  world: World,
+  setup: Generated<typeof anySetup>,
+  commands: Iterable<Command>,
+  maxCommands: number,
+) {
+  const names = setup.features.flatMap(feature => Object.keys(BY_NAME[feature].commands));
+  const selection = { allowed: new Set(names).difference(new Set(setup.omitted)), left: setup.length * maxCommands };
   await start(world);
   for (const padding of [100, 40 * KIB]) await put(world, paddedShape(padding), { keepsRef: true });
-  await put(world, setup.first, { name: "a", pin: "name" });
-  if (setup.isFollowed) follow(world, "a");
-  if (setup.isLayered)
-    await updateInTurn(world, { target: "a", shape: "overwrite", count: 1, size: 1, seed: 0 }, false);
-  if (setup.room) await fill(world, MIB, setup.room);
-  await setup.opening.run(setup, world);
+  if (setup.features.includes("updates")) await openWithMerge(world, setup, selection);
+  for (const feature of setup.features) await BY_NAME[feature].prepare?.(world);
 
-  await fc.asyncModelRun(() => ({ model: setup, real: world }), commands);
+  await fc.asyncModelRun(() => ({ model: selection, real: world }), commands);
 
   await saveAll(world, setup.last.hasTraffic);
   await world.checkAll();
   await freeEverything(world);
   await reboot(world, setup.last.shrinks);
+}
+
+async function openWithMerge(world: World, setup: Generated<typeof anySetup>, selection: Selection): Promise<void> {
+  await put(world, setup.first, { name: "a", pin: "name" });
+  if (setup.isFollowed) follow(world, "a");
+  if (setup.isLayered)
+    await updateInTurn(world, { target: "a", shape: "overwrite", count: 1, size: 1, seed: 0 }, false);
+  if (setup.room) await fill(world, MIB, setup.room);
+  await setup.opening.run(selection, world);
 }
 
 async function freeEverything(world: World): Promise<void> {
@@ -89,6 +125,8 @@ async function freeEverything(world: World): Promise<void> {
     const isGarbage = rest.some(isHeld) && rest.every(info => isHeld(info) || info.contained > 0);
     if (!isGarbage || !world.excuseGarbage()) deepStrictEqual(rest, []);
   }
+  // Files are removed in the background.
+  if (store.stats().spilled === 0) await until(() => world.overflowFiles.length === 0);
   store.check();
 }
 
@@ -102,12 +140,13 @@ export interface Limits {
 export async function runModel({ numRuns, maxCommands, seconds = Infinity }: Limits): Promise<void> {
   let deadline = performance.now() + seconds * 1000;
   let hasFailed = false;
+  using _ = promptOverflow();
   const runs = { all: 0, withGarbage: 0 };
-  const anyCommands = fc.commands(COMMANDS.map(commandOf), { maxCommands, size: "max" });
+  const anyCommands = fc.commands(COMMANDS.map(commandOf), { maxCommands: SPARE_COMMANDS * maxCommands, size: "max" });
   const property = fc.asyncProperty(anySetup, anyCommands, async (setup, commands) => {
     if (performance.now() > deadline) return;
-    using world = new World(setup, FEATURES);
-    await runOnce(world, setup, commands).catch(error => {
+    await using world = new World(setup, FEATURES);
+    await runOnce(world, setup, commands, maxCommands).catch(error => {
       if (!hasFailed) deadline = performance.now() + MAX_SHRINK_MS;
       hasFailed = true;
       throw error;

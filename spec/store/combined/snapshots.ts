@@ -9,10 +9,13 @@ import { closureOf, deepFootprintOf, footprintOf, type Model, rootsOf, type Trut
 import { releaseHeld, unpin } from "./objects.ts";
 import { isInLedger, orderTaker } from "./orders.ts";
 import { CHANNEL_BYTES } from "./structures.ts";
-import { MIB } from "./values.ts";
+import { type Generated, MIB } from "./values.ts";
 import { command, type Feature, type Saved, SLACK, type World } from "./world.ts";
 
 export const MAX_CAPACITY = (isSharedMemorySmall ? 16 : 64) * MIB;
+
+const anyTemporary = fc.constantFrom("same", "emptied", "moved");
+type Temporary = Generated<typeof anyTemporary>;
 
 export const fileOf = (world: World, name = "store.save"): string => join(world.snapshots, name);
 const cacheFileOf = (world: World): string => fileOf(world, "cache.save");
@@ -93,9 +96,13 @@ export async function start(world: World, first?: () => Promise<void>): Promise<
   if (world.hasCache) await load(world.cache, cacheFileOf(world), { once: true });
 }
 
-async function restart(world: World): Promise<void> {
+export async function restart(world: World, temporary: Temporary = "same"): Promise<void> {
   const hadLimiter = world.process.opened.keys().some(name => name.startsWith("limiter"));
-  world.close();
+  const stored = new Set([...everythingIn(world.model)].map(({ ref }) => ref));
+  // Files in a temporary directory last no longer than it does, even if their objects are pinned.
+  const hasOverflowed = world.store.objects().some(({ ref, state }) => state === "spilled" && stored.has(ref));
+  await world.close();
+  if (temporary !== "same" && (world.config.spills || !hasOverflowed)) world.replaceTemporary(temporary === "emptied");
   // A limiter stays open until it is collected, but a real process takes it along.
   await new Promise(setImmediate);
   if (hadLimiter) Bun.gc(true);
@@ -104,7 +111,8 @@ async function restart(world: World): Promise<void> {
 
 export async function reboot(world: World, shrinks: boolean, first?: () => Promise<void>): Promise<void> {
   const { saved } = world;
-  world.destroy();
+  await world.destroy();
+  world.replaceTemporary(world.random(2) === 0);
   if (saved) {
     world.capacity = Math.max(capacityFor(world, saved), shrinks ? 2 * MIB : world.capacity);
     world.model = loadedFrom(saved);
@@ -151,6 +159,7 @@ async function restore(world: World, backup: Saved): Promise<void> {
   model.mayLack.names ||= loaded.mayLack.names;
   // Channels keep their messages, and counters are only raised.
   for (const [name, value] of loaded.counters) if (value > model.counters.get(name)!) model.counters.set(name, value);
+  if (loaded.prices.named) model.prices.named = loaded.prices.named;
   if (loaded.orders) {
     const outsideLedger = model.orders!.certain.values().filter(id => !isInLedger(id));
     model.orders!.certain = new Set([...outsideLedger, ...loaded.orders.certain]);
@@ -179,7 +188,7 @@ export const snapshots: Feature = {
     save: command(fc.boolean(), saveAll),
 
     // Nothing is checked afterwards, so that the next commands find channels and limiters closed.
-    restart: command(fc.constant(null), restart),
+    restart: command(anyTemporary, restart),
 
     reboot: command(
       fc.record({ saves: fc.constantFrom(true, true, false), hasTraffic: fc.boolean(), shrinks: fc.boolean() }),

@@ -1,6 +1,6 @@
 /** One run: the real store and cache, the model of them, and the rules that say when the store may be full. */
 import { equal, ok, throws } from "node:assert/strict";
-import { mkdirSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Cache } from "../../../src/cache/index.ts";
@@ -13,11 +13,13 @@ import {
   StoreFullError,
   TimedOutError,
 } from "../../../src/index.ts";
+import type { Pool } from "../../../src/tasks/index.ts";
 import type fc from "../../support/fast-check.ts";
 import { temporaryFolder } from "../../support/program.ts";
 import { type Random, randomFrom } from "../../support/random.ts";
 import { isSharedMemorySmall, releaseDestroyedStores } from "../../support/shared-memory.ts";
 import { collected, directory, freshName, ON_BUN } from "../fresh.ts";
+import { Application } from "./application.ts";
 import {
   childrenOf,
   closureOf,
@@ -39,6 +41,7 @@ export interface Config {
   readonly capacity: number;
   readonly spills: boolean;
   readonly cacheCapacity: number;
+  readonly workers: number;
   readonly seed: number;
 }
 
@@ -54,6 +57,8 @@ export function command<T>(given: fc.Arbitrary<T>, run: (world: World, generated
 
 export interface Feature {
   readonly commands: Record<string, fc.Arbitrary<Action>>;
+  /** Creates a state that random commands seldom reach. Called at the start of each run that has the feature. */
+  prepare?(world: World): unknown;
   /** Compares all of the feature's state with the model. Called after each load or restart, and at the end. */
   check?(world: World): unknown;
   /** Frees all that the feature has stored. */
@@ -68,6 +73,7 @@ class Process {
   /** `footprint` covers whichever version it holds, of those since `seen`. */
   follower: { name: string; current: Current<Value>; seen: Truth; footprint: Footprint } | undefined;
   readonly opened = new Map<string, unknown>();
+  pool: Pool | undefined;
 }
 
 /** What a store has until the next reboot. */
@@ -88,7 +94,7 @@ export interface Saved {
   readonly structures: ReadonlyMap<string, Footprint>;
 }
 
-export class World implements Disposable {
+export class World implements AsyncDisposable {
   readonly config: Config;
   readonly random: Random;
   readonly features: readonly Feature[];
@@ -103,7 +109,11 @@ export class World implements Disposable {
   readonly name = freshName();
   /** In shared memory, where syncing a file costs nothing. */
   readonly snapshots = join(isSharedMemorySmall ? tmpdir() : directory, `plasmid-snapshots-${process.pid}`);
+  readonly application = new Application();
   readonly #spill = temporaryFolder("model");
+  /** Contains the process's temporary directory, to which calls overflow. */
+  readonly #temporary = temporaryFolder("model");
+  readonly #outerTemporary = process.env.TMPDIR;
   #cache: Cache<Value> | undefined;
   #hasCache = false;
   #lastId = 0;
@@ -114,6 +124,20 @@ export class World implements Disposable {
     this.random = randomFrom(config.seed);
     this.capacity = config.capacity;
     mkdirSync(this.snapshots, { recursive: true, mode: 0o700 });
+    this.replaceTemporary(false);
+  }
+
+  /** Gives the process an empty temporary directory, as systemd or a container does at each start. */
+  replaceTemporary(keepsPath: boolean): void {
+    const { path } = this.#temporary;
+    for (const name of readdirSync(path)) rmSync(join(path, name), { recursive: true });
+    if (!keepsPath) process.env.TMPDIR = join(path, `${this.newId()}`);
+    mkdirSync(process.env.TMPDIR!);
+  }
+
+  get overflowFiles(): string[] {
+    const entries = readdirSync(this.#temporary.path, { recursive: true, withFileTypes: true });
+    return entries.flatMap(entry => (entry.isFile() && entry.name.endsWith(".spill") ? [entry.name] : []));
   }
 
   newId(): number {
@@ -137,7 +161,8 @@ export class World implements Disposable {
     return this.#cache;
   }
 
-  close(): void {
+  async close(): Promise<void> {
+    await this.process.pool?.close();
     for (const { lease } of this.process.held) lease?.[Symbol.dispose]();
     this.process = new Process();
     this.store?.close();
@@ -145,8 +170,8 @@ export class World implements Disposable {
     this.#cache = undefined;
   }
 
-  destroy(): void {
-    this.close();
+  async destroy(): Promise<void> {
+    await this.close();
     for (const name of [this.name, `cache/${this.name}`])
       if (Store.list({ directory }).includes(name)) Store.destroy(name, { directory });
     this.life = new Life();
@@ -154,9 +179,11 @@ export class World implements Disposable {
     releaseDestroyedStores();
   }
 
-  [Symbol.dispose](): void {
-    this.destroy();
-    this.#spill[Symbol.dispose]();
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.destroy();
+    if (this.#outerTemporary === undefined) delete process.env.TMPDIR;
+    else process.env.TMPDIR = this.#outerTemporary;
+    for (const each of [this.application, this.#spill, this.#temporary]) each[Symbol.dispose]();
     rmSync(this.snapshots, { recursive: true });
   }
 
