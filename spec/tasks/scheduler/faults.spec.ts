@@ -145,8 +145,10 @@ test("an infinite or very long time limit does not cancel a task", async () => {
 test("a pool without workers can close while a task runs", async () => {
   const pool = await open("inline", { workers: 0, queue: 1 });
   await tasks.sleep.submitAsync(5);
-  await tasks.sleep.submitAsync(50);
+  const last = pool.get(await tasks.sleep.submitAsync(50)).catch(error => error);
   await pool.close();
+  expect([await last, pool.store.closed]).toEqual([expect.any(TaskCancelledError), true]);
+  // The task finishes after the close, which must cause no unhandled error.
   await Bun.sleep(60);
 });
 
