@@ -78,8 +78,8 @@ function(add_core_test name group)
     target_compile_options(test_${name} PRIVATE -O0)
   endif()
   add_test(NAME ${name} COMMAND test_${name})
-  # The timeout turns a hang into a failure with a name.
-  set_tests_properties(${name} PROPERTIES LABELS ${group} TIMEOUT 600)
+  # The timeout turns a hang into a failure with a name. A test that does not apply to this build says so first, and exits.
+  set_tests_properties(${name} PROPERTIES LABELS ${group} TIMEOUT 600 SKIP_REGULAR_EXPRESSION "^skipped")
 endfunction()
 
 # `bun run verify` runs these, so they must be quick and need little shared memory.

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { root } from "./paths.ts";
 import { describeProcesses, killProcesses } from "./support/processes.ts";
 
@@ -22,6 +23,9 @@ interface RunOptions {
    */
   signal?: AbortSignal;
 }
+
+/** Adds up the CPU time of the commands that start within `cpuMeter.run`. */
+export const cpuMeter = new AsyncLocalStorage<{ cpuS: number }>();
 
 /** Runs a command to completion, without a terminal or stdin. */
 export async function run(
@@ -71,6 +75,8 @@ export async function run(
   process.off("SIGINT", interrupted).off("SIGTERM", interrupted).off("exit", killGroup);
   signal?.removeEventListener("abort", killGroup);
   const cpuS = Number(child.resourceUsage()?.cpuTime.total ?? 0) / 1e6;
+  const meter = cpuMeter.getStore();
+  if (meter !== undefined) meter.cpuS += cpuS;
   // The process's own output does not show why it was killed.
   const reason = timeoutReport ?? (child.signalCode ? `ended by ${child.signalCode}\n` : "");
   return { code, cpuS, output: stdout + stderr + reason };

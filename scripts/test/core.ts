@@ -88,5 +88,6 @@ async function ctest(tree: readonly string[], selection: readonly string[], env:
       rerun: shellLine(variables, ["ctest", ...tree, ...selecting([test.name])]),
     }));
   if (code !== 0 && failures.length === 0) failures.push({ name: "ctest", output: excerpt(output) });
-  return { passed: countOf(cases, "passed"), skipped: countOf(cases, "skipped"), failures };
+  const notes = cases.flatMap(({ name, status, output }) => (status === "skipped" ? `${name}: ${output.trim()}` : []));
+  return { passed: countOf(cases, "passed"), skipped: notes.length, failures, note: notes.join("\n") };
 }

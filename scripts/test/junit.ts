@@ -42,7 +42,8 @@ function parseJUnit(xml: string): TestCase[] {
       // The outermost suite is the file.
       const name = [...suites.slice(1), nameIn(attributes)].join(" > ");
       // ctest reports a missing executable as skipped; count that as a failure.
-      const hasFailed = /<(failure|error)\b/.test(body) || attributes.includes('status="notrun"');
+      const isMissing = attributes.includes('status="notrun"') && !body.includes('<skipped message="SKIP_');
+      const hasFailed = /<(failure|error)\b/.test(body) || isMissing;
       const status = hasFailed ? "failed" : body.includes("<skipped") ? "skipped" : "passed";
       const output = unescaped(/<system-out>(.*)<\/system-out>/s.exec(body)?.[1] ?? "");
       cases.push({ name, status, output, seconds: Number(/\btime="([^"]*)"/.exec(attributes)?.[1] ?? 0) });

@@ -1,4 +1,5 @@
 import { basename, dirname } from "node:path";
+import { cpuMeter } from "../command.ts";
 
 /** A failed test, or the failure of a step that runs no tests, such as a linter. */
 export interface Failure {
@@ -11,7 +12,7 @@ export interface Failure {
 /** The result of one step. A step without tests counts as one test. */
 export interface Outcome {
   passed: number;
-  /** Tests that did not run because this machine lacks a program, a permission or memory. */
+  /** Tests that did not run because this machine lacks a program, a permission or memory, or in this build of the core. */
   skipped?: number;
   /** Tests that only the stage `long` runs. */
   deferred?: number;
@@ -47,6 +48,8 @@ interface Row {
   name: string;
   /** When the step ended, in seconds since the command started. Steps overlap, so their durations would not add up. */
   endS: number;
+  /** The CPU time of its processes. The cores are busy throughout, so this is the step's share of the run. */
+  cpuS: number;
   outcome: Outcome;
 }
 
@@ -63,10 +66,11 @@ export class Report {
 
   /** Runs a step, prints its result, and returns whether it succeeded. */
   async step(name: string, work: () => Promise<Outcome>): Promise<boolean> {
-    let outcome = await work().catch(error => failed(String(error?.message ?? error)));
+    const meter = { cpuS: 0 };
+    let outcome = await cpuMeter.run(meter, work).catch(error => failed(String(error?.message ?? error)));
     if (this.#isCI && outcome.passed + outcome.failures.length + (outcome.leftOut?.length ?? 0) === 0)
       outcome = { ...outcome, ...failed(`No test has run, which is an error in CI.\n${outcome.note ?? ""}`) };
-    const row = { name, endS: (performance.now() - this.#startMs) / 1000, outcome };
+    const row = { name, endS: (performance.now() - this.#startMs) / 1000, cpuS: meter.cpuS, outcome };
     this.#rows.push(row);
     console.log(`▸ ${name}: ${tally(outcome)}, at ${row.endS.toFixed(1)} s`);
     if (outcome.note) console.log(indented(outcome.note));
@@ -92,9 +96,9 @@ export class Report {
         leftOut.length === 0 ? [] : `left out of "${name}":\n${indented(byDirectory(leftOut))}\n`,
       ),
       ...failures.map(({ name, output }) => `✗ ${name}\n${indented(output)}\n`),
-      `${"step".padEnd(width)}  ended at`,
+      `${"step".padEnd(width)}  ended at  CPU time`,
       ...this.#rows.map(
-        row => `${row.name.padEnd(width)}  ${row.endS.toFixed(1).padStart(6)} s  ${tally(row.outcome)}`,
+        row => `${row.name.padEnd(width)}  ${seconds(row.endS)}  ${seconds(row.cpuS)}  ${tally(row.outcome)}`,
       ),
       "",
       ...notes,
@@ -104,6 +108,7 @@ export class Report {
   }
 }
 
+const seconds = (value: number): string => `${value.toFixed(1).padStart(6)} s`;
 const indented = (text: string): string => text.trimEnd().replace(/^/gm, "  ");
 
 /** Lists files compactly, with one line such as `spec/cache: compute, tags` for each directory. */
@@ -121,7 +126,7 @@ export function tally({ passed, failures, skipped = 0, deferred = 0, excluded = 
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} FAILED`);
   if (deferred > 0) parts.push(`${deferred} left to verify:full long`);
-  if (skipped > 0) parts.push(`${skipped} skipped (missing prerequisite)`);
+  if (skipped > 0) parts.push(`${skipped} skipped`);
   if (excluded > 0) parts.push(`${excluded} not for this step`);
   if (leftOut.length > 0) parts.push(`${leftOut.length} files or groups left out`);
   return parts.join(", ");

@@ -75,10 +75,12 @@ describe("a failing test is reported with its name, seed and output", () => {
     using tree = temporaryTree({
       "CTestTestfile.cmake": `add_test(passes true)
         add_test(fails sh -c "seq 100000; echo 'seed <7>'; exit 1")
+        add_test(does_not_apply echo "skipped: not in this build")
+        set_tests_properties(does_not_apply PROPERTIES SKIP_REGULAR_EXPRESSION "^skipped")
         add_test(was_not_built /nowhere/program)`,
     });
     const outcome = await runCTest(async () => {}, ["--test-dir", tree.path], [], {});
-    expect(outcome.passed).toBe(1);
+    expect(outcome).toMatchObject({ passed: 1, skipped: 1 });
     expect(namesOf(outcome).sort()).toEqual(["fails", "was_not_built"]);
     expect(outcome.failures.find(({ name }) => name === "fails")!.output).toMatch(/Failed.*seed <7>$/s);
   });
@@ -142,8 +144,17 @@ test("the summary distinguishes tests deferred to verify:full from those skipped
     longOnly(test.each([1, 2]))("is slow", () => {});
     describe("group", () => longOnly(describe)("slow", () => test("is slow", () => {})));`);
   const others = scaled("1 passed, 3 left to verify:full long", "4 passed");
-  expect(tally(outcome)).toBe(`${others}, 1 skipped (missing prerequisite)`);
+  expect(tally(outcome)).toBe(`${others}, 1 skipped`);
   expect(outcome.note).toEndWith('a.spec.ts: skipped 1, starting with "needs a program"');
+});
+
+test("the summary has the CPU time of each step's own processes", async () => {
+  using _ = spyOn(console, "log").mockImplementation(() => {});
+  const report = new Report();
+  const busy = () => run([process.execPath, "-e", "while (process.cpuUsage().user < 2e5);"]).then(() => done);
+  await Promise.all([report.step("busy", busy), report.step("idle", async () => done)]);
+  const cpuOf = (name: string) => Number(new RegExp(`^${name} .* s +(.*) s  `, "m").exec(report.summary())![1]);
+  expect([cpuOf("busy") >= 0.2, cpuOf("idle")]).toEqual([true, 0]);
 });
 
 test("the progress shows the files that are done, their total, and the time so far", () => {

@@ -36,7 +36,7 @@ describe("with no time left", () => {
   test("a sampled stage runs files until one of them has run a test", async () => {
     let count = 0;
     const summary = await summaryOf(0, { sampled: stepOf("a", () => (++count < 3 ? SKIPPED : PASSED)) });
-    expect(summary).toMatch(/^a .* 1 passed, 2 skipped .*, 97 files or groups left out$/m);
+    expect(summary).toMatch(/^a .* 1 passed, 2 skipped, 97 files or groups left out$/m);
   });
 
   test("the linters, the sanitizers, the stepper, the counts, Node.js, the views and the specs beyond verify are required", async () => {

@@ -232,7 +232,7 @@ static void open_and_operate(void) {
 
 int main(void) {
 	if (plasmid_test_crash_at("none", 0) == PLASMID_E_PLATFORM) {
-		printf("crash points are in debug builds only\n");
+		printf("skipped: crash points are in debug builds only\n");
 		return 0;
 	}
 	uint32_t deaths = 0, seconds = 0, sparse = getenv("PLASMID_TEST_QUICK") == NULL ? 3 : 1;
