@@ -103,11 +103,11 @@ export declare class Cache<T = unknown> implements Disposable {
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   getOrSet<F, C>(
-    this: C,
+    this: [C] extends [Cache<any> & Record<string, any>] ? C : any,
     key: string,
     compute: ((context: ComputeContext<T>) => T | Promise<T>) & F,
     options?: GetOrSetOptions<T & NoInfer<InferredValue<C, F>>>,
-  ): Promise<T & InferredValue<C, F>>;
+  ): Promise<T & InferredValue<NoInfer<C>, NoInfer<F>>>;
   /**
    * Deletes a value. The result of a computation in progress will not be stored. Returns false if the key had no value.
    *
@@ -284,7 +284,7 @@ export interface GetOrSetOptions<T = unknown> extends SetOptions<T> {
 }
 
 /** What the function `F` computes, if the cache `C` has no type argument. Otherwise `unknown`. */
-export type InferredValue<C, F> = [C, F] extends [
+export type InferredValue<C, F> = ([C, F] extends [
   {
     get(key: string): infer T;
   },
@@ -292,10 +292,10 @@ export type InferredValue<C, F> = [C, F] extends [
 ]
   ? unknown extends T
     ? [Awaited<R>] extends [never]
-      ? unknown
-      : Awaited<R>
-    : unknown
-  : unknown;
+      ? [unknown]
+      : [Awaited<R>]
+    : [unknown]
+  : [unknown])[0];
 
 /** The maximum random reduction of a value's ttl: a fraction from 0 to 1, or a duration string. */
 export type Jitter = number | `${number}${"ms" | "s" | "m" | "h" | "d"}`;

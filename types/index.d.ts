@@ -1681,9 +1681,11 @@ export type ValueOf<R> =
     ? T
     : R extends string
       ? unknown
-      : {
-          -readonly [K in keyof R]: ValueOf<R[K]>;
-        };
+      : R extends object
+        ? {
+            -readonly [K in keyof R]: ValueOf<R[K]>;
+          }
+        : R;
 
 /**
  * An incompatible version of Plasmid created the store or a record in it, has the store open, or runs at the other end

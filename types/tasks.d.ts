@@ -484,8 +484,9 @@ export declare abstract class PoolClient {
    * ```
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
-  get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
-  get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
+  get<T>(refs: readonly ObjectRef<T>[] | (readonly ObjectRef<T>[] & NoInfer<T>), options?: WaitOptions): Promise<T[]>;
+  get<_T>(ref: any, options: never): any;
+  get<const T>(refs: T & (ObjectRef | readonly ObjectRef[]), options?: WaitOptions): Promise<ValueOf<T>>;
   /**
    * Runs a task in this pool and returns its value. Waits like `submitAsync` if the queue or the store is full. The
    * result does not stay in the store, except for the bytes of large arrays while you use them.

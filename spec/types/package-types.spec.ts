@@ -22,6 +22,7 @@ beforeAll(async () => {
   // With the other extensions, the type parameter of an arrow function needs a comma.
   const consumer = readFileSync(join(import.meta.dir, "consumer.ts"), "utf8").replace("return <A>(", "return <A,>(");
   for (const extension of ["ts", "mts", "cts"]) await Bun.write(join(project, `consumer.${extension}`), consumer);
+  cpSync(join(root, "spec", "compat", "doubles.ts"), join(project, "doubles.ts"));
   await Bun.write(join(project, "package.json"), `{ "type": "module" }`);
 }, 60_000);
 
@@ -92,7 +93,7 @@ for (const compiler of ["typescript", "typescript-5.9"]) {
     for (const [module, options] of Object.entries(moduleOptions)) {
       for (const [environment, globals] of Object.entries(environments)) {
         if (compiler === "typescript-5.9" && !slow.includes(`${module}, ${environment}`)) continue;
-        check(`${module}, ${environment}`, { ...options, ...globals }, ["consumer.ts"]);
+        check(`${module}, ${environment}`, { ...options, ...globals }, ["consumer.ts", "doubles.ts"]);
       }
     }
     // In CommonJS, the compiler turns imports into calls of require.

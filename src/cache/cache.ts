@@ -59,14 +59,15 @@ export interface CachedEntry<T> {
 }
 
 // It tests the cache instead of its type argument, because a condition on that would make `Cache` invariant.
+// The tuple lets a test double return a plain `T`: while `C` is generic, a condition accepts nothing, but an element does.
 /** What the function `F` computes, if the cache `C` has no type argument. Otherwise `unknown`. */
-export type InferredValue<C, F> = [C, F] extends [{ get(key: string): infer T }, (...args: never) => infer R]
+export type InferredValue<C, F> = ([C, F] extends [{ get(key: string): infer T }, (...args: never) => infer R]
   ? unknown extends T
     ? [Awaited<R>] extends [never]
-      ? unknown
-      : Awaited<R>
-    : unknown
-  : unknown;
+      ? [unknown]
+      : [Awaited<R>]
+    : [unknown]
+  : [unknown])[0];
 
 /**
  * A cache that all processes and Workers of this user share. A missing value is computed once for all callers.
@@ -240,11 +241,12 @@ export class Cache<T = unknown> implements Disposable {
    * @example `const page = await cache.getOrSet("/groups", async ({ signal }) => render(), { ttl: "30s" });`
    */
   getOrSet<F, C>(
-    this: C,
+    // biome-ignore lint/suspicious/noExplicitAny: a test double's method may read any member of its `this`
+    this: [C] extends [Cache<any> & Record<string, any>] ? C : any,
     key: string,
     compute: ((context: ComputeContext<T>) => T | Promise<T>) & F,
     options?: GetOrSetOptions<T & NoInfer<InferredValue<C, F>>>,
-  ): Promise<T & InferredValue<C, F>>;
+  ): Promise<T & InferredValue<NoInfer<C>, NoInfer<F>>>;
   async getOrSet(
     key: string,
     compute: (context: ComputeContext<T>) => T | Promise<T>,

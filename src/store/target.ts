@@ -7,9 +7,16 @@ import { idText, isRefText, ObjectRef, parsedOriginOf, type RefHome } from "../o
 /** Identifies an object: a ref, an exported ref string, or a name. */
 export type Target<T = unknown> = ObjectRef<T> | string;
 
+// `any` stays `any`, so that a test double of `Pool.get` can pass on its untyped ref.
 /** The value type of a target, or the value types of a list of targets. */
 export type ValueOf<R> =
-  R extends ObjectRef<infer T> ? T : R extends string ? unknown : { -readonly [K in keyof R]: ValueOf<R[K]> };
+  R extends ObjectRef<infer T>
+    ? T
+    : R extends string
+      ? unknown
+      : R extends object
+        ? { -readonly [K in keyof R]: ValueOf<R[K]> }
+        : R;
 
 /**
  * Converts a ref string to a ref, and returns other targets unchanged. Without `home` (a store), the ref retains its

@@ -334,8 +334,12 @@ export abstract class PoolClient implements TaskPool {
    * ```
    */
   get<T>(ref: ObjectRef<T>, options?: WaitOptions): Promise<T>;
-  get<T>(refs: readonly ObjectRef<T>[], options?: WaitOptions): Promise<T[]>;
-  get<const R extends ObjectRef | readonly ObjectRef[]>(refs: R, options?: WaitOptions): Promise<ValueOf<R>>;
+  // A test double that accepts only one ref must match all overloads. TypeScript compares them with `any` for `T`, which
+  // makes the whole type of `refs` any. It types a double's parameters only if all overloads have the same type parameters.
+  get<T>(refs: readonly ObjectRef<T>[] | (readonly ObjectRef<T>[] & NoInfer<T>), options?: WaitOptions): Promise<T[]>;
+  // biome-ignore lint/suspicious/noExplicitAny: no call matches this overload, but it lets such a double use `ref` as a ref
+  get<_T>(ref: any, options: never): any;
+  get<const T>(refs: T & (ObjectRef | readonly ObjectRef[]), options?: WaitOptions): Promise<ValueOf<T>>;
   get(refs: ObjectRef | readonly ObjectRef[], options?: WaitOptions): Promise<unknown> {
     return this.store.get(refs, options);
   }
