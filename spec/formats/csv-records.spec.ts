@@ -128,6 +128,21 @@ test.each([
   expect((await readWithWarning(input, {})).warning).toContain(warning);
 });
 
+test.each([
+  ["the rows", "Artikel;Preis, netto\nTopf;1,50;\nTasse;2,25;"],
+  ["one row", "Artikel;Preis, netto\nTopf;1,50\nTasse;2,25;;\n"],
+  ["the header", "Artikel;Preis, netto;\nTopf;1,50\nTasse;2,25\n"],
+])("a delimiter at the end of %s does not favour the commas", async (_, input) => {
+  for (const delimiter of ";|\t") {
+    const { value, warning } = await readWithWarning(input.replaceAll(";", delimiter), {});
+    expect([...(value as Iterable<unknown>)]).toEqual([
+      { Artikel: "Topf", "Preis, netto": "1,50" },
+      { Artikel: "Tasse", "Preis, netto": "2,25" },
+    ]);
+    expect(warning).toContain("or --delimiter ,");
+  }
+});
+
 test("JSON in a file named .csv is still read as JSON", async () => {
   const request = { format: undefined, hasCsvExtension: true };
   expect([await read('{"a":1}', request), await read("1\n2\n", request)]).toEqual([[{ a: 1 }], [1, 2]]);
@@ -219,6 +234,7 @@ test.each<Case>([
   ["é\n", { format: "lines", encoding: "windows-1252" }, "--encoding utf-8", { encoding: "utf-8" }, ["é"]],
   ["a\né\n", { ...HEADER, encoding: "latin1" }, "--encoding utf-8", { encoding: "utf-8" }, [{ a: "é" }]],
   ["Title\nk,v\na,b\n", KEYED, "were skipped: add --header", { header: true }, [["a", { k: "a", v: "b" }]]],
+  ["a;b,c;d\ne;f,g\n", HEADER, "or --delimiter ;", { delimiter: ";", ragged: true }, [{ a: "e", "b,c": "f,g" }]],
   ["a;b,c\nd;e,f\n", HEADER, "--delimiter ,", { delimiter: "," }, [{ "a;b": "d;e", c: "f" }]],
   [
     "Smith, Ann\nLee, Bo\n",

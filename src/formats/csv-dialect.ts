@@ -58,7 +58,7 @@ export function dialectOf(
   const candidates = (declared === undefined ? Object.keys(DELIMITERS) : [declared]).map(delimiter =>
     candidateOf(lines, delimiter, names, width, header === true),
   );
-  const [first, second] = candidates.toSorted(compare) as [Candidate, Candidate?];
+  const first = candidates.toSorted(compare)[0]!;
   const isTsv = options.isTsv && declared === undefined;
   const tab = candidates[0]!;
   // Files are also misnamed. Believe the declaration unless the import would fail, or make one column of a plain table.
@@ -71,7 +71,7 @@ export function dialectOf(
   const firstLine = 1 + countLineBreaks(head.slice(0, start));
 
   const warnings: string[] = [];
-  const other = isTsv ? (best === tab ? first : tab) : second && compare(first, second) === 0 ? second : best;
+  const other = isTsv ? (best === tab ? first : tab) : (candidates.find(each => isRival(each, first)) ?? best);
   if (other !== best && first.fitting > 0) {
     const [used, unused] = [delimiter, other.delimiter].map(mark => option("delimiter", mark.replace("\t", "tab")));
     const reason = isTsv ? `${best === tab ? "because" : "although"} it is declared as TSV` : "which is a guess";
@@ -104,10 +104,12 @@ interface Candidate {
   readonly hasNames: boolean;
   readonly hasWidth: boolean;
   readonly isSpaced: boolean;
-  /** The number of rows with as many cells as the header, or 0 if that has only one. */
+  /** The number of rows that fit the header, or 0 if that has only one cell. */
   readonly fitting: number;
   /** Whether there are rows below the header, and all fit it. */
   readonly isRegular: boolean;
+  /** Whether every row has the delimiter. */
+  readonly splitsAll: boolean;
 }
 
 function candidateOf(
@@ -124,18 +126,29 @@ function candidateOf(
   const at = hasShortTitle || (allowsAnyTitle && found > 0) ? found : 0;
   const table = rows.slice(at).map(row => row.replace(/"[^"]*"/g, '"').split(delimiter));
   const [header = []] = table;
-  const fitting = header.length > 1 ? table.filter(cells => cells.length === header.length).length : 0;
+  const named = header.findLastIndex(isFilled) + 1;
+  // The reader accepts a delimiter at the end of the header or of a row, even if the other has none.
+  const fits = (cells: readonly string[]) =>
+    cells.length === header.length || (named > 1 && cells.length >= named && !cells.slice(named).some(isFilled));
+  const fitting = header.length > 1 ? table.filter(fits).length : 0;
   const isSpaced = delimiter !== "\t" && fitting > 0 && header.slice(1).every(name => name.startsWith(" "));
   // Empty cells may be columns or padding.
-  const widths = [header.length, header.findLastIndex(isFilled) + 1, filled[at]?.length];
+  const widths = [header.length, named, filled[at]?.length];
   const hasWidth = fitting > 0 && width !== undefined && widths.includes(width);
   // The last row may be cut off.
   const isRegular = fitting > 1 && table.slice(0, -1).every(cells => cells.length === header.length);
-  return { delimiter, at, isRegular, hasShortTitle, hasNames: found === at, hasWidth, isSpaced, fitting };
+  const splitsAll = table.every(cells => cells.length > 1);
+  return { delimiter, at, isRegular, splitsAll, hasShortTitle, hasNames: found === at, hasWidth, isSpaced, fitting };
 }
 
 function compare(a: Candidate, b: Candidate): number {
   return +b.hasNames - +a.hasNames || +b.hasWidth - +a.hasWidth || b.fitting - a.fitting;
+}
+
+/** Whether `other` may be the true delimiter. Commas also occur in text and numbers, so they may fit ragged rows by chance. */
+function isRival(other: Candidate, best: Candidate): boolean {
+  const fitting = best.delimiter === "," && other.splitsAll ? best.fitting : other.fitting;
+  return other !== best && compare({ ...other, fitting }, best) === 0;
 }
 
 /** Whether to read a file that is declared as TSV with tabs, although the `best` delimiter splits it. */
