@@ -49,6 +49,19 @@ test("without Bun, the commands work on a local store", async () => {
   await output("destroy main");
 });
 
+test("a character that Node.js cannot decode is refused with its line", async () => {
+  const put = (hex: string) => {
+    writeFileSync(join(project.path, "names"), Buffer.from(hex, "hex"));
+    return plasmid("put names names --lines --encoding windows-949 --create --pin --replace");
+  };
+  expect(await put("b0a10a")).toMatchObject({ code: 0 });
+  // 똠 is one of the syllables that Windows added to EUC-KR.
+  const refused = { code: 1, output: expect.stringMatching(/line 2 has .* Node.js cannot decode: .* with Bun\n$/) };
+  expect(await put("b0a10a8c630a")).toMatchObject(refused);
+  expect(await output("get names --json")).toBe('["가"]\n');
+  await output("destroy main");
+});
+
 test("inspect reads a pipe whose writer is slow", async () => {
   const child = Bun.spawn([node, script, "inspect", "-"], { ...options, stdin: "pipe", stdout: "pipe" });
   child.stdin.write(Uint8Array.of(0x92, 1));

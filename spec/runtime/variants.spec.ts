@@ -9,6 +9,10 @@ type Fits<Bun, Node extends Partial<Bun>> = [Bun, Node];
 export type Variants = [
   Fits<typeof import("../../src/runtime/values/hex.ts"), typeof import("../../src/runtime/values/hex.node.ts")>,
   Fits<
+    typeof import("../../src/runtime/values/text-decoder.ts"),
+    typeof import("../../src/runtime/values/text-decoder.node.ts")
+  >,
+  Fits<
     Omit<typeof import("../../src/runtime/context/await-flow.ts"), "FlowPromise">,
     typeof import("../../src/runtime/context/await-flow.node.ts")
   >,

@@ -1,4 +1,10 @@
 import { toHex } from "../../runtime/values/hex.ts";
+import {
+  type Decoder,
+  type DecoderOptions,
+  INCOMPLETE_ENCODINGS,
+  standardDecoder,
+} from "../../runtime/values/text-decoder.ts";
 import { attempt } from "../attempt.ts";
 
 /** A name that `encodingNamed` returns, or "latin1", which TextDecoder would take for Windows-1252. */
@@ -52,13 +58,8 @@ export async function* decodeTextStream(
   yield isStart && text.startsWith("\ufeff") ? text.slice(1) : text;
 }
 
-interface Decoder {
-  readonly encoding: Encoding;
-  decode(bytes: Uint8Array, options: { stream: boolean }): string;
-}
-
-export function decoderOf(encoding: Encoding, options?: { fatal?: boolean; ignoreBOM?: boolean }): Decoder {
-  if (encoding !== "latin1") return new TextDecoder(encoding as Bun.Encoding, options);
+export function decoderOf(encoding: Encoding, options?: DecoderOptions): Decoder {
+  if (encoding !== "latin1") return standardDecoder(encoding, options);
   return { encoding, decode: bytes => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1") };
 }
 
@@ -93,6 +94,10 @@ export function invalidText(bytes: Uint8Array, encoding: Encoding, firstLine = 1
     if (replacement?.some((byte, i) => bytes[offset + i] !== byte) ?? true) break;
   }
   const line = firstLine + countLineBreaks(text.slice(0, index).replaceAll("\r\n", "\n"));
+  if (INCOMPLETE_ENCODINGS.includes(encoding)) {
+    const what = `a character that is not in ${encoding.toUpperCase()}, or that Node.js cannot decode`;
+    return new TypeError(`line ${line} has ${what}: save it as UTF-8, or run this command with Bun`);
+  }
   const byte = toHex(bytes.subarray(offset, offset + 1)).toUpperCase();
   const what = replacement === undefined ? "an invalid byte" : `the byte 0x${byte}`;
   return new EncodingError(`it is not in ${encoding.toUpperCase()}: save it as UTF-8 (line ${line} has ${what})`);
