@@ -13,7 +13,9 @@ import { toJson } from "../../src/formats/to-json.ts";
 import { isJson, writeJson } from "../../src/formats/write-json.ts";
 import type { EncodedValue } from "../../src/object/item.ts";
 import { previewOf } from "../../src/server/preview/preview.ts";
+import type { PreviewNode } from "../../src/server/preview/types.ts";
 import { Tensor } from "../../src/tensor/index.ts";
+import { Currency, format, Money, PaymentError } from "../compat/shop/src/money.ts";
 import fc from "../support/fast-check.ts";
 
 beforeAll(loadArrow);
@@ -248,5 +250,44 @@ describe("human-readable values", () => {
     expect(lines(encode({ id: 1234567890123456789n }))).toContain(".id bigint 1234567890123456789:");
     expect(lines(Uint8Array.fromHex("cfffffffffffffffff"))).toContain("bigint 18446744073709551615:");
     expect(lines(Uint8Array.fromHex("d38000000000000001"))).toContain("bigint -9223372036854775807:");
+  });
+});
+
+describe("values whose classes are not looked up show their names", () => {
+  const error = new PaymentError(new Money(1));
+  error.stack = `RangeError: declined\n    at pay (${import.meta.path}:1:1)`;
+  const messageOf = (value: unknown) => encode(value, { automaticNames: true });
+  const EUR = "currency: Currency { code: EUR }";
+
+  function lineOf({ type, text, parts }: PreviewNode): string {
+    if (parts === undefined) return type === "function" ? `${text}()` : text!;
+    return `${type} { ${parts.map(part => `${part.key}: ${lineOf(part)}`).join(", ")} }`;
+  }
+
+  test.each<[string, unknown, string, string]>([
+    [
+      "an instance",
+      new Money(7),
+      `Money { cents: 7, ${EUR} }`,
+      "Money { cents: 7, currency: Currency { code: 'EUR' } }",
+    ],
+    ["a constant", Currency.USD, "Currency { code: USD }", "Currency { code: 'USD' }"],
+    ["a function", { format }, "object, 1 { format: format() }", "{ format: [Function: format] }"],
+    ["a key", new Map([[Currency.USD, 1]]), "Map, 1 { Currency { code: USD }: 1 }", "Currency { code: 'USD' } => 1"],
+    [
+      "an error",
+      error,
+      `PaymentError { message: declined, missing: Money { cents: 1, ${EUR} }, stack: ${error.stack} }`,
+      "missing: Money { cents: 1",
+    ],
+  ])("%s", (_, value, onPage, onTerminal) => {
+    const inband = messageOf(value);
+    const { root } = previewOf({ inband, buffers: [], references: [] } as unknown as EncodedValue) as {
+      root: PreviewNode;
+    };
+    expect(lineOf(root)).toBe(onPage);
+    const shown = readable(decode(inband, { unknown: "keep" }), 8);
+    expect(shown).toContain(onTerminal);
+    if (value === error) expect(shown).toStartWith("PaymentError");
   });
 });

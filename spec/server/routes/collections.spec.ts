@@ -420,7 +420,7 @@ test("a whole collection is sent as a Map, Set or Array is, and can be put back"
   const headers = { "content-type": message.headers.get("content-type")! };
   await server.fetch("/v1/stores/main/objects/copy?pin", { method: "PUT", body: await message.bytes(), headers });
   expect(await (await get("/copy", JSON_ONLY)).json()).toEqual(json);
-  expect((await preview("copy")).root.parts[0].parts).toMatchObject([{ key: "a", type: "Unknown, unknown class" }]);
+  expect((await preview("copy")).root.parts[0].parts).toMatchObject([{ key: "a", type: "Unknown" }]);
   put("list", SharedList.from([{ a: 1 }]));
   expect(await (await get("/list")).json()).toEqual([{ a: 1 }]);
 });

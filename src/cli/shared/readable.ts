@@ -2,7 +2,8 @@ import { type InspectOptions, inspect, types } from "node:util";
 import { printable, printableLines } from "../../base/text/printable.ts";
 import { padCells } from "../../base/text/table.ts";
 import { shortName } from "../../codec/automatic/name.ts";
-import { OpaqueValue } from "../../codec/index.ts";
+import { OpaqueName, OpaqueValue } from "../../codec/index.ts";
+import { keptClassOf } from "../../codec/inspect/kept-names.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { type Group, rowsOf } from "../../formats/cells.ts";
 import { cellText, elementAt, isTemporal, opaqueFields, primitiveText } from "../../formats/value-text.ts";
@@ -57,6 +58,7 @@ function stylize(text: string, style: string): string {
 
 /** Custom `inspect` hook. Returning `this` selects the default format. */
 function inspectHook(this: object, depth: number, options: InspectOptions): unknown {
+  if (this instanceof OpaqueName) return `[Function: ${shortName(this)}]`;
   if (isTable(this)) {
     const rows = rowsOf(this);
     return drawTable(this.names.map(String), rows.length, row => {
@@ -71,9 +73,18 @@ function inspectHook(this: object, depth: number, options: InspectOptions): unkn
     return depth < 0
       ? `[${shortName(this.class)}]`
       : `${shortName(this.class)} ${inspect(opaqueFields(this), { ...options, depth })}`;
+  showKeptClass(this);
   // On Bun, Node's `inspect` would show a Blob or Headers as empty.
   if (this instanceof Blob || this instanceof Headers) return inspectNatively(this);
   return isTemporal(this) ? `${Reflect.get(this, Symbol.toStringTag)} ${this}` : this;
+}
+
+/** Gives an error or other built-in object an empty subclass with the name of its writer's, for `inspect` to print. */
+function showKeptClass(object: object): void {
+  const name = keptClassOf(object);
+  if (name === undefined) return;
+  const { prototype } = Object.defineProperty(class {}, "name", { value: name });
+  Reflect.setPrototypeOf(object, Object.setPrototypeOf(prototype, Object.getPrototypeOf(object)));
 }
 
 /** Whether the value is a typed array, or an array that begins with numbers. `inspect` spreads those over many lines. */

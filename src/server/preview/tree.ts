@@ -2,13 +2,14 @@ import { types } from "node:util";
 import { isPlainObject } from "../../base/arguments.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import { shortName } from "../../codec/automatic/name.ts";
-import { OpaqueValue } from "../../codec/index.ts";
+import { OpaqueName, OpaqueValue } from "../../codec/index.ts";
+import { keptClassOf, keysWithoutHints } from "../../codec/inspect/kept-names.ts";
 import { isTable } from "../../formats/arrow.ts";
 import { Group, rowsOf } from "../../formats/cells.ts";
 import { type Collection, describeCollection, isCollection, lazyEntries } from "../../formats/collections.ts";
 import { isNumeric } from "../../formats/data-formats.ts";
 import { Scalar } from "../../formats/scalars.ts";
-import { elementAt, isTemporal, primitiveText } from "../../formats/value-text.ts";
+import { elementAt, isTemporal, opaqueFields, primitiveText } from "../../formats/value-text.ts";
 import { ObjectRef } from "../../object/ref.ts";
 import { Tensor } from "../../tensor/index.ts";
 import type { PreviewNode } from "./types.ts";
@@ -71,10 +72,15 @@ function nodeOf(value: unknown): PreviewNode {
   if (value === null) return { type: "null" };
   if (value instanceof Skipped) return { type: `${formatBytes(value.bytes)}, not shown` };
   if (value instanceof Scalar) return { type: "cell", text: value.text };
-  if (typeof value === "object") return { type: value.constructor?.name ?? "object", text: textOf(value) };
+  if (value instanceof OpaqueName) return { type: "function", text: textOf(value) };
+  if (typeof value === "object") return { type: classOf(value), text: textOf(value) };
   return typeof value === "string"
     ? { type: "text", text: truncate(value) }
     : { type: typeof value, text: textOf(value) };
+}
+
+function classOf(value: object, builtIn: string = value.constructor?.name ?? "object"): string {
+  return truncate(keptClassOf(value) ?? builtIn);
 }
 
 /** Describes a container and its children; undefined for any other value. */
@@ -82,12 +88,13 @@ function containerOf(value: unknown): Container | undefined {
   if (typeof value !== "object" || value === null || value instanceof ObjectRef) return undefined;
   if (Array.isArray(value)) {
     const { length } = value;
-    return { type: `array, ${length}`, count: length, entries: () => numbered(value) };
+    return { type: `${classOf(value, "array")}, ${length}`, count: length, entries: () => numbered(value) };
   }
   if (value instanceof Map) {
-    return { type: `Map, ${value.size}`, count: value.size, entries: () => keyed(value) };
+    return { type: `${classOf(value, "Map")}, ${value.size}`, count: value.size, entries: () => keyed(value) };
   }
-  if (value instanceof Set) return { type: `Set, ${value.size}`, count: value.size, entries: () => numbered(value) };
+  if (value instanceof Set)
+    return { type: `${classOf(value, "Set")}, ${value.size}`, count: value.size, entries: () => numbered(value) };
   if (isCollection(value)) {
     const { type, size } = describeCollection(value);
     return { type: `${type}, ${size}`, count: size, entries: budget => decoded(value, budget) };
@@ -101,12 +108,25 @@ function containerOf(value: unknown): Container | undefined {
     return { type: `${names ? "struct" : "list"}, ${length}`, count: length, entries: () => members(value) };
   }
   if (value instanceof OpaqueValue) {
-    const { parts } = value;
-    return { type: `${shortName(value.class)}, unknown class`, count: parts.length, entries: () => numbered(parts) };
+    const fields = opaqueFields(value);
+    // A reducer or a serializer may have stored anything.
+    return recordOf(classOf(value), isPlainObject(fields) ? fields : { value: fields });
   }
+  if (value instanceof Error) return recordOf(classOf(value), value, errorKeysOf(value));
   if (!isPlainObject(value)) return undefined;
   const keys = Object.keys(value);
-  return { type: `object, ${keys.length}`, count: keys.length, entries: () => ownEntries(value, keys) };
+  return recordOf(classOf(value, `object, ${keys.length}`), value, keys);
+}
+
+function recordOf(type: string, value: object, keys: readonly string[] = Object.keys(value)): Container {
+  return { type, count: keys.length, entries: () => ownEntries(value, keys) };
+}
+
+/** The message comes first, and the stack last. A DOMException inherits its name and message. */
+function errorKeysOf(error: Error): string[] {
+  const own = keysWithoutHints(error).filter(key => key !== "stack");
+  const first = error instanceof DOMException ? ["name", "message"] : ["message"];
+  return [...new Set([...first, ...own, ...(error.stack ? ["stack"] : [])])];
 }
 
 function* numbered(values: Iterable<unknown>): Generator<Entry> {
@@ -131,7 +151,7 @@ function* decoded(collection: Collection, budget: { bytes: number }): Generator<
 }
 
 function* ownEntries(value: object, keys: readonly string[]): Generator<Entry> {
-  for (const key of keys) yield [key, Object.getOwnPropertyDescriptor(value, key)!.value];
+  for (const key of keys) yield [key, Reflect.get(value, key)];
 }
 
 export const MAX_TEXT_LENGTH = 200;
@@ -149,6 +169,14 @@ function textOf(value: unknown): string {
   if (value instanceof Tensor)
     return `${value.dtype} [${value.shape.join(", ")}]: ${firstElements(value.size, i => elementAt(value, i))}`;
   if (isNumeric(value)) return firstElements(value.length, i => value[i]);
+  if (value instanceof OpaqueName) return truncate(shortName(value));
+  if (value instanceof OpaqueValue || value instanceof Error) {
+    const { type, entries } = containerOf(value)!;
+    const members = entries({ bytes: 0 })
+      .take(MAX_CHILDREN)
+      .map(([key, member]) => `${key}: ${containerOf(member)?.type ?? textOf(member)}`);
+    return truncate(`${type} { ${members.toArray().join(", ")} }`);
+  }
   return truncate(Bun.inspect(value, { depth: 2 }).replace(/\s+/g, " "));
 }
 
