@@ -58,7 +58,7 @@ export class ChannelCalls implements Disposable {
   readonly #at: Segment["at"];
   /** Reading its fake time advances the channel's clock, so calls that depend on the time do that first. */
   #clock!: SharedClock;
-  /** The options when they were last read, for use after this handle is disposed. */
+  /** The options when they were last read, for use after this handle is disposed or its store is closed. */
   #options!: Required<ChannelOptions>;
 
   constructor(structures: SharedStructures, structure: SharedStructure, name: string) {
@@ -115,6 +115,7 @@ export class ChannelCalls implements Disposable {
     if ((stated & this.words[CHANNEL_UNCHOSEN_AT / 4]!) === 0) return;
     this.check(this.#core.plasmid_channel_adopt(this.#at, this.token, ...wordsOf(options), stated));
     this.#followMove();
+    this.#options = optionsOf(this.words);
   }
 
   get options(): Required<ChannelOptions> {
@@ -281,13 +282,13 @@ export class ChannelCalls implements Disposable {
 
   /** True if the channel has a message that no receiver has fetched. */
   get hasReadyMessage(): boolean {
-    return Atomics.load(this.words, ChannelHeader.ready / 4) !== 0;
+    return this.words.length > 0 && Atomics.load(this.words, ChannelHeader.ready / 4) !== 0;
   }
 
   /** True if a sender is waiting for room, and removing one message from the channel would wake it. */
   get hasWaitingSender(): boolean {
     const { words } = this;
-    if (Atomics.load(words, ChannelHeader.waitingSenders / 4) === 0) return false;
+    if (words.length === 0 || Atomics.load(words, ChannelHeader.waitingSenders / 4) === 0) return false;
     const capacity = words[ChannelHeader.capacity / 4]!;
     return capacity < SMALL_CAPACITY || Atomics.load(words, ChannelHeader.ready / 4) <= capacity >> 2;
   }

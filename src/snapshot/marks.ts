@@ -54,7 +54,7 @@ export class Mark implements Disposable {
   readonly #words: Uint32Array;
 
   private constructor(store: Store, name: string, bytes = BYTES) {
-    const layout = { bytes, isPersistent: true, isPassive: true };
+    const layout = { bytes, isPersistent: true, isPassive: true, outlivesStore: true };
     this.#store = store;
     this.#structure = structuresOf(store).open(StructureKind.snapshot, name, layout)!;
     this.#words = arrayOver(Uint32Array, this.#structure.buffer);

@@ -207,6 +207,7 @@ export class StoreInternals implements ValueHome {
     this.clusterNames?.close();
     this.drafts.abortAll();
     this.waits.stopListeners();
+    this.#structures?.closeAll();
     this.segment.close(this.codec.inUse);
     this.resolver.clear();
     this.waits.closed();

@@ -1,6 +1,10 @@
 import { expect, test } from "bun:test";
 import { closeSync, fstatSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Channel } from "../../../src/channel/index.ts";
+import { type Store, StoreClosedError } from "../../../src/index.ts";
+import { load } from "../../../src/snapshot/index.ts";
+import { Counter, Lock, listLocks, RateLimiter, Semaphore } from "../../../src/sync/index.ts";
 import { cleanUpAfterEach, directory, freshStore, sameStore } from "../fresh.ts";
 import { startProcess } from "../process.ts";
 
@@ -109,3 +113,55 @@ for (const reused of [false, true]) {
     rmSync(file);
   });
 }
+
+/** Each uses a structure, and returns a function that uses it again, which also keeps it from being collected. */
+const USES: Record<string, (store: Store) => Promise<() => unknown>> = {
+  async "a lock"(store) {
+    (await Lock.acquire(store, "job")).release();
+    return () => Lock.acquire(store, "job");
+  },
+  async "a semaphore that is still held"(store) {
+    const semaphore = new Semaphore(store, "pool", { permits: 1 });
+    const permit = await semaphore.acquire();
+    expect(listLocks(store)).toHaveLength(1);
+    return () => {
+      permit.release();
+      return semaphore.acquire();
+    };
+  },
+  async "many counters"(store) {
+    const counters = Array.from({ length: 600 }, (_, i) => new Counter(store, `hits ${i % 2}`));
+    return () => counters.map(counter => counter.add());
+  },
+  async "a rate limiter"(store) {
+    const limiter = new RateLimiter(store, "users", { limit: 5, window: "1m" });
+    limiter.take("ada");
+    return () => limiter.take("ada");
+  },
+  async "a channel that is still open"(store) {
+    const channel = Channel.open(store, "jobs", { capacity: 4 });
+    await channel.sendMany([1, 2]);
+    const messages = channel[Symbol.asyncIterator]();
+    await messages.next();
+    return async () => {
+      using _ = channel;
+      expect(channel.options.capacity).toBe(4);
+      await messages.next();
+    };
+  },
+  async "load with once"(store) {
+    const loadOnce = () => load(store, join(directory, "missing.save"), { once: true });
+    await loadOnce();
+    return loadOnce;
+  },
+};
+
+test.each(Object.keys(USES))("closing a store releases its file after it has used %s", async name => {
+  const store = freshStore();
+  const file = join(directory, `${encodeURIComponent(store.name)}.plasmid`);
+  const useAgain = await USES[name]!(store);
+  store.close();
+  expect(descriptorsOf(file)).toEqual([]);
+  expect(readFileSync("/proc/self/maps", "utf8")).not.toContain(file);
+  await expect(Promise.try(useAgain)).rejects.toThrow(StoreClosedError);
+});

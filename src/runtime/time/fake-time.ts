@@ -116,7 +116,8 @@ export class SharedClock {
   /** Returns the time under fake timers, or undefined if none are installed. */
   fakeTime(): number | undefined {
     const fake = fakePeriod();
-    if (fake === undefined) return undefined;
+    // The offset is gone once its store is closed.
+    if (fake === undefined || this.#lead.length === 0) return undefined;
     const time = getOrInsert(fake.origins, this.#id, this.#origin()) + fake.elapsed;
     const lead = Math.ceil(time - this.#realTime()) + RESOLUTION_MS;
     if (lead > this.#lead[0]!) this.#lead[0] = lead;

@@ -5,6 +5,7 @@ import type { Segment } from "../../native/segment.ts";
 import type { LiveBytes } from "../../native/views.ts";
 import type { ObjectCodec } from "../../object/object-codec.ts";
 import { type ObjectRef, refAt } from "../../object/ref.ts";
+import { type Weak, weakRef } from "../../runtime/collector/collector.ts";
 import { coalesced } from "../../runtime/time/clock.ts";
 import type { Refs } from "../refs.ts";
 import { bytesOfStructure, kindName, StructureKind } from "../structure-name.ts";
@@ -18,6 +19,9 @@ export { StructureKind };
 
 /** `PLASMID_STRUCTURE_PASSIVE`. */
 const PASSIVE = 2 ** 30;
+
+/** Closed and collected structures are forgotten whenever their list has doubled, from this length on. */
+const MIN_SWEPT = 256;
 
 /** How to create a structure if it does not exist. */
 export interface StructureLayout {
@@ -37,9 +41,11 @@ export interface StructureLayout {
   isVersioned?: boolean;
   /** If true, `open` returns undefined instead of waiting for space. Default: false. */
   isOptional?: boolean;
+  /** True if the caller always closes it, and may use its bytes after the store has closed. Default: false. */
+  outlivesStore?: boolean;
 }
 
-/** An open structure: bytes that all processes modify in place. It is closed when its buffer is released. */
+/** An open structure: bytes that all processes modify in place. It is closed with its store, or when it is collected. */
 export interface SharedStructure {
   readonly token: number;
   /** Retains nothing. */
@@ -56,6 +62,9 @@ export class SharedStructures {
   readonly #reclaimer: SpaceReclaimer;
   readonly #row = new Uint32Array(Structure.size / 4);
   #waiting = 0;
+  /** The buffers that `closeAll` releases. */
+  #opened: Weak<ArrayBuffer>[] = [];
+  #sweepAt = MIN_SWEPT;
 
   constructor(segment: Segment, codec: ObjectCodec, refs: Refs, waits: WaitQueue, reclaimer: SpaceReclaimer) {
     this.segment = segment;
@@ -103,7 +112,24 @@ export class SharedStructures {
       const what = kind === StructureKind.cache ? "the cache" : `the ${kindName(kind)} ${JSON.stringify(name)}`;
       throw laterFormatError(what, version, STRUCTURE_VERSION, this.segment.name);
     }
+    // An in-process store has no descriptors, and arrays over its memory cannot be detached.
+    if (!layout.outlivesStore && core.host === undefined) this.#track(buffer);
     return { token, ref: refAt(row, Structure.ref / 4), buffer };
+  }
+
+  #track(buffer: ArrayBuffer): void {
+    if (this.#opened.push(weakRef(buffer)) < this.#sweepAt) return;
+    this.#opened = this.#opened.filter(each => each.deref()?.detached === false);
+    this.#sweepAt = Math.max(MIN_SWEPT, 2 * this.#opened.length);
+  }
+
+  /** Closes the structures of a closed store, whose leases would keep its files open. Their arrays become empty. */
+  closeAll(): void {
+    for (const each of this.#opened.splice(0)) this.#release(each.deref());
+  }
+
+  #release(buffer: ArrayBuffer | undefined): void {
+    if (buffer?.detached === false) this.segment.detachAndRelease(buffer);
   }
 
   /** Whether a structure of this kind and name exists. @throws as `open` */
@@ -123,7 +149,7 @@ export class SharedStructures {
 
   /** Releases a structure without waiting for a garbage collection. Drop its arrays first: see `arrayOver`. */
   close(structure: SharedStructure | undefined): void {
-    if (structure !== undefined) this.segment.detachAndRelease(structure.buffer as ArrayBuffer);
+    this.#release(structure?.buffer as ArrayBuffer | undefined);
   }
 
   /** Whether the structure still exists, that is, has not been freed. @throws if the store is unusable. */
