@@ -6,7 +6,7 @@ import { decode } from "./decode.ts";
 import { encode } from "./encode.ts";
 import { Encoder, type EncoderOptions } from "./encoder.ts";
 import { ErrorCopier } from "./graph/error-copier.ts";
-import { missedHints } from "./registry/hints.ts";
+import { isHintKey, missedHints } from "./registry/hints.ts";
 import { isOrigin } from "./types/error.ts";
 
 /**
@@ -17,9 +17,9 @@ import { isOrigin } from "./types/error.ts";
  * instances of such classes become plain objects. Properties that cannot be encoded, such as functions and sockets, are
  * omitted. A reader that has loaded an exported class restores it from a hint. Buffers are shared with the original.
  */
-export function encodableError(thrown: unknown, options?: EncoderOptions, warns = true): unknown {
+export function encodableError(thrown: unknown, options?: EncoderOptions): unknown {
   const encoder = new Encoder({ ...options, plainErrors: false });
-  return new ErrorCopier(encoder, { usesJson: false, hintsClasses: true, warns }).run(thrown);
+  return new ErrorCopier(encoder, { usesJson: false, hintsClasses: true, warns: true }).run(thrown);
 }
 
 /**
@@ -27,7 +27,9 @@ export function encodableError(thrown: unknown, options?: EncoderOptions, warns 
  * state, at any depth.
  */
 export function losslessError(thrown: unknown): { readonly copy: unknown } | undefined {
-  const copy = encodableError(thrown, undefined, false);
+  // A reader need not have a class that this process lacked too.
+  const copying = { usesJson: false, hintsClasses: true, warns: false, dropsHints: true };
+  const copy = new ErrorCopier(new Encoder({ plainErrors: false }), copying).run(thrown);
   const options = { automaticNames: true };
   return attempt(() => hasAllOf(decode(encode(copy, options), options), thrown)) ? { copy } : undefined;
 }
@@ -52,7 +54,7 @@ function hasAllOf(decoded: unknown, thrown: unknown): boolean {
     // The other built-in objects are encoded whole, or not at all.
     else if (nativeAncestor(original) !== null && !(original instanceof Error || Array.isArray(original))) continue;
     for (const key of Reflect.ownKeys(original))
-      if (!isOrigin(original, key)) pairs.push([Reflect.get(copy, key), Reflect.get(original, key)]);
+      if (!isOrigin(original, key) && !isHintKey(key)) pairs.push([Reflect.get(copy, key), Reflect.get(original, key)]);
   }
   return true;
 }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { Cache } from "../../../src/cache/index.ts";
 import { Channel } from "../../../src/channel/index.ts";
+import { losslessError, withAllClasses } from "../../../src/codec/encodable-error.ts";
 import {
   DecodeError,
   decode,
@@ -252,6 +253,8 @@ describe("a value that needs no automatic name gets none", () => {
       decode(rename(Buffer.from(write(plain)).toString("latin1"), "/unloaded", "/exported"), AUTOMATIC) as Error;
     expect(passedOn()).toBeInstanceOf(PaymentError);
     expect((passedOn() as app.PaymentError).amount).toBe(Role.ADMIN);
+    // The callers that wait in `getOrSet` still share it.
+    expect(withAllClasses(() => copy(losslessError(plain)!.copy))).toMatchObject({ message: "declined" });
     Object.setPrototypeOf(plain, app.RefundError.prototype);
     expect(passedOn()).toBeInstanceOf(app.RefundError);
   });

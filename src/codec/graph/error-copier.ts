@@ -4,7 +4,14 @@ import { getOrInsertComputed } from "../../runtime/values/maps.ts";
 import { inspect } from "../../runtime/values/values.ts";
 import { customOf } from "../classes/serializers.ts";
 import { nativeAncestor } from "../classes/unsupported-reasons.ts";
-import { CLASS_HINT, CONSTANT_HINT, classHintOf, constantHintOf, lostMethodReason } from "../registry/hints.ts";
+import {
+  CLASS_HINT,
+  CONSTANT_HINT,
+  classHintOf,
+  constantHintOf,
+  isHintKey,
+  lostMethodReason,
+} from "../registry/hints.ts";
 import { emptyErrorLike, inheritedKeys, isOrigin } from "../types/error.ts";
 import { warnOfLoss } from "./losses.ts";
 import { isReference } from "./walk.ts";
@@ -28,6 +35,8 @@ interface CopyOptions {
   readonly hintsClasses: boolean;
   /** Whether to warn about an error whose hint names a class with other methods. */
   readonly warns: boolean;
+  /** Whether to omit the hints of classes that this process lacks. */
+  readonly dropsHints?: boolean;
 }
 
 /** Copies one thrown value without the parts that an encoder rejects; see `encodableError`. */
@@ -100,6 +109,7 @@ export class ErrorCopier {
     const isError = copy instanceof Error;
     let isComplete = true;
     for (const key of isError ? errorKeys(original, copy) : Reflect.ownKeys(original)) {
+      if (this.#options.dropsHints && isHintKey(key)) continue;
       attempt(() => {
         const wasComplete = isComplete;
         isComplete = false;

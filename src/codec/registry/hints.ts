@@ -20,6 +20,8 @@ export const CLASS_HINT = "plasmid.class";
 /** Holds the key of a constant in its class, or its automatic name. */
 export const CONSTANT_HINT = "plasmid.constant";
 
+export const isHintKey = (key: unknown): boolean => key === CLASS_HINT || key === CONSTANT_HINT;
+
 /** Returns the hints of an object that is not a plain one. */
 export function hintsOf(value: object, allowed: TypeOptions): [key: string, text: string][] {
   const hints: [string, string | undefined][] = [

@@ -16,7 +16,7 @@ import {
   isOpaqueClass,
   OPAQUE_CLASS,
 } from "./extras.ts";
-import { applyClassHint, CLASS_HINT, CONSTANT_HINT, hintsOf } from "./hints.ts";
+import { applyClassHint, CONSTANT_HINT, hintsOf, isHintKey } from "./hints.ts";
 import { applyConstantHint } from "./own-constants.ts";
 import { checkRestoredClass } from "./private-state.ts";
 
@@ -143,9 +143,7 @@ export const withExtras: Composite = {
 
 /** Whether field `index` of a `withExtras` payload is the text of a hint. */
 function isHint(fields: readonly unknown[], index: number): boolean {
-  const key = fields[index - 1];
-  if (key !== CLASS_HINT && key !== CONSTANT_HINT) return false;
-  return typeof fields[index] === "string" && hiddenAt(fields, index) !== undefined;
+  return isHintKey(fields[index - 1]) && typeof fields[index] === "string" && hiddenAt(fields, index) !== undefined;
 }
 
 function isRefusedHint(fields: readonly unknown[], index: number, { options }: DecodeContext): boolean {
