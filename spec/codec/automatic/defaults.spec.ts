@@ -125,6 +125,8 @@ describe.each(EACH)("constants on %s", runtime => {
       let inUpdate;
       store.update("fixed", old => (inUpdate = old));
       const frozen = [...all.slice(1), m.Sealed.ONE.items, m.Role.ADMIN.rights, m.Layout.DEFAULT].filter(Object.isFrozen);
+      put("part", [m.Role.ADMIN, m.Role.ADMIN.rights]);
+      store.update("part", old => (old[1].push("copied"), old));
       const early = await warned();
       store.update("fixed", old => (old[0].items.push(1), old));
       await print([results.flatMap(read => lost(read, all)), lost(inUpdate, fixed), frozen, early, await warned()]);`;

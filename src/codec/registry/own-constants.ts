@@ -10,7 +10,7 @@ import { isForUpdate } from "../automatic/updating.ts";
 import { constructorOf, nativeAncestor } from "../classes/unsupported-reasons.ts";
 import type { DecodeContext } from "../context.ts";
 import { markForeign } from "../types/custom.ts";
-import { matchContents } from "./same-contents.ts";
+import { matchContents, snapshotOf } from "./same-contents.ts";
 
 /** Returns this process's own constant for a copy, or else the copy. */
 export function applyConstantHint(copy: object, place: string, decoder: DecodeContext): object {
@@ -33,7 +33,7 @@ export function applyConstantHint(copy: object, place: string, decoder: DecodeCo
       return copy;
     }
   }
-  if (isUpdated) watchForChange(copy, own, place);
+  if (isUpdated) watchForChange(own, parts, place);
   discardCopies(parts);
   decoder.replace(copy, own);
   return markForeign(own);
@@ -53,12 +53,13 @@ function hasMutableSlots(object: object): boolean {
 const watched = new WeakSet<object>();
 
 // `Object.freeze` is shallow, and a class may have several defaults, so an update can still modify a constant.
-function watchForChange(copy: object, own: object, place: string): void {
+function watchForChange(own: object, parts: ReadonlyMap<object, object>, place: string): void {
   if (watched.has(own)) return;
   watched.add(own);
+  const hasChanged = snapshotOf([...parts.values()]);
   queueMicrotask(() => {
     watched.delete(own);
-    if (attempt(() => matchContents(copy, own)) !== null) return;
+    if (!attempt(hasChanged)) return;
     const warning = `The constant ${shownName(own, place)} was modified after an update had read it, which affects every value that has it. Freeze it and the objects that it holds, and modify only copies.`;
     warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
   });

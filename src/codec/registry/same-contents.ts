@@ -45,6 +45,13 @@ export function matchContents(
   return pairs;
 }
 
+/** Returns a test of whether any of the objects has since changed its entries or properties. */
+export function snapshotOf(objects: readonly object[]): () => boolean {
+  const list = () => objects.flatMap(object => (isValue(object) ? [] : membersOf(object, object)));
+  const before = list();
+  return () => !allMatch(before, list(), Object.is);
+}
+
 function allMatch(members: unknown[], others: unknown[], test: (member: unknown, other: unknown) => boolean): boolean {
   return members.length === others.length && members.every((member, i) => test(member, others[i]));
 }
