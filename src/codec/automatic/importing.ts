@@ -11,7 +11,7 @@ import { requireModule } from "../classes/module-name.ts";
 import type { Importer, ReaderOptions } from "../classes/resolver.ts";
 import { loaderFor } from "./builds.ts";
 import { type Found, forgetLookups, lookUp, warnOfOtherBuild } from "./lookup.ts";
-import { modulesOf } from "./modules.ts";
+import { modulesOf, modulesWith } from "./modules.ts";
 import { formatName, GLOBAL, MAIN_SCRIPT, parseModule } from "./name.ts";
 import { hiddenReason } from "./naming.ts";
 import { type Package, packageAt, specifiersOf, splitSpecifier } from "./packages.ts";
@@ -89,8 +89,7 @@ function importName(name: Name, { imports, importer }: ReaderOptions): Found | u
 /** Says which module to import for a specifier. */
 export function importAdvice(specifier: string): string {
   const [name, path] = splitSpecifier(specifier);
-  const isLoaded = modulesOf(name).some(module => module.specifiers.some(({ text }) => text === specifier));
-  if (isLoaded)
+  if (modulesWith(specifier).length > 0)
     return "its module is, but lacks that export: load the writer's version, or register() the class on both sides";
   const module =
     path === "" ? JSON.stringify(name) : `the module ${path} of ${name === "." ? "the application" : name}`;

@@ -9,9 +9,8 @@ import type { Name } from "../classes/callable.ts";
 import { globalClass, isEngineClass } from "../classes/intrinsics.ts";
 import { type Entry, formatsOf, isAwaited, isLoaded, unloadedBuild } from "./builds.ts";
 import { exportAt } from "./members.ts";
-import { type LoadedModule, listModules, modulesOf, warnIfUnlisted } from "./modules.ts";
+import { type LoadedModule, listModules, modulesWith, warnIfUnlisted } from "./modules.ts";
 import { formatName, GLOBAL, MAIN_SCRIPT, parseModule, shortName } from "./name.ts";
-import { splitSpecifier } from "./packages.ts";
 import { reader } from "./reader.ts";
 
 /** The cache is cleared when it has names of this many modules, which only hostile messages would cause. */
@@ -72,9 +71,8 @@ function search(name: Name): Found | undefined {
     return isEngineClass(value, name.name) ? { value, module: undefined, exports: undefined } : undefined;
   }
   const own = written.get(formatName(name));
-  const candidates = modulesOf(splitSpecifier(specifier)[0]).flatMap(module => {
-    const rank = module.specifiers.find(({ text }) => text === specifier)?.rank;
-    const exports = rank === undefined ? undefined : module.state?.exports;
+  const candidates = modulesWith(specifier).flatMap(({ module, rank }) => {
+    const exports = module.state?.exports;
     const value = exportAt(exports, name.name);
     if (value === undefined) return [];
     const scores = [
@@ -82,7 +80,7 @@ function search(name: Name): Found | undefined {
       +!areCompatible(module.package.version, version),
       -sharedDepth(module.package.directory, reader.file),
       +(module.package.isLibrary && module !== own),
-      rank!,
+      rank,
       // Breaks ties, so that the order of loading does not matter.
       +!isModuleNamespaceObject(exports),
     ];

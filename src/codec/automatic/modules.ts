@@ -15,7 +15,15 @@ import {
 } from "../../runtime/modules/loaded-modules.ts";
 import { mainFile, uptimeMs } from "../../runtime/process/process.ts";
 import { getOrInsert } from "../../runtime/values/maps.ts";
-import { type Package, packageAt, type Specifier, specifiersOf, withoutExtension } from "./packages.ts";
+import {
+  installedAt,
+  type Package,
+  packageAt,
+  type Specifier,
+  specifiersOf,
+  splitSpecifier,
+  withoutExtension,
+} from "./packages.ts";
 
 /** This package's classes are registered if they can travel. */
 const OWN_DIRECTORIES = hasOwnMeta ? ["src", "types", "prebuilds"].map(name => join(PACKAGE_ROOT, name, sep)) : [];
@@ -29,6 +37,7 @@ export function textOf(file: string): string {
 
 export class LoadedModule {
   readonly isInstalled: boolean;
+  #package: Package | undefined;
   #specifiers: readonly Specifier[] | undefined;
 
   constructor(
@@ -39,7 +48,13 @@ export class LoadedModule {
   }
 
   get package(): Package {
-    return packageAt(dirname(this.file));
+    this.#package ??= packageAt(dirname(this.file));
+    return this.#package;
+  }
+
+  /** Like `package.name`, but reads no package.json of an installed package. */
+  get packageName(): string {
+    return (this.isInstalled ? installedAt(dirname(this.file))?.name : undefined) ?? this.package.name;
   }
 
   get specifiers(): readonly Specifier[] {
@@ -96,9 +111,21 @@ export function warnIfUnlisted(): void {
 const byPackage = new Map<string, LoadedModule[]>();
 let groupedCount = 0;
 
+/** Returns the listed modules that have a specifier, each with its rank. */
+export function modulesWith(specifier: string): { module: LoadedModule; rank: number }[] {
+  const [name, path] = splitSpecifier(specifier);
+  const stem = path.slice(path.lastIndexOf("/") + 1);
+  // Computing specifiers is slow, and only `exports` can give a file one that doesn't end with its name.
+  const likely = modulesOf(name).filter(module => module.package.hasExports || module.file.includes(stem));
+  return likely.flatMap(module => {
+    const rank = module.specifiers.find(({ text }) => text === specifier)?.rank;
+    return rank === undefined ? [] : { module, rank };
+  });
+}
+
 /** Returns the listed modules of all packages with this name. */
 export function modulesOf(name: string): readonly LoadedModule[] {
-  for (const module of modules.slice(groupedCount)) getOrInsert(byPackage, module.package.name, []).push(module);
+  for (const module of modules.slice(groupedCount)) getOrInsert(byPackage, module.packageName, []).push(module);
   groupedCount = modules.length;
   return byPackage.get(name) ?? [];
 }

@@ -48,10 +48,16 @@ const INSTALLED = /^.*[/\\]node_modules[/\\]((?:@[^/\\]+[/\\])?[^./\\][^/\\]*)(?
 
 const byDirectory = new Map<string, Package>();
 
+/** Returns the package that a directory belongs to, if its path shows that. */
+export function installedAt(directory: string): { directory: string; name: string } | undefined {
+  const found = INSTALLED.exec(directory);
+  return found === null ? undefined : { directory: found[0], name: found[1]!.replace(sep, "/") };
+}
+
 /** Returns the directory of the package that a file belongs to, and its name if the path shows that. */
 function locate(directory: string): [directory: string, name?: string] {
-  const installed = INSTALLED.exec(directory);
-  if (installed !== null) return [installed[0], installed[1]!.replace(sep, "/")];
+  const installed = installedAt(directory);
+  if (installed !== undefined) return [installed.directory, installed.name];
   let nameless: string | undefined;
   for (let at = directory, before = ""; at !== before; before = at, at = dirname(at)) {
     const manifest = manifestIn(at);
