@@ -38,8 +38,9 @@ const project = new Project({
   "app/indirect.cjs": `const { task } = require("plasmid-store/tasks"); require("uses-esm"); require("uses-cjs");
     exports.buildOf = task(module, "buildOf", tree => tree.build);`,
 
-  "lib/currency.js": "export class Currency {}",
-  "lib/money.js": `import "./order.js"; import { Currency } from "./currency.js"; export class Money { currency = new Currency(); }`,
+  "lib/currency.js": "export class Currency {} export class Declined extends Error {}",
+  "lib/money.js": `import "./order.js"; import { Currency, Declined } from "./currency.js";
+    export class Money { currency = new Currency(); error = new Declined(); }`,
   "lib/order.js": REGISTERED,
   "lib/slow.js": "await 0; export default class Slow {}",
   "lib/tasks.js": TASKS.replace("META", "import.meta"),
@@ -114,7 +115,7 @@ describe.each(EACH)("on %s", runtime => {
       const areOwn = (await pool.run(make)).slice(2).map((value, i) => value instanceof [Order, Line, Sum][i]);
       await print([areOwn, warnings.map(text => /^PLASMID_SECOND_COPY (\\w+) .*register\\(\\)/.exec(text)[1])]);`;
     const areOwn = [true, true, true];
-    expect(await run(program("bundle.js", "bundle.js"))).toEqual([areOwn, ["Money", "Currency", "slow"]]);
+    expect(await run(program("bundle.js", "bundle.js"))).toEqual([areOwn, ["Money", "Currency", "Declined", "slow"]]);
     expect(await run(program("lib/tasks.js", "lib/order.js"))).toEqual([areOwn, []]);
     expect(await run(`import "./running.js"; await print(warnings);`)).toEqual([]);
   });

@@ -37,6 +37,13 @@ export function findOrImport(name: Name, options: ReaderOptions): Found | undefi
   return found;
 }
 
+/** Finds the name of a hint, for which nothing is imported. */
+export function findLoaded(name: Name): Found | undefined {
+  const found = lookUp(name, true);
+  if (found !== undefined) checkCopy(name, found);
+  return found;
+}
+
 function isFinal(found: Found | undefined): boolean {
   return found !== undefined && found.otherVersion === undefined && found.needsOtherBuild !== true;
 }

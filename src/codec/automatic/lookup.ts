@@ -84,7 +84,7 @@ function search(name: Name): Found | undefined {
       // Breaks ties, so that the order of loading does not matter.
       +!isModuleNamespaceObject(exports),
     ];
-    return [{ value, module, exports, scores }];
+    return [{ value, module, exports, rank, scores }];
   });
   const [found, ...others] = candidates.sort(
     (a, b) => a.scores.map((score, i) => score - b.scores[i]!).find(Boolean) ?? 0,
@@ -94,7 +94,9 @@ function search(name: Name): Found | undefined {
   const rivals = others.filter(other => other.value !== found.value && other.module.file !== file);
   if (owner.isLibrary) {
     const otherVersion = areCompatible(owner.version, version) ? undefined : owner.version;
-    const rival = rivals.find(other => other.module.package === owner && isEs(other) !== isEs(found));
+    const rival = rivals.find(
+      other => other.module.package === owner && other.rank === found.rank && isEs(other) !== isEs(found),
+    );
     if (rival !== undefined) return { ...chooseBuild(name, found, rival, found.module === own), otherVersion };
     const otherBuild = unloadedBuild(found.module);
     const needsOtherBuild = otherBuild !== undefined && found.module !== own && isAwaited(owner, otherBuild);

@@ -22,7 +22,7 @@ export function resolveAutomatic(name: Name, options: ReaderOptions | undefined)
 /** Returns the value of the automatic name in a hint, if the options allow that and its module is loaded. */
 export function loadedValue(text: string, options: ReaderOptions | undefined): unknown {
   const name = options?.automaticNames === true ? parseName(text) : undefined;
-  return name && attempt(() => search().lookUp(name, true)?.value);
+  return name && attempt(() => search().findLoaded(name)?.value);
 }
 
 const OTHERWISE = 'or decode with { resolve }, or with { unknown: "keep" }';
