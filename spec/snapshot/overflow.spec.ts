@@ -1,8 +1,9 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import type { Store } from "../../src/index.ts";
+import type { OpenOptions, Store } from "../../src/index.ts";
 import { headerAt } from "../../src/snapshot/file.ts";
 import { load, save } from "../../src/snapshot/index.ts";
+import { DEFAULTS } from "../../src/store/options.ts";
 import { Pool } from "../../src/tasks/index.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../store/fresh.ts";
 import { removeFoldersAfterEach, useTemporaryFolder } from "../store/spill-folder.ts";
@@ -69,7 +70,7 @@ test("pinned objects keep the overflowed results that they contain, also for a s
   await load(store, path.file, { once: true });
   expect([resultsIn(store), refs.map(ref => store.getSync(ref).at(-1))]).toEqual([INDEXES, INDEXES]);
 
-  const other = freshStore({ capacity: undefined });
+  const other = freshStore({ capacity: undefined, fullTimeout: 0, [DEFAULTS]: { capacity: 2 * MIB } } as OpenOptions);
   await load(other, path.file);
   expect(resultsIn(other)).toEqual(INDEXES);
   store.check();

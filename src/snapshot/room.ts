@@ -51,8 +51,13 @@ export class Room {
   /** Raises the limit that caused `error`. Returns false if trying again is pointless. */
   growFor(error: unknown): boolean {
     if (!(error instanceof StoreFullError || error instanceof TableFullError)) return false;
-    if (this.#header?.store !== this.#store.name || this.#stepsLeft-- <= 0) return false;
+    if (this.#header === undefined || this.#stepsLeft-- <= 0) return false;
     const { capacity, maxObjects, quota, charged } = this.#store.stats();
+    if (this.#header.store !== this.#store.name) {
+      // With overflowed results, a file may hold more than the saved capacity. Only a default yields to that.
+      if (this.#neededBytes > this.#header.capacity) maintenanceOf(this.#store).growDefault(this.#neededBytes);
+      return this.#store.stats().capacity > capacity;
+    }
     // Allow for padding.
     const bytes = error instanceof StoreFullError ? error.bytes + 2 ** 16 : 0;
     if (quota > 0 && bytes > quota - charged) {
