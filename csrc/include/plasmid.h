@@ -640,16 +640,32 @@ PLASMID_API int32_t plasmid_spills(plasmid_store *store);
 enum plasmid_overflow_state {
 	PLASMID_OVERFLOW_OFF = 0,
 	PLASMID_OVERFLOW_UNPREPARED = 1,
-	PLASMID_OVERFLOW_FIRST = 2, /* this call has prepared the store */
-	PLASMID_OVERFLOW_READY = 3  /* it was prepared before, or spills */
+	PLASMID_OVERFLOW_READY = 2, /* the store has overflowed before */
+	PLASMID_OVERFLOW_SPILLS = 3 /* it uses its spill directories instead */
 };
 
+typedef struct plasmid_overflow_place {
+	uint64_t bytes;      /* 0: size of the files in the directory */
+	uint64_t lost_bytes; /* 8: size of those in a directory that this process does not find, or that has been replaced */
+	uint32_t is_found;   /* 16: this process finds the store's subdirectory */
+	uint32_t is_fixed;   /* 20: the path cannot change now */
+	uint32_t promised;   /* 24: with PLASMID_OVERFLOW_UNPREPARED, the number of promised objects that have no bytes yet */
+	uint32_t unused;
+	char directory[256]; /* 32: empty unless the state is PLASMID_OVERFLOW_READY */
+} plasmid_overflow_place;
+
+/* Removes the overflow files that nobody needs, and describes the rest. Returns an enum plasmid_overflow_state.
+ * Errors: LOCK_TIMEOUT. */
+PLASMID_API int32_t plasmid_overflow_describe(plasmid_store *store, plasmid_overflow_place *place);
+
 /* Prepares a store that does not spill for items with PLASMID_ITEM_ON_DISK. Their files go to a private subdirectory of
- * `directory`, and may take `limit_mib` in total. plasmid_spill moves nothing there, and the store can still adopt
- * spilling. With a limit of 0, only checks. Returns an enum plasmid_overflow_state. With PLASMID_OVERFLOW_FIRST,
- * *promised is the number of promised objects that have no bytes yet. Errors: SPILL, INVALID, NO_SPACE, LOCK_TIMEOUT. */
-PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
-                                     uint32_t *promised);
+ * `directory`, unless the store's is fixed. This process begins none that takes the total, lost ones included, beyond `limit`
+ * bytes. plasmid_spill moves nothing there, and the store can still adopt spilling.
+ *
+ * `is_shared` asserts that all clients see the same at the store's path as the caller. A subdirectory that it does not find is
+ * then replaced even if it had objects. Returns the former enum plasmid_overflow_state. Errors: SPILL, INVALID, NO_SPACE,
+ * LOCK_TIMEOUT. */
+PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint64_t limit, uint32_t is_shared);
 
 /* Like plasmid_spill for a store that only overflows. Moves sealed objects that were promised, many to one file. */
 PLASMID_API int32_t plasmid_overflow_results(plasmid_store *store, uint64_t bytes);

@@ -86,7 +86,8 @@
 	ROW(plasmid_checksum, 3, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1), ARGUMENT(ptr, 2))) \
 	ROW(plasmid_compact, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_spill_options, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
-	ROW(plasmid_overflow, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(u32, 2), ARGUMENT(ptr, 3))) \
+	ROW(plasmid_overflow_describe, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1))) \
+	ROW(plasmid_overflow, 4, i32, (ARGUMENT(ptr, 0), ARGUMENT(ptr, 1), ARGUMENT(u64, 2), ARGUMENT(u32, 3))) \
 	ROW(plasmid_overflow_results, 2, i32, (ARGUMENT(ptr, 0), ARGUMENT(u64, 1))) \
 	ROW(plasmid_overflow_age, 1, i32, (ARGUMENT(ptr, 0))) \
 	ROW(plasmid_spills, 1, i32, (ARGUMENT(ptr, 0))) \

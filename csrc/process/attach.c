@@ -17,6 +17,7 @@
 #include "recovery/reap.h"
 #include "process/clean_mark.h"
 #include "process/housekeeping.h"
+#include "process/last_files.h"
 #include "process/segment.h"
 #include "segment/settings/settings.h"
 
@@ -89,14 +90,6 @@ static bool is_at_client_limit(const pm_client *client) {
 	return count >= pm_client_limit(client);
 }
 
-static bool others_active(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++)
-		if (i != client->slot && pm_load(&client->records[i].state) == PM_CLIENT_ACTIVE &&
-		    pm_client_alive(client, i, pm_load(&client->records[i].epoch)))
-			return true;
-	return false;
-}
-
 static bool ever_had_clients(const pm_client *client) {
 	for (uint32_t i = 0; i < client->plan.max_clients; i++)
 		if (pm_load(&client->records[i].epoch) > (i == client->slot))
@@ -105,7 +98,7 @@ static bool ever_had_clients(const pm_client *client) {
 }
 
 bool pm_last_close_due(const pm_client *client) {
-	return pm_is_last_close(&client->plan, client->super) && !others_active(client);
+	return pm_is_last_close(&client->plan, client->super) && !pm_others_active(client);
 }
 
 /* Returns whether the store should have been destroyed when its last client closed it, but that client was killed
@@ -181,7 +174,7 @@ static int32_t repair(pm_client *client, bool is_mark_current) {
 		r = pm_lock(client); /* the first call detected corruption; the second one repairs it */
 	if (r != 0)
 		return r;
-	if (!others_active(client)) {
+	if (!pm_others_active(client)) {
 		r = is_trusted(client, is_mark_current) ? 0 : pm_repair_file(client);
 		client->super->checked_by = r == 0 ? client->lock_word : 0;
 	}
@@ -223,7 +216,7 @@ int32_t pm_attach(pm_client *client) {
 	if (r == 0 && pm_load(&record->state) != PM_CLIENT_FREE)
 		r = pm_reap(client, client->slot, client->epoch);
 	if (r == 0)
-		r = register_client(client, key);
+		r = register_client(client, (key & ~PM_KEY_MARK_MASK) | PM_KEY_FOLLOWS_OVERFLOW);
 	if (r != 0) {
 		/* Attaching failed. Don't mark the record as free, since the next client may still have to clean up after the
 		 * slot's previous owner. */
@@ -238,10 +231,12 @@ void pm_deactivate(pm_client *client) {
 		return;
 	pm_store(&client->records[client->slot].state, PM_CLIENT_LINGERING);
 	pm_fence(); /* of two clients that leave together, at least one sees that the other is not active */
-	pm_housekeeping_on_leaving(client, !others_active(client));
-	if (!pm_clean_mark_applies(client) || others_active(client) || pm_lock_within(client, MARK_WAIT_NS) != 0)
+	if (!pm_others_active(client))
+		pm_last_files_remove(client);
+	pm_housekeeping_on_leaving(client, !pm_others_active(client));
+	if (!pm_clean_mark_applies(client) || pm_others_active(client) || pm_lock_within(client, MARK_WAIT_NS) != 0)
 		return;
-	if (!others_active(client))
+	if (!pm_others_active(client))
 		pm_clean_mark_write(client);
 	pm_unlock(client);
 }
@@ -270,7 +265,7 @@ void pm_detach(pm_client *client) {
 static void destroy_if_last(pm_client *client, uint64_t timeout_ns) {
 	if (!pm_is_last_close(&client->plan, client->super) || pm_lock_within(client, timeout_ns) != 0)
 		return;
-	if (!others_active(client))
+	if (!pm_others_active(client))
 		pm_segment_destroy(client);
 	pm_unlock(client);
 }

@@ -20,6 +20,7 @@ static void close_client(pm_client *client) {
 	/* Being reaped releases everything, but it would redeliver a message whose acknowledgement is still postponed. */
 	if (pm_has_postponed(client) && pm_lock(client) == 0)
 		pm_unlock(client);
+	client->is_exiting = true;
 	if (pm_load(&client->stores.count) != 0)
 		pm_linger(client, EXIT_TIMEOUT_MS * 1000000ull);
 	else

@@ -19,6 +19,7 @@
 #include "spill/files/file_table.h"
 
 #define NO_FILE_FITS 16u /* a spill limit in bytes */
+#define READ_ATTEMPTS 8u
 
 static void *table_at(const pm_client *client, uint64_t at) {
 	return at == 0 ? NULL : client->base + at;
@@ -45,16 +46,33 @@ static pm_overflow_settings *overflow_settings(const pm_client *client, uint64_t
 	return table_at(client, spill_at + PM_OVERFLOW_SETTINGS_AT);
 }
 
+static bool is_intact(const pm_overflow_settings *overflow) {
+	return overflow->check != 0 && pm_directories_overflow_checksum(overflow) == overflow->check;
+}
+
+static void use_overflow_settings(pm_client *client, const pm_overflow_settings *overflow) {
+	const uint32_t root = (client->overflow_root + 1) % PM_OVERFLOW_ROOTS;
+	memcpy(client->overflow_roots[root], overflow->directory, PM_SPILL_PATH);
+	pm_store(&client->overflow_root, root);
+	memcpy(client->overflow.directory, overflow->directory, PM_SPILL_PATH);
+	client->overflow.limit = overflow->limit;
+	pm_store(&client->overflow.check, overflow->check);
+}
+
+/* An open reads without the lock, so a move may be under way. One of the two records is intact at any time. */
 static int32_t copy_overflow_settings(pm_client *client, uint64_t spill_at) {
-	pm_overflow_settings *own = &client->overflow;
-	const pm_overflow_settings *shared = overflow_settings(client, spill_at);
-	memcpy(own->directory, shared->directory, sizeof own->directory);
-	own->limit = shared->limit;
-	if (shared->check == 0 || pm_directories_overflow_checksum(own) != shared->check)
-		return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the overflow settings is wrong");
-	client->spill_settings.path_hash = ((const pm_spill *)table_at(client, spill_at))->path_hash;
-	pm_store(&own->check, shared->check);
-	return 0;
+	for (uint32_t attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+		const pm_overflow_settings copy = overflow_settings(client, spill_at)[attempt % 2];
+		pm_fence();
+		if (!is_intact(&copy))
+			continue;
+		if (!pm_overflows(client))
+			client->spill_settings.path_hash = ((const pm_spill *)table_at(client, spill_at))->path_hash;
+		if (copy.check != client->overflow.check)
+			use_overflow_settings(client, &copy);
+		return 0;
+	}
+	return pm_fail(PLASMID_E_BAD_SEGMENT, "the checksum of the overflow settings is wrong");
 }
 
 static int32_t copy_last_overflow_file(pm_client *client, uint64_t spill_at) {
@@ -81,17 +99,17 @@ static void bind_late_spill(pm_client *client, const pm_plan *plan) {
 	pm_store(&client->locations, (pm_disk_location *)table_at(client, plan->locations_at));
 }
 
-/* Catches up with a store that has overflowed, has adopted spilling, or both, in this order. */
+/* Catches up with a store that has overflowed, has moved that directory, or has adopted spilling, in this order. */
 static int32_t add_directories(pm_client *client, const pm_settings *settings) {
 	const bool overflows = (settings->flags & PM_SETTINGS_OVERFLOW) != 0, spills = pm_settings_spill(settings);
-	if (pm_spills(client) || (!spills && overflows == pm_overflows(client)))
+	if (pm_spills(client) || (!spills && !overflows))
 		return 0;
 	pm_plan plan = client->plan;
 	if (client->spill == NULL)
 		pm_plan_add_spill(&plan, 0);
 	if (plan.max_objects < PM_MIN_OBJECTS)
 		return pm_fail(PLASMID_E_BAD_SEGMENT, "the store has no room for the tables of its spill settings");
-	int32_t r = overflows && !pm_overflows(client) ? copy_overflow_settings(client, plan.spill_at) : 0;
+	int32_t r = overflows ? copy_overflow_settings(client, plan.spill_at) : 0;
 	if (r == 0 && spills && overflows)
 		r = copy_last_overflow_file(client, plan.spill_at);
 	if (r == 0 && spills)
@@ -107,6 +125,74 @@ static int32_t add_directories(pm_client *client, const pm_settings *settings) {
 	return 0;
 }
 
+/* ---- changing the overflow directory ---------------------------------------------------------- */
+
+/* The spill settings of a store that only overflows; see PM_SETTINGS_OVERFLOW_ONLY. */
+static int32_t spill_for_older(const char *directory, pm_spill *spill) {
+	const plasmid_options options = {
+			.spill_folders = (uint64_t)(uintptr_t)directory, .spill_count = 1, .spill_limit = NO_FILE_FITS};
+	return pm_directories_parse(&options, spill);
+}
+
+/* No record may announce those settings while they are overwritten. */
+static void withdraw(pm_superblock *super) {
+	pm_settings without;
+	pm_settings_read(super, &without);
+	without.spill_directories = without.spill_sum = 0;
+	pm_settings_write(super, &without);
+	PM_FAILPOINT("adopt:withdrawn");
+}
+
+/* Under the lock, this means that a move must be finished, or that a process died while it adopted spilling. */
+static bool is_withdrawn(const pm_settings *settings) {
+	return (settings->flags & PM_SETTINGS_OVERFLOW_ONLY) != 0 && settings->spill_directories == 0;
+}
+
+/* Completes a move that has cleared the first record's checksum, and announces the directory. Can be repeated. */
+static void announce_overflow(pm_client *client, pm_settings *settings) {
+	pm_plan plan = client->plan;
+	pm_spill spill;
+	if (client->spill == NULL)
+		pm_plan_add_spill(&plan, 0);
+	if (plan.max_objects < PM_MIN_OBJECTS)
+		return;
+	pm_overflow_settings *current = overflow_settings(client, plan.spill_at), *next = current + 1;
+	if (!is_intact(current) && is_intact(next)) {
+		memcpy(current, next, offsetof(pm_overflow_settings, check));
+		pm_store(&current->check, next->check);
+	}
+	if (!is_intact(current) || spill_for_older(current->directory, &spill) != 0)
+		return;
+	pm_store(&next->check, 0);
+	memcpy(table_at(client, plan.spill_at), &spill, offsetof(pm_spill, numbers));
+	settings->spill_directories = 1;
+	settings->spill_sum = pm_directories_checksum(&spill);
+	pm_settings_write(client->super, settings);
+}
+
+static int32_t parse_overflow(const char *directory, uint64_t limit, pm_spill *spill, pm_overflow_settings *overflow) {
+	const int32_t r = spill_for_older(directory, spill);
+	*overflow = (pm_overflow_settings){.limit = limit};
+	memcpy(overflow->directory, spill->directories[0], PM_SPILL_PATH);
+	overflow->check = pm_directories_overflow_checksum(overflow);
+	return r;
+}
+
+int32_t pm_segment_move_overflow(pm_client *client, const char *directory, uint64_t limit) {
+	pm_overflow_settings *current = overflow_settings(client, client->plan.spill_at), next;
+	pm_spill spill;
+	const int32_t r = parse_overflow(directory, limit, &spill, &next);
+	if (r != 0)
+		return r;
+	withdraw(client->super);
+	current[1] = next;
+	pm_store(&current->check, 0);
+	pm_fence();
+	return pm_segment_refresh_settings(client);
+}
+
+/* ---- keeping up with the settings ------------------------------------------------------------- */
+
 int32_t pm_segment_load_settings(pm_client *client) {
 	const uint64_t word = pm_load(&client->super->settings);
 	pm_settings settings;
@@ -120,7 +206,7 @@ int32_t pm_segment_load_settings(pm_client *client) {
 	if (!pm_lanes_allowed(client))
 		pm_store_relaxed(&client->contention, PM_UNCONTENDED);
 	pm_store_relaxed(&client->lane_settings, pm_lanes_allowed(client) ? word : ~word);
-	pm_store(&client->settings_word, word);
+	pm_store(&client->settings_word, is_withdrawn(&settings) ? ~word : word); /* the next lock announces them again */
 	return 0;
 }
 
@@ -128,6 +214,8 @@ int32_t pm_segment_refresh_settings(pm_client *client) {
 	pm_settings shared;
 	if (!pm_settings_read(client->super, &shared))
 		pm_settings_write(client->super, &client->settings);
+	else if (is_withdrawn(&shared))
+		announce_overflow(client, &shared);
 	return pm_segment_load_settings(client);
 }
 
@@ -215,12 +303,7 @@ int32_t pm_segment_prepare_spill(pm_client *draft, const plasmid_options *option
 
 void pm_segment_write_spill(pm_client *draft, pm_settings *next) {
 	if ((next->flags & PM_SETTINGS_OVERFLOW_ONLY) != 0) {
-		/* No record may announce the settings for 0.6 while they are overwritten. */
-		pm_settings without;
-		pm_settings_read(draft->super, &without);
-		without.spill_directories = without.spill_sum = 0;
-		pm_settings_write(draft->super, &without);
-		PM_FAILPOINT("adopt:withdrawn");
+		withdraw(draft->super);
 		pm_overflow_settings *overflow = overflow_settings(draft, draft->plan.spill_at);
 		overflow->last_file = pm_file_table_next_number(draft);
 		overflow->last_file_check = ~overflow->last_file;
@@ -232,19 +315,16 @@ void pm_segment_write_spill(pm_client *draft, pm_settings *next) {
 }
 
 int32_t pm_segment_prepare_overflow(pm_client *draft, const char *directory, uint64_t limit, pm_settings *next) {
-	const plasmid_options for_older = {
-			.spill_folders = (uint64_t)(uintptr_t)directory, .spill_count = 1, .spill_limit = NO_FILE_FITS};
+	pm_overflow_settings overflow;
 	pm_spill spill;
-	int32_t r = pm_directories_parse(&for_older, &spill);
+	int32_t r = parse_overflow(directory, limit, &spill, &overflow);
 	if (r == 0)
 		r = prepare_tables(draft, 0);
 	if (r != 0)
 		return r;
-	memcpy(draft->overflow.directory, spill.directories[0], PM_SPILL_PATH);
-	draft->overflow.limit = limit;
-	draft->overflow.check = pm_directories_overflow_checksum(&draft->overflow);
+	use_overflow_settings(draft, &overflow);
 	*draft->spill = spill;
-	*overflow_settings(draft, draft->plan.spill_at) = draft->overflow;
+	*overflow_settings(draft, draft->plan.spill_at) = overflow;
 	next->flags |= PM_SETTINGS_OVERFLOW | PM_SETTINGS_OVERFLOW_ONLY;
 	next->spill_directories = 1;
 	next->spill_sum = pm_directories_checksum(&spill);

@@ -31,6 +31,9 @@ void pm_segment_write_spill(pm_client *draft, pm_settings *next);
 /* Does the work of both for the overflow directory. */
 int32_t pm_segment_prepare_overflow(pm_client *draft, const char *directory, uint64_t limit, pm_settings *next);
 
+/* Changes the path of the overflow directory, but creates nothing. Requires the lock. Errors: INVALID. */
+int32_t pm_segment_move_overflow(pm_client *client, const char *directory, uint64_t limit);
+
 /* Closes the client's spill directories. */
 void pm_segment_leave_spill(pm_client *client);
 

@@ -46,6 +46,7 @@ const STRUCTS: Record<string, Record<string, number>> = {
   plasmid_claimed: layout.Claimed,
   plasmid_claim_row: layout.ClaimRow,
   plasmid_limited: layout.Limited,
+  plasmid_overflow_place: layout.OverflowPlace,
   plasmid_limit_overflow: layout.LimitOverflow,
   plasmid_channel: layout.ChannelHeader,
   plasmid_message: layout.Message,

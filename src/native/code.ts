@@ -84,7 +84,7 @@ export const OpenFlag = {
 } as const;
 
 /** The values of the C enum `plasmid_overflow_state` in plasmid.h. */
-export const OverflowState = { OFF: 0, UNPREPARED: 1, FIRST: 2, READY: 3 } as const;
+export const OverflowState = { OFF: 0, UNPREPARED: 1, READY: 2, SPILLS: 3 } as const;
 
 /** The values of the C enum `plasmid_server_change` in plasmid.h. */
 export const ServerChange = { CLAIM: 1, RESIGN: 2, JOIN: 3, LEAVE: 4 } as const;

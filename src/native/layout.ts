@@ -291,6 +291,17 @@ export const ClaimRow = {
 /** Byte offsets of the fields of the C struct `plasmid_limited`, and its total `size`. */
 export const Limited = { remaining: 0, retryMs: 4, crowded: 8, bytes: 12, ref: 16, size: 36 } as const;
 
+/** Byte offsets of the fields of the C struct `plasmid_overflow_place`, and its total `size`. */
+export const OverflowPlace = {
+  bytes: 0,
+  lostBytes: 8,
+  isFound: 16,
+  isFixed: 20,
+  promised: 24,
+  directory: 32,
+  size: 288,
+} as const;
+
 /** Byte offsets of the fields of the C struct `plasmid_limit_overflow`, and its total `size`. */
 export const LimitOverflow = { groups: 4, stated: 8, crowded: 24, bytes: 32, size: 40 } as const;
 

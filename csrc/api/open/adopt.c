@@ -14,13 +14,16 @@
 #include "base/failpoint.h"
 #include "object/space/free_pages.h"
 #include "object/space/table_pages.h"
+#include "process/overflow_directory.h"
 #include "process/segment_plan.h"
 #include "process/segment_settings.h"
+#include "recovery/reap.h"
 #include "segment/lock/lock.h"
 #include "segment/settings/settings.h"
 #include "segment/layout/table_offsets.h"
 #include "spill/directories/directories.h"
 #include "spill/directories/orphan_directories.h"
+#include "spill/files/file_table.h"
 
 /* ---- what may be adopted ---------------------------------------------------------------------------- */
 
@@ -168,26 +171,49 @@ static uint32_t count_unfulfilled(const pm_client *client) {
 	return count;
 }
 
-PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint32_t limit_mib,
-                                     uint32_t *promised) {
+/* Requires the lock. */
+static int32_t overflow_state(const pm_client *client) {
+	return pm_spills(client)                                          ? PLASMID_OVERFLOW_SPILLS
+	       : (client->settings.flags & PLASMID_OPEN_NO_OVERFLOW) != 0 ? PLASMID_OVERFLOW_OFF
+	       : client->spill == NULL                                    ? PLASMID_OVERFLOW_UNPREPARED
+	                                                                  : PLASMID_OVERFLOW_READY;
+}
+
+PLASMID_API int32_t plasmid_overflow_describe(plasmid_store *store, plasmid_overflow_place *place) {
+	int32_t r = pm_usable(store);
+	pm_client *client = r == 0 ? store->client : NULL;
+	/* Files that nobody needs must neither count toward the limit nor keep the directory. */
+	if (r == 0 && pm_overflows(client) && (r = pm_reap_dead(client)) >= 0)
+		r = pm_file_table_remove_dead(client);
+	if (r < 0 || (r = pm_enter_call(store)) != 0)
+		return r;
+	*place = (plasmid_overflow_place){0};
+	r = overflow_state(client);
+	if (r == PLASMID_OVERFLOW_READY)
+		pm_overflow_describe(client, place);
+	if (r == PLASMID_OVERFLOW_UNPREPARED)
+		place->promised = count_unfulfilled(client);
+	pm_exit_call(store);
+	return r;
+}
+
+PLASMID_API int32_t plasmid_overflow(plasmid_store *store, const char *directory, uint64_t limit, uint32_t is_shared) {
 	int32_t r = pm_enter_call(store);
 	if (r != 0)
 		return r;
 	pm_client *client = store->client;
-	const bool is_off = !pm_spills(client) && (client->settings.flags & PLASMID_OPEN_NO_OVERFLOW) != 0;
-	const bool is_first = !is_off && client->spill == NULL && limit_mib != 0;
-	*promised = is_first ? count_unfulfilled(client) : 0;
-	if (is_first)
-		r = adopt_overflow(client, directory, (uint64_t)limit_mib << 20);
-	if (r == 0)
-		r = is_off                  ? PLASMID_OVERFLOW_OFF
-		    : is_first              ? PLASMID_OVERFLOW_FIRST
-		    : client->spill == NULL ? PLASMID_OVERFLOW_UNPREPARED
-		                            : PLASMID_OVERFLOW_READY;
+	const int32_t state = overflow_state(client);
+	const uint32_t former = client->overflow.check;
+	limit += limit == 0; /* which would mean no limit */
+	if (state == PLASMID_OVERFLOW_UNPREPARED)
+		r = adopt_overflow(client, directory, limit);
+	if (state == PLASMID_OVERFLOW_READY && (r = pm_overflow_renew(client, directory, limit, is_shared != 0)) == 0)
+		client->overflow.limit = limit;
+	const bool is_new = client->overflow.check != former;
 	pm_exit_call(store);
-	if (r == PLASMID_OVERFLOW_FIRST)
+	if (is_new)
 		pm_orphan_directories_remove(directory, UINT32_MAX);
-	return r;
+	return r != 0 ? r : state;
 }
 
 PLASMID_API int32_t plasmid_grow_default(plasmid_store *store, uint64_t capacity) {

@@ -292,7 +292,11 @@ typedef struct pm_client {
 	uint64_t *sums;                /* valid only if superblock.sums is set */
 	pm_spill *spill;               /* NULL until the store spills or overflows, as are `locations` and `spill_files` */
 	pm_spill spill_settings;       /* directories and limits copied at open; the other fields are unused */
-	pm_overflow_settings overflow; /* a copy; zeros until the store overflows */
+	pm_overflow_settings overflow; /* a copy, with this process's own limit; zeros until the store overflows */
+	/* Its directory, for threads that do not hold the lock. A new one takes the next row, so that they can finish. */
+	char overflow_roots[PM_OVERFLOW_ROOTS][PM_SPILL_PATH];
+	uint32_t overflow_root;
+	bool is_exiting; /* the process is in its exit handler; guarded by the registry's mutex */
 	pm_disk_location *locations;
 	pm_spill_file *spill_files;
 

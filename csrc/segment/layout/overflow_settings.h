@@ -7,10 +7,16 @@
 #include "segment/layout/layout.h"
 
 #define PM_OVERFLOW_SETTINGS_AT 2304u /* offset in the page of pm_spill */
+#define PM_OVERFLOW_ROOTS 4u          /* see pm_client.overflow_roots */
 
+/* The low bits of the `wake_key` of a client that notices a new directory. In an earlier release, they are random. */
+#define PM_KEY_FOLLOWS_OVERFLOW 0x38564full
+#define PM_KEY_MARK_MASK 0xffffffull
+
+/* A second record follows, which holds the next directory while the first is being replaced. */
 typedef struct pm_overflow_settings {
-	char directory[PM_SPILL_PATH]; /* immutable, like the next two */
-	uint64_t limit;                /* maximum total size of the files, in bytes */
+	char directory[PM_SPILL_PATH];
+	uint64_t limit; /* maximum total size of the files, in bytes, for a process that has not computed its own */
 	uint32_t check;
 	uint32_t unused;
 	uint64_t last_file, last_file_check; /* once the store spills, files with a higher number are spill files */

@@ -79,6 +79,14 @@ bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch) {
 	return !pm_file_is(probe, pm_client_file_id(client)) || runs_without_lock(client, &client->records[slot]);
 }
 
+bool pm_others_active(const pm_client *client) {
+	for (uint32_t i = 0; i < client->plan.max_clients; i++)
+		if (i != client->slot && pm_load(&client->records[i].state) == PM_CLIENT_ACTIVE &&
+		    pm_client_alive(client, i, pm_load(&client->records[i].epoch)))
+			return true;
+	return false;
+}
+
 bool pm_word_stopped(const pm_client *client, uint32_t word) {
 	const uint32_t record = (word >> 20) - 1;
 	if (record >= client->plan.max_clients)

@@ -149,6 +149,9 @@ int32_t pm_refusal(const pm_client *client);
 /* Returns true if the client with this slot and epoch is alive. Only the low 20 bits of `epoch` are compared. */
 bool pm_client_alive(const pm_client *client, uint32_t slot, uint32_t epoch);
 
+/* Returns true if another process has the store open. */
+bool pm_others_active(const pm_client *client);
+
 static inline uint32_t pm_lock_word(uint32_t slot, uint32_t epoch) {
 	return (slot + 1) << 20 | (epoch & 0xfffff);
 }

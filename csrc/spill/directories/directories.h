@@ -9,8 +9,8 @@
  *   .store          tracks which processes use the subdirectory; see spill/directories/directory_owners.h
  *
  * A store that does not spill gets an overflow directory when the first call needs it (plasmid_overflow). That has the
- * index PM_OVERFLOW_DIRECTORY, and holds only what belongs to calls. If the store adopts spilling later, the files stay where
- * they are, and their numbers tell them from spill files. */
+ * index PM_OVERFLOW_DIRECTORY, and holds only what belongs to calls; process/overflow_directory.h says for how long. If the
+ * store adopts spilling later, the files stay where they are, and their numbers tell them from spill files. */
 #ifndef PM_SPILL_DIRECTORIES_H
 #define PM_SPILL_DIRECTORIES_H
 
@@ -34,7 +34,8 @@ static inline bool pm_directories_has(const pm_client *client, uint32_t index) {
 
 /* Returns the configured directory, which contains the store's subdirectory. */
 static inline const char *pm_directories_root(const pm_client *client, uint32_t index) {
-	return index == PM_OVERFLOW_DIRECTORY ? client->overflow.directory : client->spill_settings.directories[index];
+	return index == PM_OVERFLOW_DIRECTORY ? client->overflow_roots[pm_load(&client->overflow_root)]
+	                                      : client->spill_settings.directories[index];
 }
 
 uint32_t pm_directories_overflow_checksum(const pm_overflow_settings *overflow);

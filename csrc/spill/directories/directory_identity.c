@@ -133,18 +133,8 @@ void pm_identity_record(pm_client *client) {
 
 /* ---- replacing a directory ------------------------------------------------------------------------- */
 
-static bool has_other_clients(const pm_client *client) {
-	for (uint32_t i = 0; i < client->plan.max_clients; i++) {
-		const pm_client_record *record = &client->records[i];
-		if (i != client->slot && pm_load(&record->state) == PM_CLIENT_ACTIVE &&
-		    pm_client_alive(client, i, pm_load(&record->epoch)))
-			return true;
-	}
-	return false;
-}
-
-/* Returns whether any sealed object may have a copy in the directory. A rebuild recounts them. */
-static bool has_objects(const pm_client *client, uint32_t index) {
+/* A rebuild recounts them. */
+bool pm_identity_has_objects(const pm_client *client, uint32_t index) {
 	if (pm_load(&client->super->damaged) != 0)
 		return true;
 	for (uint32_t i = 1; i < PM_SPILL_FILES; i++) {
@@ -175,10 +165,10 @@ static bool may_replace(const pm_client *client, uint32_t index, const char *pat
 	 * creator wrote or, since a recreated directory lacks that, any spill files. */
 	if (HASH(word) == 0 && (pm_directory_is_original(path) || has_files(path)))
 		return true;
-	const bool is_in_place = (is_deleted && is_held) || sees_place(client, index), is_alone = !has_other_clients(client);
+	const bool is_in_place = (is_deleted && is_held) || sees_place(client, index), is_alone = !pm_others_active(client);
 	if (!is_in_place && !is_alone)
 		return false;
-	const bool is_needed = !is_deleted && has_objects(client, index);
+	const bool is_needed = !is_deleted && pm_identity_has_objects(client, index);
 	if (is_needed)
 		*first_file = pm_load_relaxed(&client->spill->numbers) + 1;
 	if (has_files(path))
@@ -188,6 +178,10 @@ static bool may_replace(const pm_client *client, uint32_t index, const char *pat
 	/* A directory that holds objects may only have been moved, so replace it only if no process can still have it
 	 * open. */
 	return is_in_place && (!is_needed || (is_alone && !is_held));
+}
+
+static uint64_t word_of(uint64_t first_file, uint64_t held) {
+	return (first_file < UINT32_MAX ? first_file : UINT32_MAX) << 32 | HASH(held);
 }
 
 /* Returns 0 if the store's directory is at its path, possibly after replacing it. Otherwise returns an errno, or -1 if
@@ -218,7 +212,7 @@ static int find(pm_client *client, uint32_t index, enum purpose purpose) {
 		}
 		if (pm_directories_recreate(client, index) != 0 || (found = open_directory(path)) == 0)
 			return errno;
-		if (pm_cas(&recorded->word, &word, (first_file < UINT32_MAX ? first_file : UINT32_MAX) << 32 | HASH(found))) {
+		if (pm_cas(&recorded->word, &word, word_of(first_file, found))) {
 			record_place(client, index);
 			hold(client, index, found);
 			return 0;
@@ -231,6 +225,29 @@ static int find(pm_client *client, uint32_t index, enum purpose purpose) {
 void pm_identity_open(pm_client *client, bool recreate) {
 	PM_FOR_EACH_DIRECTORY (client, i)
 		find(client, i, recreate ? REOPEN : READ);
+}
+
+bool pm_identity_is_found(pm_client *client, uint32_t index) {
+	return find(client, index, READ) == 0;
+}
+
+uint64_t pm_identity_first_file(const pm_client *client, uint32_t index) {
+	return FIRST_FILE(pm_load(&identity_of(client, index)->word));
+}
+
+int pm_identity_replace(pm_client *client, uint32_t index) {
+	char path[PM_SPILL_PATH_MAX];
+	uint64_t *recorded = &identity_of(client, index)->word, found;
+	poll_held(client, index);
+	const uint64_t word = pm_load(recorded);
+	const bool is_needed = (word & DELETED) == 0 && pm_identity_has_objects(client, index);
+	pm_directories_store_path(client, index, path);
+	if (pm_directories_recreate(client, index) != 0 || (found = open_directory(path)) == 0)
+		return -1;
+	pm_store(recorded, word_of(is_needed ? pm_load_relaxed(&client->spill->numbers) + 1 : FIRST_FILE(word), found));
+	record_place(client, index);
+	hold(client, index, found);
+	return 0;
 }
 
 /* ---- verdicts -------------------------------------------------------------------------------------- */
@@ -262,7 +279,7 @@ int32_t pm_identity_check_any(pm_client *client) {
 
 bool pm_identity_is_hidden(pm_client *client, uint32_t index) {
 	return find(client, index, READ) != 0 && (pm_load(&identity_of(client, index)->word) & DELETED) == 0 &&
-	       has_other_clients(client);
+	       pm_others_active(client);
 }
 
 int32_t pm_identity_file_error(pm_client *client, uint64_t number, const char *damage) {

@@ -18,6 +18,19 @@ void pm_identity_record(pm_client *client);
 void pm_identity_open(pm_client *client, bool recreate);
 void pm_identity_close(pm_client *client);
 
+/* Returns whether this process finds the store's subdirectory at its path. Creates nothing. */
+bool pm_identity_is_found(pm_client *client, uint32_t index);
+
+/* Returns whether any sealed object may have a copy in directory `index`. */
+bool pm_identity_has_objects(const pm_client *client, uint32_t index);
+
+/* Files with a lower number were written to a subdirectory that has been replaced. */
+uint64_t pm_identity_first_file(const pm_client *client, uint32_t index);
+
+/* Makes the subdirectory at the path the store's, and creates it if necessary. The caller must know that no process is left
+ * behind by that. Returns 0, or -1 with errno. */
+int pm_identity_replace(pm_client *client, uint32_t index);
+
 /* Call before writing to spill directory `index`. Creates the subdirectory if it was deleted. Errors: SPILL, DESTROYED. */
 int32_t pm_identity_check(pm_client *client, uint32_t index);
 

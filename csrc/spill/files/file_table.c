@@ -98,8 +98,7 @@ int32_t pm_file_table_begin(pm_client *client, uint64_t bytes, bool compacting) 
 	if (!compacting)
 		pm_store_relaxed(&client->shortage.file_bytes, bytes);
 	if (others + bytes > max_bytes && !pm_spills(client))
-		return pm_fail(PLASMID_E_SPILL_LIMIT, "the overflow files would exceed their limit of %llu MiB",
-		               (unsigned long long)(max_bytes >> 20));
+		return pm_fail(PLASMID_E_SPILL_LIMIT, "a file of %llu KiB does not fit", (unsigned long long)(bytes >> 10));
 	if (others + bytes > max_bytes)
 		return pm_fail(PLASMID_E_SPILL_LIMIT,
 		               "%llu more bytes would exceed the limit on disk use (spill.limit): %llu bytes, %llu of them "

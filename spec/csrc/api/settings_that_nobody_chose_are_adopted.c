@@ -70,7 +70,8 @@ static int32_t try_on_disk(plasmid_store *store, uint32_t number, plasmid_ref *r
 static void adopt_after_overflow(const char *point, bool dies_overflowing) {
 	spilling s, overflow;
 	int go[2];
-	uint32_t promised, count = 0;
+	uint32_t count = 0;
+	plasmid_overflow_place place;
 	plasmid_ref on_disk[10], refs[40];
 	spilling_begin(&s, 2);
 	spilling_begin(&overflow, 1);
@@ -80,13 +81,13 @@ static void adopt_after_overflow(const char *point, bool dies_overflowing) {
 	if (pid == 0) {
 		char byte;
 		CHECK(read(go[0], &byte, 1) == 1 && plasmid_test_crash_at(point, 1) == 0);
-		exit(plasmid_overflow(open_first(&s, CAPACITY), overflow.folders[0], 1, &promised));
+		exit(plasmid_overflow(open_first(&s, CAPACITY), overflow.folders[0], 1u << 20, 0));
 	}
 	plasmid_store *store = open_first(&s, CAPACITY);
-	CHECK(plasmid_overflow(store, "", 0, &promised) == PLASMID_OVERFLOW_UNPREPARED);
+	CHECK(plasmid_overflow_describe(store, &place) == PLASMID_OVERFLOW_UNPREPARED);
 	if (dies_overflowing)
 		finish_adopter(pid, go[1], true);
-	CHECK(plasmid_overflow(store, overflow.folders[0], 1, &promised) >= PLASMID_OVERFLOW_FIRST);
+	CHECK(plasmid_overflow(store, overflow.folders[0], 1u << 20, 0) >= PLASMID_OVERFLOW_UNPREPARED);
 	int32_t r;
 	while ((r = try_on_disk(store, count, &on_disk[count])) >= 0)
 		CHECK(++count < 10);

@@ -1,7 +1,9 @@
 import { type StoreError, StoreFullError, TableFullError } from "../../base/errors.ts";
+import { timeouts } from "../../base/timeouts.ts";
 import { formatBytes } from "../../base/units/size-text.ts";
 import type { Governor } from "../../gc/governor.ts";
 import { Code, Shortage } from "../../native/code.ts";
+import { isFull } from "../../native/failure.ts";
 import { withNormalLockWaits } from "../../native/lock-waits.ts";
 import type { Segment } from "../../native/segment.ts";
 import { coalesced, now } from "../../runtime/time/clock.ts";
@@ -152,18 +154,67 @@ export class SpaceReclaimer {
    * with `attempt(true)`, which creates the object on disk.
    */
   reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
+    const since = now();
     // Restore normal lock waits, because the caller may be the poll of another wait, whose waits are brief.
-    return withNormalLockWaits(() => this.#reclaimAsync(attempt, bytes, options));
+    const done = withNormalLockWaits(() => this.#reclaimAsync(attempt, bytes, options));
+    return options[OVERFLOWS] ? done.catch(error => Promise.reject(this.overflow.explain(error, since))) : done;
+  }
+
+  /**
+   * Like `Overflow.write`, but at the limit, collects garbage and blocks for other processes to do so, as `reclaim` does.
+   * Warns if it is the first overflow.
+   */
+  overflowNow(attempt: (onDisk: boolean) => number, bytes: number): number | undefined {
+    const write = () => this.overflow.write(attempt, bytes) ?? Code.SPILL_LIMIT;
+    let code = write();
+    try {
+      if (this.overflow.awaitsFiles) code = this.reclaim(write, 0);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+    }
+    if (code === Code.SPILL_LIMIT) return undefined;
+    this.overflow.warn(bytes);
+    return code;
+  }
+
+  // Overflows an object that the store could never hold. At the limit, waits for files that garbage or running calls hold.
+  async #overflowLarge(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
+    const { core, at } = this.#segment;
+    const write = () => this.overflow.write(attempt, bytes) ?? Code.SPILL_LIMIT;
+    let code = write();
+    const since = now();
+    let polls = 0;
+    const poll = () => {
+      this.#segment.check(core.plasmid_watch_space(at));
+      // The first poll runs on the caller's stack, which may still reference garbage.
+      if (polls++ === 0) this.#pollSoon();
+      else code = write();
+      if (polls > 1 && this.overflow.awaitsFiles) {
+        const collects = polls === 2 || now() - this.#gc.at >= SPACE_POLL_MS ? "waiter" : undefined;
+        code = this.#steps(write, code, 0, { collects, since, endsWeakPins: now() - since >= SPACE_POLL_MS });
+      }
+      this.#segment.checkLock(code);
+      const stalledMs = Math.min(now() - since, core.plasmid_overflow_age(at));
+      if (!this.overflow.awaitsFiles || stalledMs >= timeouts.overflowLimitMs) return true;
+      this.#gc.requestFromOthers();
+      this.#schedulePoll();
+      return false;
+    };
+    // A timeout that renews leaves it to `poll` to end the wait.
+    const wait = options[RENEWS] ? { signal: options.signal } : options;
+    if (this.overflow.awaitsFiles) await this.#waits.until(poll, wait);
+    if (code === Code.SPILL_LIMIT) throw this.#full(Code.STORE_FULL, bytes);
+    this.overflow.warn(bytes);
+    return code;
   }
 
   async #reclaimAsync(attempt: (onDisk: boolean) => number, bytes: number, options: SpaceOptions): Promise<number> {
     const { core, at } = this.#segment;
     const overflow = options[OVERFLOWS] ? this.overflow : undefined;
-    const written = overflow && this.#neverFits(bytes) ? overflow.write(attempt, bytes) : undefined;
-    if (written !== undefined) {
-      this.overflow.warn(bytes);
-      return written;
-    }
+    const neverFits = overflow !== undefined && this.#neverFits(bytes);
+    if (neverFits && !this.#segment.spills) return await this.#overflowLarge(attempt, bytes, options);
+    const written = neverFits ? overflow.write(attempt, bytes) : undefined;
+    if (written !== undefined) return written;
     const needed = this.#spaceNeeded(bytes, bytes);
     const since = now();
     const ticket = this.#queue.join(bytes);

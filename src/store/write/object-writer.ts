@@ -128,8 +128,7 @@ export class ObjectWriter {
         items.setOnDisk(onDisk);
         return putItems(segment, items.words, 1);
       };
-      const code = reclaimer.overflow.write(create, payloadBytes(object));
-      if (code !== undefined) reclaimer.overflow.warn(payloadBytes(object));
+      const code = reclaimer.overflowNow(create, payloadBytes(object));
       if (code !== undefined && code < 0) throw putFailure(segment, code);
       return code === undefined ? undefined : this.refOf(items);
     };

@@ -34,6 +34,8 @@ export interface PutWhenFitsOptions extends SpaceOptions {
   readonly isBare?: boolean;
   /** Whether to block and throw like `put` if the store is full, unless the value can overflow. */
   readonly blocks?: boolean | undefined;
+  /** Whether to wait asynchronously after all, if only the limit of overflow is in the way. */
+  readonly awaitsFiles?: boolean;
 }
 
 /**
@@ -199,21 +201,25 @@ export class Writer {
     }
     const object = objectOf(this.#segment, encoded, 0);
     const objects = this.#objects;
-    if (options.blocks) return this.#writeOrOverflow(object);
+    const written = options.blocks && this.#writeOrOverflow(object, options.awaitsFiles);
+    if (written) return written;
     const write = () =>
       objects.tryWrite(object) ??
       objects.retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false });
     return object.parts === undefined ? write() : objects.parts.writeThen(object, options, write);
   }
 
-  #writeOrOverflow(object: EncodedObject): ObjectRef {
+  #writeOrOverflow(object: EncodedObject, mayWait = false): ObjectRef | undefined {
     const objects = this.#objects;
     try {
       return objects.refOf(objects.write([{ ...object }]));
     } catch (error) {
-      const ref = isFull(error) && !(error instanceof TableFullError) ? objects.overflow(object) : undefined;
-      if (ref === undefined) throw error;
-      return ref;
+      const since = now();
+      if (!isFull(error) || error instanceof TableFullError) throw error;
+      const { overflow } = this.#reclaimer;
+      const ref = objects.overflow(object);
+      if (ref !== undefined || (mayWait && overflow.awaitsFiles && object.parts === undefined)) return ref;
+      throw overflow.explain(error, since);
     }
   }
 

@@ -85,6 +85,7 @@ class SpaceWait {
   readonly timeoutMs = ARGUMENT_SPACE_TIMEOUT_MS;
   readonly [OVERFLOWS] = true;
   blocks = false;
+  awaitsFiles = false;
 
   constructor(readonly isBare: boolean) {}
 }
@@ -227,6 +228,8 @@ export class CallSender {
       const isFree = kind === "submit" && (size < MIN_HELD_BYTES || attachmentOf(budget.store).segment.spills);
       bytes = isFree ? 0 : size;
       spaceWait.blocks = kind === "submit" && (isFree || bytes > budget.capacity || this.#pool.isIdle());
+      // Earlier calls release their files only once this thread has seen them end.
+      spaceWait.awaitsFiles = bytes > budget.capacity && !this.#pool.isIdle();
       return held.length === 0 && (isFree || budget.admits(bytes));
     });
     warnOfSharedMemory(mark);
