@@ -1,4 +1,4 @@
-import { FreedError, NotSealedError, ObjectLostError, TimedOutError } from "../base/errors.ts";
+import { FreedError, NotSealedError, ObjectLostError, SpillError, TimedOutError } from "../base/errors.ts";
 import { formatOf } from "../codec/wire/header.ts";
 import type { EncodedValue } from "../object/item.ts";
 import { idText, type ObjectRef } from "../object/ref.ts";
@@ -118,7 +118,7 @@ export class ObjectCopier<K> {
         return done;
       });
     } catch (error) {
-      if (!isUnreadable(error)) throw error;
+      if (!isUnreadable(this.#store, error)) throw error;
       let failed = open.pop()!.ref;
       // A value cannot be decoded without one of its parts.
       if (open.at(-1)?.parts?.has(open.at(-1)!.contained.length)) failed = open.pop()!.ref;
@@ -149,9 +149,11 @@ export class ObjectCopier<K> {
 
 /**
  * Whether an error means that an object can't be read now. NotSealedError occurs for a task's pending result and for an
- * object on another node, and TimedOutError when fetching a part from another node.
+ * object on another node, and TimedOutError when fetching a part from another node. A SpillError counts only if a restart
+ * has taken overflow files away, because it would otherwise make every later save fail.
  */
-export function isUnreadable(error: unknown): error is Error {
+export function isUnreadable(store: Store, error: unknown): error is Error {
+  if (error instanceof SpillError) return attachmentOf(store).reclaimer.overflow.hasLostFiles();
   return [FreedError, ObjectLostError, NotSealedError, TimedOutError].some(Class => error instanceof Class);
 }
 

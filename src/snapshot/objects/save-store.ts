@@ -319,7 +319,7 @@ class Saver {
       if (loss !== undefined && this.incomplete.size < MAX_REPORTED_NAMES) this.incomplete.add(label);
       return key;
     } catch (error) {
-      if (!isUnreadable(error)) throw error;
+      if (!isUnreadable(this.#store, error)) throw error;
       if (isLoss(this.#store, held, error) && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(label);
       return undefined;
     }
@@ -379,7 +379,7 @@ class Saver {
     try {
       return this.#store.holders(ref).find(({ pid, kind }) => pid === 0 && kind === "pin")?.count ?? 0;
     } catch (error) {
-      if (isUnreadable(error)) return 0;
+      if (isUnreadable(this.#store, error)) return 0;
       throw error;
     }
   }
