@@ -1,3 +1,4 @@
+import { warnOnce } from "../../base/arguments.ts";
 import {
   DirectoryUnavailableError,
   InvalidArgumentError,
@@ -252,5 +253,9 @@ async function retryLater(store: Store, result: ObjectRef, failure: Failure, cop
     await sleep(FAILURE_RETRY_MS);
     outcome = await retry(copy);
   }
-  if (outcome !== "done" && (await retry(failure.short)) === "full") pendingOf(store).fail(result, Code.LOST);
+  if (outcome === "done" || (await retry(failure.short)) !== "full") return;
+  const text = () =>
+    `A full store has no space for an error, so its caller gets an ObjectLostError: ${failure.short.data.message}`;
+  warnOnce("lost error", text, "PLASMID_ERROR_LOST");
+  pendingOf(store).fail(result, Code.LOST);
 }
