@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <sys/user.h>
 
+#include "segment/layout/table_offsets.h"
 #include "process/housekeeping.h"
 #include "segment/layout/layout.h"
 #include "support.h"
@@ -76,14 +77,23 @@ static inline uint32_t later_of(uint32_t end, uint64_t span) {
 	return other > end ? other : end;
 }
 
+/* Includes the tables that a store gets when it overflows. */
+static inline pm_plan plan_of(const segment_view *view) {
+	pm_plan plan = view->super->plan;
+	if (pm_version_has_late_spill(plan.version))
+		pm_plan_add_spill(&plan, 0);
+	return plan;
+}
+
 /* Returns the end of the used part of the heap. Restored objects and the trailers of spilled ones may lie beyond the
  * last put. */
 static inline uint32_t heap_end(const segment_view *view) {
 	const pm_superblock *s = view->super;
 	const pm_entry *entries = (const pm_entry *)(view->base + s->plan.entries_at);
-	const pm_disk_location *places = (const pm_disk_location *)(view->base + s->plan.locations_at);
+	const uint64_t locations_at = plan_of(view).locations_at;
+	const pm_disk_location *places = (const pm_disk_location *)(view->base + locations_at);
 	uint32_t end = s->touched;
-	for (uint32_t slot = 1; s->plan.locations_at != 0 && slot <= s->entries_used; slot++) {
+	for (uint32_t slot = 1; locations_at != 0 && slot <= s->entries_used; slot++) {
 		if (pm_word_state(entries[slot].word) == PLASMID_SEALED)
 			end = later_of(end, pm_packed_extent(entries[slot].start, entries[slot].granules));
 		end = later_of(later_of(end, places[slot].trailer), places[slot].target);
@@ -115,11 +125,12 @@ static inline int parts_of(const segment_view *view, part parts[PARTS]) {
 			parts[count++] = (part){s->plan.tombstones_at, lane * sizeof(pm_lane_tombstones)};
 			break;
 		}
-	if (s->plan.files_at == 0)
+	const pm_plan plan = plan_of(view);
+	if (plan.files_at == 0)
 		return count;
-	parts[count++] = (part){s->plan.spill_at, sizeof(pm_spill)};
-	parts[count++] = (part){s->plan.files_at, FILES_LOOKED_AT * sizeof(pm_spill_file)};
-	parts[count++] = (part){s->plan.locations_at, slots * sizeof(pm_disk_location)};
+	parts[count++] = (part){plan.spill_at, s->plan.files_at == 0 ? PM_PAGE : sizeof(pm_spill)};
+	parts[count++] = (part){plan.files_at, FILES_LOOKED_AT * sizeof(pm_spill_file)};
+	parts[count++] = (part){plan.locations_at, slots * sizeof(pm_disk_location)};
 	return count;
 }
 

@@ -4,6 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const folders: string[] = [];
+/** Read at once, so that no folder lies inside the one of `useTemporaryFolder`. */
+const parent = tmpdir();
 
 /** Call this once per file, after `cleanUpAfterEach`. */
 export function removeFoldersAfterEach(): void {
@@ -14,7 +16,7 @@ export function removeFoldersAfterEach(): void {
 
 /** A folder to spill to, which goes after the test. */
 export function spillFolder(): string {
-  const made = mkdtempSync(join(tmpdir(), "plasmid-spec-spill-"));
+  const made = mkdtempSync(join(parent, "plasmid-spec-spill-"));
   folders.push(made);
   return made;
 }

@@ -1,5 +1,5 @@
-/* The test steps through spills, restores, frees, compactions and the calls on oversize objects, instruction by instruction. After each change
- * of the segment, it opens a copy of segment and files as if the process had died at that point. The checker finds no fault, every object is
+/* The test steps through spills, restores, frees, compactions, the calls on oversize objects and the changes of an overflow
+ * directory, instruction by instruction. After each change of the segment, it opens a copy of segment and files as if the process had died at that point. The checker finds no fault, every object is
  * complete, and no unused file is left. After all objects are freed, no byte is used.
  *
  * Changes of files alone are between two such points. The copied files are those of the moment at which the segment changed. */
@@ -8,9 +8,12 @@
 #include "spilling.h"
 #include "stepper.h"
 
+#include "process/last_files.h"
+
 #define OBJECTS 10u
 #define HEAP (1u << 20)
 #define LARGE_WORDS (HEAP / 4 + 1000)
+#define MAPPED_WORDS 9000u /* large enough to be mapped from its file */
 #define MAX_POINTS 4000u
 #define NOBODY 7u /* a client slot that no process uses */
 
@@ -195,12 +198,66 @@ static void do_compact(void) {
 	WELL(plasmid_compact(store));
 }
 
+static void overflow_to(uint32_t folder) {
+	WELL(plasmid_overflow(store, s.folders[folder], HEAP, 1));
+	number_flags = PLASMID_ITEM_ON_DISK;
+}
+
+static void begin_overflow(void) {
+	store = spilling_open(&s);
+	make(1, 200, 1, 0);
+	overflow_to(0);
+}
+
+/* The directory of number 2 has disappeared, unnoticed by this process. */
+static void begin_hidden(void) {
+	char path[1024];
+	begin_overflow();
+	put_number(store, 2, MAPPED_WORDS, 0, NULL, 0);
+	WELL(plasmid_close(store));
+	spilling own = s;
+	own.options.spill_count = 1;
+	CHECK(spilling_files(&own, path) == 1 && unlink(path) == 0);
+	strcpy(strrchr(path, '/'), "/.store");
+	CHECK(unlink(path) == 0);
+	*strrchr(path, '/') = 0;
+	CHECK(rmdir(path) == 0);
+	store = spilling_open(&s);
+}
+
+/* Number 3 is pinned. Two other files have only this process's handles, and one of their objects contains the other. */
+static void begin_held(void) {
+	begin_overflow();
+	make(3, MAPPED_WORDS, 1, 0);
+	plasmid_item items[2];
+	for (uint32_t i = 0; i < 2; i++) {
+		items[i] = (plasmid_item){.inband = (uint64_t)(uintptr_t)&i,
+		                          .inband_bytes = sizeof i,
+		                          .references = (uint64_t)(uintptr_t)&items[0].ref,
+		                          .reference_count = i,
+		                          .flags = PLASMID_ITEM_ON_DISK | PLASMID_ITEM_TRANSIENT};
+		WELL(plasmid_put_many(store, &items[i], 1));
+	}
+}
+
+static void do_move(void) {
+	overflow_to(1);
+	CHECK(strcmp(store->client->overflow.directory, s.folders[1]) == 0);
+}
+
+static void do_exit(void) {
+	store->client->is_exiting = true;
+	pm_last_files_remove(store->client);
+	CHECK(store->client->spill->spilled == 1);
+}
+
 typedef struct operation {
 	const char *what;
 	void (*prepare)(void), (*act)(void);
-	bool unsure;  /* object 5 may or may not exist */
-	bool sums;    /* the store has checksums */
-	bool repeats; /* see is_stepped */
+	bool unsure;    /* object 5 may or may not exist */
+	bool sums;      /* the store has checksums */
+	bool overflows; /* the store does not spill */
+	bool repeats;   /* see is_stepped */
 	uint32_t
 			changes; /* if not 0, the process dies after this many changes under the lock, and the test steps through the recovery */
 } operation;
@@ -222,6 +279,9 @@ static const operation OPERATIONS[] = {
 		{.what = "put, on disk", .prepare = begin_values, .act = do_put, .unsure = true, .repeats = true},
 		{.what = "lease, from disk", .prepare = begin_large, .act = do_lease},
 		{.what = "free, from disk", .prepare = begin_large, .act = do_free, .unsure = true},
+		{.what = "overflow, moved", .prepare = begin_overflow, .act = do_move, .overflows = true},
+		{.what = "overflow, replaced", .prepare = begin_hidden, .act = do_move, .overflows = true, .repeats = true},
+		{.what = "overflow, exit", .prepare = begin_held, .act = do_exit, .overflows = true, .repeats = true},
 		{.what = "recover, spilling", .prepare = initialize, .act = do_spill, .changes = 60, .repeats = true},
 		{.what = "recover, restoring", .prepare = begin_spilled, .act = do_restore, .changes = 20},
 };
@@ -334,6 +394,12 @@ static void examine(const char *image) {
 	store = spilling_open(&other);
 	WELL(plasmid_reap(store));
 	WELL(plasmid_check(store));
+	if (now_stepped->overflows) {
+		plasmid_ref ref;
+		overflow_to(0);
+		WELL(try_number(store, 9, MAPPED_WORDS, 0, NULL, 0, &ref));
+		check_number(store, ref, 9, MAPPED_WORDS);
+	}
 	examine_objects();
 	if (now_stepped->sums)
 		verify_payloads();
@@ -396,9 +462,10 @@ static uint32_t step_through(const operation *what) {
 	uint64_t instructions = 0;
 	now_stepped = what;
 	memset(shared, 0, sizeof *shared);
-	spilling_begin(&s, 1);
+	spilling_begin(&s, what->overflows ? 2 : 1);
+	s.options.spill_count = !what->overflows;
 	s.options.capacity = HEAP;
-	s.options.max_objects = 64;
+	s.options.max_objects = what->overflows ? 4096 : 64;
 	s.options.max_clients = 8;
 	s.options.flags = what->sums ? PLASMID_OPEN_CHECKSUM : 0;
 	pid_t pid = start(what);
@@ -416,6 +483,7 @@ static uint32_t step_through(const operation *what) {
 	end_child(pid);
 	leave_segment(&view);
 	free(last.bytes);
+	s.options.spill_count = what->overflows ? 2 : 1;
 	spilling_end(&s);
 	printf("%-24s %6llu instructions, %5u deaths\n", what->what, (unsigned long long)instructions, points);
 	fflush(stdout);
