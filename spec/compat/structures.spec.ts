@@ -495,11 +495,6 @@ describe.each(LATER_RELEASES.map(release => [release.name, release] as const))("
   }, 60_000);
 
   test("results that overflowed are loaded from a snapshot", async () => {
-    using folder = temporaryFolder("snapshot");
-    const file = join(folder.path, "overflow.save");
-    writeFileSync(file, release.read("overflow.save"));
-    const store = freshStore({ capacity: "8MiB" });
-    await loadSnapshot(store, file);
-    expectOverflowedResults(store);
+    expectOverflowedResults(await loadWithLibrary("overflow"));
   });
 });
