@@ -275,6 +275,12 @@ describe("values whose classes are not looked up show their names", () => {
     ["a function", { format }, "object, 1 { format: format() }", "{ format: [Function: format] }"],
     ["a key", new Map([[Currency.USD, 1]]), "Map, 1 { Currency { code: USD }: 1 }", "Currency { code: 'USD' } => 1"],
     [
+      "a key with an error",
+      new Map([[[1, error], 2]]),
+      "Map, 1 { array, 2 { 0: 1, 1: PaymentError }: 2 }",
+      "PaymentError",
+    ],
+    [
       "an error",
       error,
       `PaymentError { message: declined, missing: Money { cents: 1, ${EUR} }, stack: ${error.stack} }`,

@@ -170,14 +170,21 @@ function textOf(value: unknown): string {
     return `${value.dtype} [${value.shape.join(", ")}]: ${firstElements(value.size, i => elementAt(value, i))}`;
   if (isNumeric(value)) return firstElements(value.length, i => value[i]);
   if (value instanceof OpaqueName) return truncate(shortName(value));
-  if (value instanceof OpaqueValue || value instanceof Error) {
-    const { type, entries } = containerOf(value)!;
-    const members = entries({ bytes: 0 })
-      .take(MAX_CHILDREN)
-      .map(([key, member]) => `${key}: ${containerOf(member)?.type ?? textOf(member)}`);
-    return truncate(`${type} { ${members.toArray().join(", ")} }`);
-  }
+  // Bun.inspect would show the encoding of an instance, and for an error it reads the file that the stack names.
+  const isFlat = Array.isArray(value) && value.every(element => typeof element !== "object");
+  const container = isFlat ? undefined : containerOf(value);
+  // A Map could be its own key.
+  if (container !== undefined) return value instanceof Map ? container.type : truncate(lineOf(container));
   return truncate(Bun.inspect(value, { depth: 2 }).replace(/\s+/g, " "));
+}
+
+/** Formats a container that is the key of a Map, without its nested containers. */
+function lineOf({ type, entries }: Container): string {
+  const members = Array.from(entries({ bytes: 0 }).take(MAX_CHILDREN), ([key, member]) => {
+    const node = nodeOf(member);
+    return `${key}: ${node.text ?? node.ref ?? node.type}`;
+  });
+  return `${type} { ${members.join(", ")} }`;
 }
 
 function firstElements(length: number, at: (index: number) => unknown): string {
