@@ -1,7 +1,7 @@
 /** Entries whose classes the reader no longer has. spec/store/combined/deploys.ts also moves real modules. */
 import { expect, test } from "bun:test";
 import { register, registerSerializer, unregister } from "../../src/codec/index.ts";
-import { SharedMap } from "../../src/collections/index.ts";
+import { SharedList, SharedMap } from "../../src/collections/index.ts";
 import { warnings } from "../snapshot/support.ts";
 import { cleanUpAfterEach, freshCache, sameCache } from "./caches.ts";
 
@@ -31,6 +31,9 @@ const VALUES: Record<string, (Money: Money) => unknown> = {
   "an instance beside a large array": Money => [new Uint8Array(100_000), new Money(7)],
   "a class": Money => Money,
   "a collection": Money => SharedMap.from(rows(Money, 10).entries()),
+  "a collection of one": Money => ({ list: SharedList.from([new Money(7)]) }),
+  "a changed collection": Money => SharedMap.from<string, unknown>([["z", 1]]).with([["a", new Money(7)]]),
+  "the end of a collection": Money => SharedList.from([...Array(1000).keys(), ...rows(Money, 2)]),
   "a collection with parts": Money => SharedMap.from(rows(Money, 20_000).entries()).with([[1, rows(Money, 1)[0]!]]),
 };
 
@@ -83,7 +86,19 @@ test("an entry that its serializer no longer understands is a miss", async () =>
   cache.set("k", { point: new Point() });
   using warned = warnings();
   expect(await cache.getOrSet("k", () => "new")).toBe("new");
-  expect([...warned]).toEqual([expect.stringMatching(/class Point .*expected two numbers/)]);
+  expect([...warned]).toEqual([expect.stringMatching(/needs Point .*expected two numbers/)]);
+});
+
+test("the first entries of a collection are decoded only once, to find a missing serializer", () => {
+  const cache = freshCache<SharedList<unknown>>();
+  const release = deployed();
+  let decodes = 0;
+  registerSerializer(release.Money, { serialize: () => 0, deserialize: () => new release.Money(++decodes) });
+  cache.set("k", SharedList.from(rows(release.Money, 1000)));
+  expect([cache.get("k")?.length, cache.get("k")?.length, decodes]).toEqual([1000, 1000, 64]);
+  release[Symbol.dispose]();
+  using _ = warnings();
+  expect(sameCache(cache).get("k")).toBeUndefined();
 });
 
 test.each(Object.keys(VALUES).slice(0, 4))("%s is not decoded once it has expired", async kind => {

@@ -1,8 +1,10 @@
 import { shortName } from "../codec/automatic/name.ts";
 import type { Name } from "../codec/classes/callable.ts";
 import type { ReaderOptions } from "../codec/classes/resolver.ts";
+import { DECODES_LAZILY } from "../codec/classes/serializers.ts";
 import type { Composite } from "../codec/extension.ts";
 import { DecodeError, Decoder } from "../codec/index.ts";
+import { EXT_REDUCED } from "../codec/wire/constants.ts";
 import { envelopeOf } from "../codec/wire/envelope.ts";
 import { type Entry, unpackEntry } from "./entry.ts";
 import { EntryBytes } from "./entry-bytes.ts";
@@ -12,6 +14,10 @@ import { EntryBytes } from "./entry-bytes.ts";
  * the first class is looked up, and in a message of this size before anything is decoded.
  */
 const CHECK_FIRST_BYTES = 1 << 14;
+
+/** A collection decodes its entries later. This many are decoded at once, the first time that a thread reads it. */
+const TRIED_ENTRIES = 64;
+const MAX_TRIED_VALUES = 1 << 16;
 
 /** Takes the place of an entry's value that was not decoded. */
 export class Undecoded {
@@ -33,6 +39,11 @@ export class EntryDecoder extends Decoder {
   #source: Uint8Array | undefined;
   #entryBytes: EntryBytes | undefined;
   #isChecked = false;
+  /** Identifies the entry that is being decoded, once it has been checked. */
+  #createdAt: number | undefined;
+  #hasTried = false;
+  /** The `createdAt` of the entries whose collections have been tried. */
+  readonly #tried = new Set<number | undefined>();
   /** The class or builder that is being looked up or called. */
   #className: string | undefined;
 
@@ -48,10 +59,12 @@ export class EntryDecoder extends Decoder {
     buffers: ArrayLike<ArrayBufferLike | Uint8Array> | null,
     references: ArrayLike<unknown> | null,
   ): unknown {
-    this.#isChecked = false;
+    this.#isChecked = this.#hasTried = false;
     try {
       if (end - start >= CHECK_FIRST_BYTES) this.#check(source, start, end);
-      return super.decodeFrom(source, start, end, buffers, references);
+      const value = super.decodeFrom(source, start, end, buffers, references);
+      if (this.#hasTried) this.#tried.add(this.#createdAt);
+      return value;
     } catch (error) {
       const packed = error === DEAD || error instanceof DecodeError ? this.#header(source, start, end) : undefined;
       const className = this.#className;
@@ -71,16 +84,28 @@ export class EntryDecoder extends Decoder {
 
   override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
     try {
-      return super.create(type, fields, slot, at);
+      const object = super.create(type, fields, slot, at);
+      if (type.code === EXT_REDUCED && DECODES_LAZILY in (fields[0] as object)) this.#try(object as Iterable<unknown>);
+      return object;
     } catch (error) {
       this.#className = fields.find(field => typeof field === "function")?.name;
       throw error;
     }
   }
 
+  // The collection itself checks the classes of its shapes. That misses those with a serializer, or with one instance.
+  #try(collection: Iterable<unknown>): void {
+    if (this.#tried.has(this.#createdAt)) return;
+    if (this.#tried.size >= MAX_TRIED_VALUES) this.#tried.clear();
+    this.#hasTried = true;
+    let count = 0;
+    for (const _ of collection) if (++count === TRIED_ENTRIES) break;
+  }
+
   #check(source: Uint8Array, start: number, end: number): void {
     this.#isChecked = true;
     const entry = unpackEntry(this.#header(source, start, end));
+    this.#createdAt = entry?.createdAt;
     if (entry !== undefined && !this.#isAlive(entry)) throw DEAD;
   }
 
