@@ -78,14 +78,27 @@ test("a long backlog causes a limited number of errors", async () => {
   expect(channel.length).toBe(300);
 });
 
-test("skipped messages leave room for new ones in a channel that drops the oldest", async () => {
-  using channel = Channel.open(freshStore(), "orders", { capacity: 2, overflow: "drop-oldest" });
-  await sendOld(channel, [new Order(1), new Order(2)]);
-  using _ = warnings();
-  const received: unknown[] = [];
-  const loop = drain(channel, received);
-  await until(() => received.length === 2 && channel.info().running === 1);
-  await channel.send("new");
-  await channel.end();
-  expect([await loop, channel.dropped]).toEqual([["error", "error", "new"], 1]);
-});
+test.each(["wait", "drop-oldest", "error"] as const)(
+  "skipped messages that would fill a channel become dead letters (overflow: %s)",
+  async overflow => {
+    const store = freshStore();
+    using channel = Channel.open(store, "orders", { capacity: 2, overflow });
+    await sendOld(channel, [new Order(1), new Order(2)]);
+    using _ = warnings();
+    const received: unknown[] = [];
+    const loop = drain(channel, received);
+    for (const message of ["a", "b", "c"]) {
+      await until(() => received.length >= 2 && channel.length === 1);
+      await channel.send(message);
+    }
+    await channel.end();
+    expect([await loop, channel.length, channel.dropped]).toEqual([["error", "error", "a", "b", "c"], 1, 0]);
+
+    register("Order", Order);
+    using moved = Channel.open(store, "orders-undecodable");
+    expect((await moved.peek()).map(({ value, failure }) => [value, failure?.source])).toEqual([
+      [new Order(2), "orders"],
+    ]);
+    expect(await drain(channel)).toEqual(["order 1"]);
+  },
+);

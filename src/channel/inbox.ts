@@ -1,4 +1,5 @@
 import { warnOnce } from "../base/arguments.ts";
+import { attempt } from "../base/attempt.ts";
 import { LockTimeoutError } from "../base/errors.ts";
 import { DecodeError } from "../codec/index.ts";
 import { Code } from "../native/code.ts";
@@ -426,16 +427,27 @@ export class Inbox {
   #mustReport({ row, attempts, error }: Received): boolean {
     if (attempts === 1 && this.#setAside < MAX_REPORTED_MESSAGES) return true;
     const calls = this.#calls;
-    const { capacity, overflow } = calls.options;
-    // A sender drops no message that is held, so a channel that is full of these would drop every new one.
-    if (overflow === "drop-oldest" && calls.state().length >= capacity) calls.reject(this.#row, row);
-    else this.#setAside++;
     const what = `the channel ${JSON.stringify(calls.name)} of the store "${this.#store.name}"`;
+    const deadLetter = `${calls.name}-undecodable`;
+    // Senders would wait forever if held messages filled the channel.
+    const isFull = calls.state().running >= calls.options.capacity;
+    if (!isFull || !this.#moveAside(deadLetter, row, attempts, error)) this.#setAside++;
     const text = () =>
-      `This process skips the messages of ${what} that it can't decode. They stay in the channel and count toward ` +
-      `its capacity. They are delivered again when this loop ends: ${(error as Error).message}`;
+      `This process skips the messages of ${what} that it can't decode. They are delivered again when this loop ends. ` +
+      `Those that would fill the channel move to ${JSON.stringify(deadLetter)}. ${(error as Error).message}`;
     warnOnce(`undecodable messages in ${what}`, text, "PLASMID_UNDECODABLE");
     return false;
+  }
+
+  // Returns false if the dead-letter channel can't be opened, as in a full store.
+  #moveAside(deadLetter: string, row: number, attempts: number, error: unknown): boolean {
+    const limits = { maxAttempts: attempts, deadLetter, timeoutMs: Infinity };
+    const deadLetters = attempt(() => new DeadLetters(this.#store, this.#calls, limits));
+    try {
+      return deadLetters?.reject(this.#row, row, attempts, error) ?? false;
+    } finally {
+      deadLetters?.close();
+    }
   }
 
   // The core would also wait for the messages of other receivers, which may in turn be waiting for this one's.
