@@ -20,8 +20,8 @@ import { follow, MERGES, updateInTurn, updates } from "./updates.ts";
 import { type Generated, KIB, MIB, paddedShape, shapeWithCollections } from "./values.ts";
 import { type Action, type Feature, World } from "./world.ts";
 
-/** The pool closes before the objects are freed. */
-const BY_NAME = { calls, objects, updates, channels, counters, limiters, cache, orders, snapshots, starts, deploys };
+/** The pool closes, and values without a class go, before the other objects are read and freed. */
+const BY_NAME = { calls, deploys, objects, updates, channels, counters, limiters, cache, orders, snapshots, starts };
 const FEATURES: readonly Feature[] = Object.values(BY_NAME);
 const FEATURE_NAMES = Object.keys(BY_NAME) as (keyof typeof BY_NAME)[];
 const COMMANDS = FEATURES.flatMap(feature => Object.entries(feature.commands));

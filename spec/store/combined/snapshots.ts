@@ -14,6 +14,8 @@ import { command, type Feature, type Saved, SLACK, type World } from "./world.ts
 
 export const MAX_CAPACITY = (isSharedMemorySmall ? 16 : 64) * MIB;
 
+const CACHE_SLACK = MIB / 8;
+
 const anyTemporary = fc.constantFrom("same", "emptied", "moved");
 type Temporary = Generated<typeof anyTemporary>;
 
@@ -120,7 +122,8 @@ export async function reboot(world: World, shrinks: boolean, first?: () => Promi
     const { mayLack, cache } = world.model;
     mayLack.names ||= 2 * statSync(fileOf(world)).size + SLACK > world.capacity;
     const cacheBytes = total(cache.values().map(({ truth }) => footprintOf(truth))).bytes;
-    mayLack.cache ||= 2 * cacheBytes > world.config.cacheCapacity;
+    // A load copies each entry once more, and the cache's tables and the other features' entries take space too.
+    mayLack.cache ||= 2 * (cacheBytes + CACHE_SLACK) > world.config.cacheCapacity;
   }
   await start(world, first);
   await world.checkAll();
