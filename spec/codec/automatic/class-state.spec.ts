@@ -40,6 +40,20 @@ const project = new Project({
     const round = n => Math.round(n);
     export class Direct { get gross() { return round(100 * (1 + vat)) + join("").length - 1; } }
     export class Indirect { get gross() { return rates.gross(100); } }`,
+  "money.js": `
+    export class Money {
+      static made = 0;
+      static vat = 0;
+      #net;
+      constructor(net = 100) { Money.made++; this.#net = net; }
+      [Symbol.for("plasmid.reduce")]() { return [Money, [this.#net]]; }
+      equals(other) { return this.#net === other.#net; }
+      get gross() { return this.#net * (1 + Money.vat); }
+    }
+    export class Format {
+      static parse = text => { const unit = "EUR"; return text + unit; };
+      static parts = { big(n) { /* or more */ return n > 1000000 ? true : undefined; } };
+    }`,
   "rates.js": `export let vat = 0; export const raise = () => (vat = 0.25); export const gross = net => net * (1 + vat);`,
 });
 
@@ -102,5 +116,27 @@ describe.each(PAIRS)("an exported class that %s sends as code to %s", (writer, r
       warned: copied,
     });
     expect(await run(reader, `raise(); ${READ}`)).toMatchObject({ gross: [125, 125], copied: [], warned: [] });
+    const uncaptured = `import { Direct, Indirect } from "./captured.js"; const classes = [Direct, Indirect]; ${READ}`;
+    expect((await project.run(reader, uncaptured)).warned).toEqual([
+      expect.stringMatching(/own class Direct, and ignores the sender's values of vat, because/),
+      expect.stringMatching(/own class Indirect, and ignores the sender's values of rates, because/),
+    ]);
   });
+
+  test("is the reader's own if it compares private fields, and only a counter differs", async () => {
+    const imports = `import { Money } from "./money.js";`;
+    const program = `${imports} const stored = await load({ code: true });
+      await print([stored.gross, await failure(() => new Money().equals(stored)) === undefined, warnings]);`;
+    await project.run(writer, `${imports} save(new Money(), { code: true });`);
+    expect(await project.run(reader, program)).toEqual([100, true, [expect.stringContaining("static counters")]]);
+    await project.run(writer, `${imports} Money.vat = 0.25; save(new Money(), { code: true });`);
+    expect(await project.run(reader, program)).toEqual([125, false, [expect.stringContaining("are not shared")]]);
+  });
+});
+
+test("Bun recognizes its static functions in the source that Node.js has sent", async () => {
+  const imports = `import { Format } from "./money.js";`;
+  await project.run("node", `${imports} save(Format, { code: true });`);
+  const program = `${imports} await print([await load({ code: true }) === Format, warnings]);`;
+  expect(await project.run("bun", program)).toEqual([true, []]);
 });

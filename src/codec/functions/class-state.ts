@@ -20,7 +20,7 @@ export const UNIQUE = 1;
 const MAX_PARTS = 10_000;
 
 /** Whether a class reads #private members of other instances. That throws if they belong to another copy of it. */
-function needsOneCopy(type: Function): boolean {
+export function needsOneCopy(type: Function): boolean {
   const parent = parentOf(type);
   if (/(?<!\bthis)\.#|#[\w$]+ in\b/.test(Function.prototype.toString.call(type))) return true;
   return typeof parent === "function" && needsOneCopy(parent);

@@ -1,10 +1,15 @@
-// Lists the state of a decoded function and of this process's counterpart, so that the two can be compared.
+// Compares the state of a decoded class with that of this process's counterpart.
 
 import { isModuleNamespaceObject } from "node:util/types";
+import { attempt } from "../../base/attempt.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
+import { normalizedSource } from "../../runtime/values/normalized-source.ts";
+import { escaped, IDENTIFIER } from "../automatic/members.ts";
 import type { Callable } from "../classes/callable.ts";
 import { isClassLike, isObject } from "../classes/intrinsics.ts";
+import type { DecodeContext } from "../context.ts";
 import { captured, type Environment, isScope } from "./environment.ts";
+import { decodedImports } from "./environment-type.ts";
 import { followLinks } from "./live-imports.ts";
 import { dataOf, membersOf, parentOf } from "./members.ts";
 import { restoredSource } from "./restore-names.ts";
@@ -24,22 +29,52 @@ const FORMATTING = /"([^"\n]*)"|'([^'\n]*)'|\(([\w$]+)\s*\)(?=\s*=>)|[\s;]/g;
 
 type Lists = [sent: unknown[], own: unknown[]];
 
-/** Returns the static fields, parent and captured variables of each. Variables that only one side captures are unknown. */
-export function statesOf(sent: Sent, own: Function): Lists {
-  const environment = captured(own);
-  const names = sourceOf(own).free.filter(name => environment?.find(name) && sent.environment?.find(name));
-  const listOf = ({ members, parent, environment }: Sent) => [
-    parent,
-    ...dataOf(members),
-    ...names.map(name => plainValue(followLinks(environment!.find(name)!.read())[name])),
-  ];
-  return [listOf(sent), listOf(partsOf(own))];
+/** One comparison of a class in a message with this process's own. */
+export class StateComparison {
+  /** The variables that only the sender captures, whose values here are unknown. */
+  readonly unseen: Set<string> = new Set();
+  readonly #skipsCounters: boolean;
+
+  constructor(skipsCounters: boolean) {
+    this.#skipsCounters = skipsCounters;
+  }
+
+  isSame(sent: Sent, own: Function, decoder: DecodeContext): boolean {
+    const listFunctions = (copy: Callable, own: Callable) =>
+      isSameFunction(copy, own) ? this.#statesOf(partsOf(copy), own) : null;
+    return attempt(() => decoder.isSame(...this.#statesOf(sent, own), listFunctions)) === true;
+  }
+
+  /** Returns the static fields, parent and captured variables of each. */
+  #statesOf(sent: Sent, own: Function): Lists {
+    const environment = captured(own);
+    const { free, text } = sourceOf(own);
+    const read = (from: Environment | null, name: string) => plainValue(followLinks(from!.find(name)!.read())[name]);
+    const names = free.filter(name => sent.environment?.find(name));
+    for (const name of names)
+      if (!environment?.find(name) && !isStateless(read(sent.environment, name))) this.unseen.add(name);
+    const isCounted = (key: unknown) => !(this.#skipsCounters && isCounter(key, text));
+    const listOf = (parts: Sent) => [
+      parts.parent,
+      ...dataOf(parts.members).filter((_, i, data) => isCounted(data[i - (i % 2)])),
+      ...names.filter(name => environment?.find(name)).map(name => read(parts.environment, name)),
+    ];
+    return [listOf(sent), listOf(partsOf(own))];
+  }
 }
 
-/** Like `statesOf`, for a function that the state refers to. Returns null if the two are different functions. */
-export function functionStatesOf(copy: Callable, own: Callable): Lists | null {
-  if (isNative(copy) || isNative(own)) return null;
-  return identityOf(copy) === identityOf(own) ? statesOf(partsOf(copy), own) : null;
+/** Whether a class increments a static field, as it does to count or number its instances. */
+function isCounter(key: unknown, text: string): boolean {
+  if (typeof key !== "string" || !IDENTIFIER.test(key)) return false;
+  const field = `\\.${escaped(key)}(?![\\w$.[])`;
+  return new RegExp(`${field}\\s*\\+(?:\\+|=\\s*1(?![\\d.]))|\\+\\+[\\w$.]+${field}`).test(text);
+}
+
+/** Whether a decoded value is a module's export, or a function without variables and fields. */
+function isStateless(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  if (decodedImports.has(value)) return true;
+  return typeof value === "function" && captured(value) === null && dataOf(membersOf(value)).length === 0;
 }
 
 function partsOf(fn: Function): Sent {
@@ -47,10 +82,16 @@ function partsOf(fn: Function): Sent {
 }
 
 /** The reader's methods replace the sender's, so a class counts by its name. Runtimes format the same source differently. */
-function identityOf(fn: Function): string {
-  if (isClassLike(fn)) return fn.name;
-  const text = preparedText(restoredSource(fn), name => captured(fn)?.find(name)?.read()[name]);
-  return text.replace(FORMATTING, "$1$2$3");
+function isSameFunction(copy: Callable, own: Callable): boolean {
+  if (isNative(copy) || isNative(own)) return false;
+  if (isClassLike(copy) || isClassLike(own)) return isClassLike(copy) === isClassLike(own) && copy.name === own.name;
+  const isSameAfter = (normalize: (text: string) => string) =>
+    normalize(textOf(copy)).replace(FORMATTING, "$1$2$3") === normalize(textOf(own)).replace(FORMATTING, "$1$2$3");
+  return isSameAfter(text => text) || isSameAfter(normalizedSource);
+}
+
+function textOf(fn: Function): string {
+  return preparedText(restoredSource(fn), name => captured(fn)?.find(name)?.read()[name]);
 }
 
 function plainValue(value: unknown): unknown {
