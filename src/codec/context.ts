@@ -86,6 +86,8 @@ export interface DecodeContext extends BackReferenceReader {
   restartWithCopyOf(type: object): never;
   /** Whether the decoded parts of a class equal those of this process, so that they can be dropped. */
   isSame(decoded: object, existing: object, listFunctions: FunctionLister): boolean;
+  /** Warns, or fails with `checksClasses`, if an object that is restored without its constructor lacks private members. */
+  checkRestoredClass(type: unknown): void;
   readKey(): string | null;
   readExtSize(lead: number): number;
   /** Creates the object of a `Composite`. */

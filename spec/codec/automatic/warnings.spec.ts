@@ -97,6 +97,34 @@ describe.each(EACH)("one warning for each class, on %s", runtime => {
       ${printWarnings(/The class (\w+) has private members/)}`;
     expect(await project.run(runtime, program)).toEqual(["Account", "Ledger", "Meter", "Refused", "Savings"]);
   });
+
+  test("that has gained private members, which is a miss in a cache until it is set again", async () => {
+    const program = `
+      import { Cache } from "plasmid-store/cache"; import { SharedList } from "plasmid-store/collections";
+      import { Account, Ledger, Meter, Refused, Row } from "./cached.js";
+      class Step { #next() {} } register("Step", Step);
+      const cache = Cache.open("deployed", { capacity: "4MiB" });
+      const values = [new Account(), new Meter(), SharedList.from([new Row()]), new Ledger(), new Refused(), new Step()];
+      const computed = [];
+      for (const [i, value] of [...values.entries(), ...values.entries()])
+        await cache.getOrSet("k" + i, () => (computed.push(i), value));
+      await print([computed, warnings]);`;
+    const source = (field: string, method: string) => `
+      export class Account { ${field} } export class Meter { ${method} } export class Row { ${field} }
+      export class Ledger extends Map { ${field} } export class Refused extends Error { ${field} }`;
+    const reducer = `[Symbol.for("plasmid.reduce")]() { return [this.constructor, []]; }`;
+    project.write({ "cached.js": source("", "") });
+    await project.run(runtime, program);
+    project.write({ "cached.js": source(`#secret; ${reducer}`, `#step() {} ${reducer}`) });
+    const [computed, warned] = await project.run(runtime, program);
+    expect(computed).toEqual([0, 1, 2, 3, 4]);
+    expect(warned.slice(0, 3)).toEqual(
+      ["Account", "Meter", "Row"].map(name =>
+        expect.stringMatching(new RegExp(`^PLASMID_UNDECODABLE .*The class ${name} has private.*throw. Replace the`)),
+      ),
+    );
+    expect(warned.join()).not.toContain("LOSSY_VALUE");
+  });
 });
 
 describe.each(EACH)("a small SharedArrayBuffer on %s", runtime => {

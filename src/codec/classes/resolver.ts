@@ -34,7 +34,10 @@ export interface ReaderOptions extends ResolveOptions {
   importer?: Importer | undefined;
   /** Rejects automatic names with this advice, even with `unknown`, and drops the hints that have one. */
   refusal?: string | undefined;
-  /** Makes a collection look up the classes of its shapes when it is decoded, instead of when an entry is read. */
+  /**
+   * Refuses an instance whose class has gained private members, and makes a collection look up the classes of its shapes
+   * when it is decoded, instead of when an entry is read.
+   */
   checksClasses?: boolean;
   /** Replaces each object that decodes its parts later. */
   rebuild?: ((value: object) => object) | undefined;

@@ -1,9 +1,10 @@
+import { warnOnce } from "../../base/arguments.ts";
 import type { Name } from "../classes/callable.ts";
 import type { ReaderOptions } from "../classes/resolver.ts";
 import type { DecodeContext, FunctionLister } from "../context.ts";
 import type { Composite } from "../extension.ts";
 import { discardCopies, discardStatics } from "../registry/own-constants.ts";
-import { checkRestoredClass } from "../registry/private-state.ts";
+import { gainedMembersReason } from "../registry/private-state.ts";
 import { matchContents } from "../registry/same-contents.ts";
 import { everySecond } from "../shapes/keys.ts";
 import type { ReadShape, ReadShapes } from "../shapes/read-shapes.ts";
@@ -120,7 +121,7 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
     }
     if (object === null) return this.failFields(type, at);
     if (type.code === c.EXT_INSTANCE && fields[1] !== this.checkedClass) {
-      checkRestoredClass(fields[1], this.code);
+      this.checkRestoredClass(fields[1]);
       // A class that was sent as code must not outlive its message.
       if (!this.code) this.checkedClass = fields[1];
     }
@@ -138,6 +139,14 @@ export abstract class CompositeReader extends BackReferenceReader implements Dec
     }
     if (result === false) this.failFields(type, at);
     return result === true ? object : result;
+  }
+
+  /** @internal */
+  checkRestoredClass(type: unknown): void {
+    const reason = gainedMembersReason(type, this.code);
+    if (reason === null) return;
+    if (this.options?.checksClasses) this.fail(reason);
+    warnOnce(reason, undefined, "PLASMID_LOSSY_VALUE");
   }
 
   /** @internal */

@@ -12,7 +12,7 @@ import { nativeAncestor, ownConstructor, rebuildAdvice } from "../classes/unsupp
 import type { DecodeContext, TypeOptions } from "../context.ts";
 import { isBuiltinPrototype, isPlainError } from "../types/error.ts";
 import { basePrototypeOf } from "./by-prototype.ts";
-import { checkRestoredClass, hasPrivateMembers, hasPrivateState } from "./private-state.ts";
+import { hasPrivateMembers, hasPrivateState } from "./private-state.ts";
 import { matchContents } from "./same-contents.ts";
 
 /** Holds the automatic name of the class that an error, or an object in it, had before it became plain. */
@@ -108,6 +108,6 @@ function setHintedClass(object: object, text: string, decoder: DecodeContext): b
   const base = basePrototypeOf(prototype);
   if (base === null && nativeAncestor(Object.create(prototype)) !== null) return false;
   if ((base ?? Object.prototype) !== Object.getPrototypeOf(object)) return false;
-  checkRestoredClass(type, false);
+  decoder.checkRestoredClass(type);
   return Reflect.setPrototypeOf(object, prototype);
 }

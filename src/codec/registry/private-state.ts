@@ -1,5 +1,4 @@
 import * as types from "node:util/types";
-import { warnOnce } from "../../base/arguments.ts";
 import { attempt } from "../../base/attempt.ts";
 import { portableKey } from "../../runtime/values/emitters.ts";
 import { isNative } from "../../runtime/values/is-native.ts";
@@ -47,16 +46,24 @@ export const hasPrivateMembers: (type: Callable) => boolean = inheritedTest(
 
 const checkedClasses = new WeakSet<object>();
 
-/** Warns if the class of a decoded object has private members. Writers refuse those, so it has gained them since. */
-export function checkRestoredClass(type: unknown, code: boolean): void {
-  if (checkedClasses.has(type as object) || typeof type !== "function") return;
-  checkedClasses.add(type);
+/**
+ * Explains that the class of a decoded object has private members, or returns null. Writers refuse those, so it has
+ * gained them since.
+ */
+export function gainedMembersReason(type: unknown, code: boolean): string | null {
+  if (checkedClasses.has(type as object) || typeof type !== "function") return null;
   const known = type as Callable;
   // Writers accept private methods if the class is registered or sent as code, and have warned already.
   const hasGained = () => hasPrivateState(known) || (!code && nameOf(known) === undefined && hasPrivateMembers(known));
-  if (!attempt(hasGained)) return;
-  const warning = `The class ${type.name} has private members that it lacked when a value was stored. A read runs no constructor, so the methods that use them throw. Use ordinary properties, or give the class a method Symbol.for("plasmid.reduce") and replace the stored values with new instances.`;
-  warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
+  if (!attempt(hasGained)) {
+    checkedClasses.add(type);
+    return null;
+  }
+  const remedy =
+    customOf(Object.create(type.prototype)) === null
+      ? 'Use ordinary properties, or give the class a method Symbol.for("plasmid.reduce") and replace'
+      : "Replace";
+  return `The class ${type.name} has private members that it lacked when a value was stored. A read runs no constructor, so the methods that use them throw. ${remedy} the stored values with new instances.`;
 }
 
 /** Explains why an instance may not work if it is restored from its properties; null if no reason is known. */

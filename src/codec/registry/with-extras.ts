@@ -18,7 +18,6 @@ import {
 } from "./extras.ts";
 import { applyClassHint, CONSTANT_HINT, hintsOf, isHintKey } from "./hints.ts";
 import { applyConstantHint } from "./own-constants.ts";
-import { checkRestoredClass } from "./private-state.ts";
 
 const EXTENSIBLE = 0;
 const NON_EXTENSIBLE = 1;
@@ -112,7 +111,7 @@ export const withExtras: Composite = {
       // The class must extend the built-in type that was actually decoded.
       if (basePrototypeOf(prototype) !== Object.getPrototypeOf(object)) return false;
       Object.setPrototypeOf(object, prototype);
-      checkRestoredClass(type, decoder.code);
+      decoder.checkRestoredClass(type);
     }
     let accessors: unknown[] | undefined;
     let constant: string | undefined;
