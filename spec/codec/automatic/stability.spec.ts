@@ -56,6 +56,15 @@ const STABLE = {
   "node_modules/split/dist/chunks/1.2.3/inner.js": LISTED,
 };
 
+// The names of files in src/ are not examined, so each is also tested where a compiler would put it.
+for (const [file, text] of Object.entries(STABLE))
+  if (/^src\/(?:chunks\/|[^/]+$)/.test(file)) Object.assign(STABLE, { [file.replace("src/", "lib/")]: text });
+Object.assign(STABLE, {
+  "src/order-V2Schema.js": WRITTEN,
+  "src/pdf-ISO32000.js": LISTED,
+  "src/driver-ST7789VW.cjs": COMMON_JS,
+});
+
 const project = new Project({
   ...UNSTABLE,
   ...STABLE,

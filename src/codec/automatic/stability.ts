@@ -16,6 +16,8 @@ export function instabilityOf({ module, path }: Site): string | undefined {
   const release = module.isInstalled ? undefined : directories.find(isRelease);
   if (release !== undefined)
     return `the directory ${release} seems to belong to one release, and has no package.json with a name`;
+  // Bundlers write their files elsewhere.
+  if (!module.isInstalled && directories[0] === "src") return undefined;
   const stem = posix.basename(file);
   if (hasHash(stem, module) || (!module.isInstalled && VERSION.test(stem)))
     return "the name of that file seems to contain a hash or a version";
