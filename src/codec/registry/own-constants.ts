@@ -60,7 +60,7 @@ function watchForChange(own: object, parts: ReadonlyMap<object, object>, place: 
   queueMicrotask(() => {
     watched.delete(own);
     if (!attempt(hasChanged)) return;
-    const warning = `The constant ${shownName(own, place)} was modified after an update had read it, which affects every value that has it. Freeze it and the objects that it holds, and modify only copies.`;
+    const warning = `The constant ${shownName(own, place)} was modified after an update had read it, which affects every value that has it. Freezing it does not protect the objects that it holds, so modify only deep copies, or store a new instance instead.`;
     warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
   });
 }
@@ -75,7 +75,7 @@ function warnOfDefault(copy: object, own: object, place: string): void {
   queueMicrotask(() => {
     if (firstCopies.get(own) !== copy) return;
     firstCopies.set(own, null);
-    const warning = `The constant ${shownName(own, place)} is not frozen, and its class has no other, so it may be a default that the program changes. The reader gets a copy, which is not identical to it. To keep its identity, call Object.freeze on it and on the objects that it holds. If it is a default, store a copy of it instead.`;
+    const warning = `The constant ${shownName(own, place)} is not frozen, and its class has no other, so it may be a default that the program changes. The reader gets a copy, which is not identical to it. If it is a default, store a copy of it instead. If nothing in it ever changes, call Object.freeze on it and on every object in it, to keep its identity. Freezing is shallow: all reads of a frozen constant share its arrays, Maps and other objects.`;
     warnOnce(warning, undefined, "PLASMID_LOSSY_VALUE");
   });
 }
