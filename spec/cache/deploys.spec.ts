@@ -57,9 +57,7 @@ for (const decoded of ["fresh", "shared"] as const)
       expect(await cache.getOrSet(key, ({ stale }) => stale ?? "new")).toBe("new");
       expect(cache.get(key)).toBe("new");
     }
-    // All collections have one class, and so share a warning.
-    if (!kind.includes("collection") || warned.length > 0)
-      expect([...warned]).toEqual([expect.stringContaining(release.name)]);
+    expect([...warned]).toEqual([expect.stringContaining(release.name)]);
   });
 
 test("update, expire and delete work on an entry whose class is missing", () => {

@@ -83,12 +83,14 @@ export class EntryDecoder extends Decoder {
   }
 
   override create(type: Composite, fields: readonly unknown[], slot: number, at: number): object {
+    const [build] = fields;
+    const isCollection = type.code === EXT_REDUCED && typeof build === "function" && DECODES_LAZILY in build;
     try {
       const object = super.create(type, fields, slot, at);
-      if (type.code === EXT_REDUCED && DECODES_LAZILY in (fields[0] as object)) this.#try(object as Iterable<unknown>);
+      if (isCollection) this.#try(object as Iterable<unknown>);
       return object;
     } catch (error) {
-      this.#className = fields.find(field => typeof field === "function")?.name;
+      if (!isCollection) this.#className = fields.find(field => typeof field === "function")?.name;
       throw error;
     }
   }
