@@ -26,7 +26,7 @@ export type Containers = "none" | "one" | "many";
 export interface CopyTarget<K> {
   copy(object: CopiedObject<K>): Promise<K>;
   /** Returns what a container gets in place of an object that cannot be read. */
-  dead(ref: ObjectRef, containers: Containers): K | Promise<K>;
+  dead(ref: ObjectRef, containers: Containers, cause: Error): K | Promise<K>;
   /** Whether several objects may contain this one. If not, its copy isn't cached, and would be repeated if needed. */
   isShared(ref: ObjectRef): boolean;
 }
@@ -123,7 +123,7 @@ export class ObjectCopier<K> {
       // A value cannot be decoded without one of its parts.
       if (open.at(-1)?.parts?.has(open.at(-1)!.contained.length)) failed = open.pop()!.ref;
       if (open.length === 0) throw error;
-      const key = await this.#target.dead(failed, open.at(-1)!.containers === "many" ? "many" : "one");
+      const key = await this.#target.dead(failed, open.at(-1)!.containers === "many" ? "many" : "one", error);
       return { key, loss: isLoss(this.#store, failed, error) ? error : undefined };
     }
   }

@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { SpillError } from "../../base/errors.ts";
 import { StandardWriter } from "../../codec/standard.ts";
 import { ENVELOPE_FORMAT, FORMAT_VERSION } from "../../codec/wire/constants.ts";
 import { formatOf } from "../../codec/wire/header.ts";
@@ -150,8 +151,10 @@ class Saver {
       { format, sharesParts: true },
       {
         copy: object => this.#write(object),
-        dead: (ref, containers) => {
+        dead: (ref, containers, cause) => {
           this.deadRefs++;
+          // Unlike a pending or remote object, the previous file may have this one, and must then be kept.
+          if (cause instanceof SpillError && this.missing.size < MAX_REPORTED_NAMES) this.missing.add(String(ref));
           return this.#writeObject(sharingOf(containers), { inband: deadMessageOf(ref), buffers: [], references: [] });
         },
         isShared: ref => this.#bindings.has(idText(ref)) || (inspectorOf(store).objectInfo(ref)?.contained ?? 0) > 1,
