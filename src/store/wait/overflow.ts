@@ -32,6 +32,8 @@ export class Overflow {
   #refusal = { text: "", at: -Infinity };
   /** Whether the last write would succeed if other files were released. */
   awaitsFiles = false;
+  /** By how much that write exceeded the limit. */
+  #excessBytes = 0;
 
   constructor(segment: Segment) {
     this.#segment = segment;
@@ -73,6 +75,12 @@ export class Overflow {
     return FAILURES.includes(code) ? undefined : code;
   }
 
+  /** Whether the last write would fit without the files of freed objects, which last until their views are collected. */
+  expectsRelease(): boolean {
+    const { diskBytes, spilledBytes } = statsOf(this.#segment);
+    return this.awaitsFiles && diskBytes - spilledBytes >= this.#excessBytes;
+  }
+
   /** Adds the reason for a refusal to the error of a full store, for a write that began at `since`. */
   explain(error: unknown, since: number): unknown {
     if (this.#refusal.at < since || !isFull(error)) return error;
@@ -112,6 +120,7 @@ export class Overflow {
   #refuseIn({ directory, limit, used }: Room, code: number, bytes: number): void {
     const detail = String(this.#segment.core.plasmid_detail());
     this.awaitsFiles = code === Code.SPILL_LIMIT && bytes < limit;
+    this.#excessBytes = used + bytes - limit;
     const files = `${formatBytes(used)} of at most ${formatBytes(limit)} are in use`;
     const advice = "drop results sooner, or set TMPDIR to a directory with more free space";
     this.#refuse(

@@ -10,7 +10,7 @@ import { coalesced, now } from "../../runtime/time/clock.ts";
 import { holderRows, holdersOf } from "../admin/holders.ts";
 import { statsOf } from "../admin/stats.ts";
 import { defaultPrivateViews } from "../options.ts";
-import { FULL_TIMEOUT_MS, SPACE_POLL_MS } from "../timeouts.ts";
+import { FULL_TIMEOUT_MS, OVERFLOW_DELAY_MS, SPACE_POLL_MS } from "../timeouts.ts";
 import { Overflow } from "./overflow.ts";
 import { RefHolders } from "./ref-holders.ts";
 import { SpaceQueue } from "./space-queue.ts";
@@ -64,6 +64,8 @@ export class SpaceReclaimer {
   readonly #refHolders: RefHolders;
   /** How many waiters got their space at the head of this thread's queue. */
   #servedCount = 0;
+  /** The last wait for a file that failed: when its stall began, and when it gave up. */
+  #stall = { since: 0, until: -Infinity };
   // Result of the last spill pass, and its error if it failed.
   #spillCode = 0;
   #spillFailure: StoreError | undefined;
@@ -133,8 +135,11 @@ export class SpaceReclaimer {
       // A process that is busy or has a large heap needs longer than the default to collect old versions or dropped refs.
       // Check before the attempt, because it may release them in between.
       const isLast = now() - begin >= FULL_TIMEOUT_MS.collecting;
-      const isExpected = () =>
-        counts ? this.#refHolders.expectsRelease(counts, isLast) : this.reuse.expectsRelease(isLast);
+      const isExpected = () => {
+        if (counts) return this.#refHolders.expectsRelease(counts, isLast);
+        if (shortage === Code.SPILL_LIMIT && !isLast && this.overflow.expectsRelease()) return true;
+        return this.reuse.expectsRelease(isLast);
+      };
       if (timedOut && this.#fullTimeoutMs === undefined && isExpected()) {
         timedOut = false;
         deadline = now() + SPACE_POLL_MS;
@@ -183,6 +188,8 @@ export class SpaceReclaimer {
     const write = () => this.overflow.write(attempt, bytes) ?? Code.SPILL_LIMIT;
     let code = write();
     const since = now();
+    // Calls that queued behind a failed one continue its wait. Otherwise each would hold up the others for a whole timeout.
+    const stalledSince = since - this.#stall.until < OVERFLOW_DELAY_MS.stalled ? this.#stall.since : since;
     let polls = 0;
     const poll = () => {
       this.#segment.check(core.plasmid_watch_space(at));
@@ -194,9 +201,12 @@ export class SpaceReclaimer {
         code = this.#steps(write, code, 0, { collects, since, endsWeakPins: now() - since >= SPACE_POLL_MS });
       }
       this.#segment.checkLock(code);
-      const stalledMs = Math.min(now() - since, core.plasmid_overflow_age(at));
-      if (!this.overflow.awaitsFiles || stalledMs >= timeouts.overflowLimitMs) return true;
+      if (!this.overflow.awaitsFiles) return true;
       this.#gc.requestFromOthers();
+      if (polls > 1 && Math.min(now() - stalledSince, core.plasmid_overflow_age(at)) >= timeouts.overflowLimitMs) {
+        this.#stall = { since: stalledSince, until: now() };
+        return true;
+      }
       this.#schedulePoll();
       return false;
     };

@@ -34,8 +34,6 @@ export interface PutWhenFitsOptions extends SpaceOptions {
   readonly isBare?: boolean;
   /** Whether to block and throw like `put` if the store is full, unless the value can overflow. */
   readonly blocks?: boolean | undefined;
-  /** Whether to wait asynchronously after all, if only the limit of overflow is in the way. */
-  readonly awaitsFiles?: boolean;
 }
 
 /**
@@ -201,25 +199,23 @@ export class Writer {
     }
     const object = objectOf(this.#segment, encoded, 0);
     const objects = this.#objects;
-    const written = options.blocks && this.#writeOrOverflow(object, options.awaitsFiles);
-    if (written) return written;
+    if (options.blocks) return this.#writeOrOverflow(object);
     const write = () =>
       objects.tryWrite(object) ??
       objects.retryAsync(object, { options, deadline: now() + timeoutOf(options), keepsBuffers: false });
     return object.parts === undefined ? write() : objects.parts.writeThen(object, options, write);
   }
 
-  #writeOrOverflow(object: EncodedObject, mayWait = false): ObjectRef | undefined {
+  #writeOrOverflow(object: EncodedObject): ObjectRef {
     const objects = this.#objects;
     try {
       return objects.refOf(objects.write([{ ...object }]));
     } catch (error) {
       const since = now();
       if (!isFull(error) || error instanceof TableFullError) throw error;
-      const { overflow } = this.#reclaimer;
       const ref = objects.overflow(object);
-      if (ref !== undefined || (mayWait && overflow.awaitsFiles && object.parts === undefined)) return ref;
-      throw overflow.explain(error, since);
+      if (ref === undefined) throw this.#reclaimer.overflow.explain(error, since);
+      return ref;
     }
   }
 

@@ -4,7 +4,7 @@ import { now } from "../../runtime/time/clock.ts";
 import { attachmentOf, gateOf, refsOf } from "../../store/access.ts";
 import type { StoreStats } from "../../store/admin/stats.ts";
 import type { Store } from "../../store/store.ts";
-import { isPending } from "../protocol/arguments.ts";
+import { freeArguments, isPending } from "../protocol/arguments.ts";
 import { BUDGET_SHARE, ENTRIES_PER_CALL } from "../protocol/budget.ts";
 
 /** Small calls are counted in groups, which bounds the work of a check. A group ends at either of these parts. */
@@ -13,10 +13,18 @@ const GROUPS = { perCapacity: 1024, perCallLimit: 64 };
 /** Reading the size of the table takes the store's lock, which a task that makes a few calls should not need. */
 const UNCHECKED_CALLS = 16;
 
+/** Calls that are counted together. The last call's `result` stands for all. */
+interface Group {
+  readonly result: ObjectRef;
+  readonly bytes: number;
+  readonly calls: number;
+  /** Freed as soon as the result is found to be ready. */
+  readonly args: ObjectRef | undefined;
+}
+
 /** The bytes and table entries that the unfinished calls of one outbox take. */
 export class CallBudget {
-  /** The last call of each group stands for all. */
-  sent: { readonly result: ObjectRef; readonly bytes: number; readonly calls: number }[] = [];
+  sent: Group[] = [];
   /** The number of calls that may be unfinished. */
   calls = 0;
   /** How many calls can run at once. */
@@ -69,13 +77,19 @@ export class CallBudget {
     return own + bytes <= Math.max(BUDGET_SHARE * room, this.#widened.bytes);
   }
 
-  add(result: ObjectRef, bytes: number): void {
+  add(result: ObjectRef, bytes: number, args?: ObjectRef): void {
     this.calls++;
     this.#groupBytes += bytes;
     const isFull = ++this.#groupCalls >= this.#maxCalls / GROUPS.perCallLimit;
     if (!isFull && this.#groupBytes < this.capacity / GROUPS.perCapacity) return;
     if (this.sent.length === 0) this.#changedAt = now();
-    this.sent.push({ result: refsOf(this.store).borrow(result), bytes: this.#groupBytes, calls: this.#groupCalls });
+    const refs = refsOf(this.store);
+    this.sent.push({
+      result: refs.borrow(result),
+      bytes: this.#groupBytes,
+      calls: this.#groupCalls,
+      args: args && refs.borrow(args),
+    });
     this.#groupBytes = this.#groupCalls = 0;
   }
 
@@ -84,6 +98,7 @@ export class CallBudget {
     const { sent } = this;
     this.sent = gateOf(this.store).tryNow(store => sent.filter(({ result }) => isPending(store, result))) ?? sent;
     if (this.sent.length === sent.length) return sent.length;
+    for (const group of sent) if (group.args && !this.sent.includes(group)) freeArguments(this.store, group.args);
     this.calls = this.sent.reduce((sum, { calls }) => sum + calls, this.#groupCalls);
     this.#changedAt = now();
     this.#widened = { bytes: 0, calls: 0 };

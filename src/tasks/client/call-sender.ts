@@ -85,7 +85,6 @@ class SpaceWait {
   readonly timeoutMs = ARGUMENT_SPACE_TIMEOUT_MS;
   readonly [OVERFLOWS] = true;
   blocks = false;
-  awaitsFiles = false;
 
   constructor(readonly isBare: boolean) {}
 }
@@ -179,7 +178,8 @@ export class CallSender {
     if (bytes === 0) return this.#pool.add;
     return call => {
       this.#pool.add(call);
-      budget.add(call.results[0]!, bytes);
+      // `submit` blocks for a file, so the scheduler in this thread could not free those of finished calls meanwhile.
+      budget.add(call.results[0]!, bytes, bytes > budget.capacity && this.#pool.isHost() ? call.args : undefined);
     };
   }
 
@@ -228,8 +228,6 @@ export class CallSender {
       const isFree = kind === "submit" && (size < MIN_HELD_BYTES || attachmentOf(budget.store).segment.spills);
       bytes = isFree ? 0 : size;
       spaceWait.blocks = kind === "submit" && (isFree || bytes > budget.capacity || this.#pool.isIdle());
-      // Earlier calls release their files only once this thread has seen them end.
-      spaceWait.awaitsFiles = bytes > budget.capacity && !this.#pool.isIdle();
       return held.length === 0 && (isFree || budget.admits(bytes));
     });
     warnOfSharedMemory(mark);
