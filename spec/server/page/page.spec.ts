@@ -13,9 +13,12 @@ import { Counter as SharedCounter } from "../../../src/sync/index.ts";
 import { type ConnectedPool, Pool } from "../../../src/tasks/index.ts";
 import { failEmails } from "../../channel/failed-emails.ts";
 import { SECRET, TestNode } from "../../cluster/cluster.ts";
+import { warnings } from "../../snapshot/support.ts";
+import { removeFoldersAfterEach, useTemporaryFolder } from "../../store/spill-folder.ts";
 import { type DirectoryServer, startDirectory, withoutDirectory } from "../../support/directory.ts";
 import { isLong } from "../../support/long.ts";
 import { temporaryFolder } from "../../support/program.ts";
+import { resize } from "../../tasks/burst-tasks.ts";
 import { Counter, fail, gated } from "../../tasks/defined.ts";
 import { TestServer } from "../client.ts";
 import { chatty } from "../monitored-tasks.ts";
@@ -58,6 +61,22 @@ test("the page loads only files of its server, and its policy allows no others",
   }
   expect(seen.size).toBeGreaterThan(10);
   expect((await server.fetch("/page/constructor")).status).toBe(404);
+});
+
+describe("the overview", () => {
+  removeFoldersAfterEach();
+  useTemporaryFolder();
+
+  test("gets the objects that have overflowed, although the store does not spill", async () => {
+    using _ = warnings();
+    await using server = await TestServer.start({ capacity: "2MiB" });
+    await using pool = await Pool.open("main", { directory: server.directory, workers: 0 });
+    using result = resize.with({ pool }).submit(Uint8Array.of(1), 3 * 2 ** 20);
+    await pool.store.wait([result]);
+    const stats = (await (await server.fetch("/v1/stores/main/stats")).json()) as Record<string, number>;
+    expect(stats).toMatchObject({ spillFolders: 0, spilled: 1 });
+    expect(stats.spilledBytes).toBeGreaterThanOrEqual(3 * 2 ** 20);
+  });
 });
 
 describe("a preview", () => {

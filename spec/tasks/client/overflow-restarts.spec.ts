@@ -1,12 +1,12 @@
 import { describe, expect, test } from "bun:test";
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../../../scripts/paths.ts";
 import { SpillError, Store } from "../../../src/index.ts";
 import { load, save } from "../../../src/snapshot/index.ts";
 import { Pool } from "../../../src/tasks/index.ts";
-import { snapshotPath, warnings } from "../../snapshot/support.ts";
+import { keptIn, warnings } from "../../snapshot/support.ts";
 import { cleanUpAfterEach, directory, freshName, freshStore } from "../../store/fresh.ts";
 import { Child } from "../../store/process.ts";
 import { filesIn, removeFoldersAfterEach, spillFolder, useTemporaryFolder } from "../../store/spill-folder.ts";
@@ -52,7 +52,9 @@ const RESTARTS: Record<string, (old: string) => string> = {
 test.each(Object.keys(RESTARTS))(
   "calls overflow and saves go on after a kill, with %s",
   async restart => {
-    using path = snapshotPath();
+    // Not in the temporary directory, which the restart takes away.
+    const folder = spillFolder();
+    const path = { folder, file: join(folder, "store.save") };
     using _ = warnings();
     const name = freshName();
     const killed = script(
@@ -60,6 +62,8 @@ test.each(Object.keys(RESTARTS))(
       `globalThis.refs = [large(1), large(2)];
       await pool.store.wait(refs);
       pool.store.put(["intact", refs[0]], { name: "kept", pin: "name" });
+      const { save } = await import(${JSON.stringify(join(root, "src/snapshot/index.ts"))});
+      await save(pool.store, ${JSON.stringify(path.file)});
       ${READY}`,
       { workers: 0 },
     );
@@ -69,7 +73,8 @@ test.each(Object.keys(RESTARTS))(
     process.env.TMPDIR = next;
 
     await using pool = await Pool.open(name, OPTIONS);
-    expect((await save(pool.store, path.file)).incomplete).toEqual(["kept"]);
+    const missing = [String(pool.store.getSync<[string, string]>("kept")[1])];
+    expect(await save(pool.store, path.file)).toMatchObject({ incomplete: ["kept"], missing });
     const ref = large(pool, 3);
     const value = await pool.get(ref);
     expect([filesIn(next).filter(file => file.endsWith(".spill")).length, value.at(-1)]).toEqual([1, 3]);
@@ -78,6 +83,11 @@ test.each(Object.keys(RESTARTS))(
     const loaded = freshStore();
     await load(loaded, path.file);
     expect(loaded.getSync<string[]>("kept")[0]).toBe("intact");
+    // The last file with the result is kept, and only that one.
+    expect(keptIn(path.folder)).toHaveLength(1);
+    writeFileSync(path.file, keptIn(path.folder)[0]!);
+    await load(loaded, path.file, { replace: true });
+    expect(loaded.getSync<Uint8Array>(loaded.getSync<[string, string]>("kept")[1]).at(-1)).toBe(1);
     pool.store.check();
   },
   60_000,
@@ -133,6 +143,28 @@ test.each([
   60_000,
 );
 
+test("a warning has the error that a full store cannot hold", async () => {
+  const code = `
+    const { rejectResults, failureOf } = await import(${JSON.stringify(join(root, "src/tasks/protocol/failure.ts"))});
+    const { pendingOf } = await import(${JSON.stringify(join(root, "src/store/access.ts"))});
+    const result = pendingOf(pool.store).promise();
+    for (let bytes = MIB; bytes >= 1; bytes /= 2)
+      try { for (;;) pool.store.put(new Uint8Array(bytes), { pin: true }); } catch {}
+    const warned = new Promise(resolve => process.once("warning", resolve));
+    rejectResults(pool.store, [result], failureOf(new Error("out of paper"), { task: "print", pid: 1 }));
+    const error = await pool.get(result).catch(error => error.name);
+    const { code, message } = await warned;
+    console.log(JSON.stringify([error, code, message]));
+    await pool.close();`;
+  const child = script(freshName(), code, { workers: 0, overflow: false, fullTimeout: 0, gc: "never" });
+  expect(await child.json()).toEqual([
+    "ObjectLostError",
+    "PLASMID_ERROR_LOST",
+    expect.stringContaining("out of paper"),
+  ]);
+  expect(await child.exited).toBe(0);
+}, 60_000);
+
 const mayMount = spawnSync("unshare", ["-Urm", "mount", "-t", "tmpfs", "none", "/tmp"]).status === 0;
 
 /** Runs a command with a file system of its own at `TMPDIR`. */
@@ -185,9 +217,33 @@ describe.skipIf(!mayMount)("with a private temporary directory", () => {
         await pool.run(resize, new Uint8Array(3 * MIB), 1);
         await pool.get(resize.submit(new Uint8Array(3 * MIB), 1));
       }
-      globalThis.held = [large(1), large(2)];
+      globalThis.held = [large(1)];
+      await pool.get(held);
+      // Each needs the file of the one before it, of which the worker still has a view.
+      for (let i = 0; i < 5; i++) await pool.get(resize.submit(new Uint8Array(3 * MIB), 1));
+      held.push(large(2));
       await pool.get(held);
       ${REFUSED}`;
     await expectRefusals(script(name, code, {}, withTmpfs("size=16m")), "is at its limit");
   }, 120_000);
+
+  test("at the limit, submit throws while other tasks run, and queued calls fail after one wait for all", async () => {
+    const code = `
+      const big = new Uint8Array(3 * MIB);
+      globalThis.held = [large(1), large(2)];
+      await pool.store.wait(held);
+      const { pendingOf } = await import(${JSON.stringify(join(root, "src/store/access.ts"))});
+      const unfinished = resize.submit(pendingOf(pool.store).promise(), 1);
+      let thrown;
+      try { resize.submit(big, 1); } catch (error) { thrown = error.name; }
+      const failures = [];
+      const calls = Array.from({ length: 8 }, () => pool.run(resize, big, 1).catch(error => failures.push(error.name)));
+      // If each call had a wait of its own, only three more would fail before this one ends.
+      await calls[0];
+      await Promise.race([Promise.all(calls), pool.store.wait([unfinished], { timeout: 9000 }).catch(() => {})]);
+      console.log(JSON.stringify([thrown, failures]));
+      process.exit(0);`;
+    const child = script(freshName(), code, {}, withTmpfs("size=16m"));
+    expect([await child.json(), await child.exited]).toEqual([["StoreFullError", Array(8).fill("StoreFullError")], 0]);
+  }, 60_000);
 });
