@@ -61,6 +61,10 @@ export type Variants = [
     typeof import("../../src/runtime/context/no-context.node.ts")
   >,
   Fits<
+    typeof import("../../src/runtime/values/normalized-source.ts"),
+    typeof import("../../src/runtime/values/normalized-source.node.ts")
+  >,
+  Fits<
     typeof import("../../src/runtime/values/object-size.ts"),
     typeof import("../../src/runtime/values/object-size.node.ts")
   >,
