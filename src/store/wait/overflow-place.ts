@@ -1,4 +1,4 @@
-// Where a store's calls overflow to, how much, and why a directory cannot be used. It is decided anew for each write,
+// Where a store's calls overflow to, how much, and why a directory cannot be used. Each write decides that again,
 // because a restart may have changed any of it.
 
 import { accessSync, constants, mkdirSync, statfsSync, statSync } from "node:fs";
