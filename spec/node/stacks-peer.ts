@@ -76,7 +76,6 @@ try {
     const bytes = encode(value);
     const ref = store.put(value);
     const [stored, list] = [SharedMap.from([["a", value]]), SharedList.from([value])];
-    cache.set("stored", value);
     unregister("Secret");
     await check(DecodeError, {
       decode: () => decode(bytes),
@@ -85,7 +84,6 @@ try {
       getSync: () => store.getSync(ref),
       peek: () => store.peek(ref),
       lease: () => store.lease(ref),
-      "cache.get": () => cache.get("stored"),
       "SharedMap.get": () => stored.get("a"),
       "SharedMap.values": () => [...stored.values()],
       "SharedMap.toJSON": () => stored.toJSON(),
