@@ -7,6 +7,7 @@
  */
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { parse, type Token } from "acorn";
 import type { BunPlugin } from "bun";
 import { entriesOf, splitChunks } from "../release/chunks.ts";
 import { IMPORT, META, toCommonJs, type Wrapper } from "../release/commonjs.ts";
@@ -64,6 +65,18 @@ function toAscii(code: string): string {
   return code.replace(/[\u0080-\uffff]/g, unit => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
+/** Indentation would take space in the tarball, and in every process. Lines keep their numbers. */
+function dedent(chunk: string): string {
+  let result = "";
+  let at = 0;
+  const onToken = ({ start, end }: Token): void => {
+    result += chunk.slice(at, start).replace(/\n +/g, "\n") + chunk.slice(start, end);
+    at = end;
+  };
+  parse(chunk, { ecmaVersion: "latest", sourceType: "module", onToken });
+  return result;
+}
+
 /** Tracers such as @vercel/nft would follow calls of node:fs, and deploy files of /proc or fail on them. */
 const hideBuiltins = (code: string): string => code.replace(/\brequire(?=\("(fs|path)\b)/g, "$$builtin");
 
@@ -84,7 +97,7 @@ export async function nodeFiles(directory: string): Promise<Map<string, string>>
     "};\n",
   ];
   return new Map([
-    ...files.entries().map(([name, text]) => [name, toAscii(hideBuiltins(toCommonJs(text, WRAPPER)))] as const),
+    ...files.entries().map(([name, text]) => [name, toAscii(hideBuiltins(toCommonJs(dedent(text), WRAPPER)))] as const),
     [basename(NODE_BUNDLE), index.join("\n")],
   ]);
 }

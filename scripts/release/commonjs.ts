@@ -45,10 +45,12 @@ export function toCommonJs(chunk: string, { head, tail }: Wrapper = FOR_CHUNK_LO
 
 const nameOf = (node: AnyNode): string => (node.type === "Identifier" ? node.name : (node as { raw: string }).raw);
 
+const propertyOf = (key: string, variable: string): string => (key === variable ? key : `${key}: ${variable}`);
+
 function exportsOf(program: Program): string[] {
   return program.body
     .flatMap(node => (node.type === "ExportNamedDeclaration" ? node.specifiers : []))
-    .map(({ exported, local }) => `${nameOf(exported)}: ${nameOf(local)}`);
+    .map(({ exported, local }) => propertyOf(nameOf(exported), nameOf(local)));
 }
 
 function statementEdits(program: Program): Edit[] {
@@ -67,7 +69,7 @@ function requireFor({ source, specifiers, attributes }: ImportDeclaration): stri
     ? `{ default: require("node:fs").readFileSync(require.resolve(${source.raw}), "utf8") }`
     : `require(${source.raw})`;
   const bindings = specifiers.map(node => {
-    if (node.type === "ImportSpecifier") return `${nameOf(node.imported)}: ${node.local.name}`;
+    if (node.type === "ImportSpecifier") return propertyOf(nameOf(node.imported), node.local.name);
     if (node.type === "ImportDefaultSpecifier" && isText) return `default: ${node.local.name}`;
     if (node.type === "ImportNamespaceSpecifier" && specifiers.length === 1) return undefined;
     throw new Error(`cannot convert the default import of ${source.raw}: use named imports`);
