@@ -31,11 +31,11 @@ export class RecordReader {
     this.#from.seek(position);
   }
 
-  async header(maxBytes = MAX_HEADER_BYTES): Promise<Header> {
+  async header(): Promise<Header> {
     this.at = this.#from.position;
     this.#sum = 0;
     const length = readWord(this.#buffered(4) ?? (await this.#take(4)));
-    if (length > maxBytes) throw new SaveFileError(`the record at byte ${this.at} is damaged`);
+    if (length > MAX_HEADER_BYTES) throw new SaveFileError(`the record at byte ${this.at} is damaged`);
     return decodeHeader(this.#buffered(length) ?? (await this.#take(length)), this.at);
   }
 

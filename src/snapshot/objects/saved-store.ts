@@ -61,9 +61,10 @@ export class SavedStore {
     if (Buffer.compare(start, START) !== 0)
       throw unknownStartError(start, explain?.(Buffer.concat([start, await from.take(SNIFF_BYTES)])));
     const records = new RecordReader(from);
-    const header = await records.header(MAX_STORE_HEADER_BYTES);
+    const header = await records.header();
     await records.end();
-    if (!("store" in header)) throw new SaveFileError("the file does not begin with a store header");
+    if (!("store" in header) || from.position > MAX_STORE_HEADER_BYTES)
+      throw new SaveFileError("the file does not begin with a store header");
     return new SavedStore(records, header);
   }
 
