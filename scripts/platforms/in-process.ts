@@ -56,6 +56,7 @@ const FILES: ExceptedFiles = {
   "spec/channel/soak.spec.ts": OTHERS,
   "spec/channel/threads.spec.ts": OTHERS,
   "spec/snapshot/objects.spec.ts": "snapshot.spec.ts runs the same code through save and load",
+  "spec/snapshot/overflow.spec.ts": DISK,
   "spec/snapshot/processes.spec.ts": OTHERS,
   "spec/snapshot/boots.spec.ts": OTHERS,
   "spec/snapshot/growth.spec.ts": "an in-process store cannot be resized",

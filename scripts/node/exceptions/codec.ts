@@ -8,10 +8,13 @@ export const FILES: ExceptedFiles = {
   "spec/capture/extensions.spec.ts": "imports need extensions; spec/frameworks/compilers.spec.ts omits them with tsx",
   "spec/capture/start.spec.ts": "only Bun's plugin keeps a log of a program's files",
   "spec/codec/alone.spec.ts": "it lists the loaded source files, and Node.js runs a bundle",
+  "spec/codec/automatic/class-state.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/copies.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/defaults.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/modules.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/pools.spec.ts": "it starts both runtimes itself",
   "spec/codec/automatic/stability.spec.ts": "it starts both runtimes itself",
+  "spec/codec/automatic/warnings.spec.ts": "it starts both runtimes itself",
 };
 
 /** Without their prototypes, V8 offers no cheap test for these classes. */
