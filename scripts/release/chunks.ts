@@ -81,9 +81,7 @@ export async function splitChunks(
 /** Builds the chunks for Bun, with source maps for their place `home`. */
 export async function buildChunks(directory: string, entries: Entries, home = HOME): Promise<Chunks> {
   const { files, chunkOf } = await splitChunks(directory, entries, { sourcemap: "linked" });
-  // The source maps name the modules, so the bundler's comments need not.
-  const withoutPaths = (text: string) => text.replace(/^\/\/ src\/\S+\.ts$/gm, "");
   const convert = (name: string, text: string) =>
-    name.endsWith(".map") ? compactSourceMap(text, join(directory, home)) : toCommonJs(withoutPaths(text));
+    name.endsWith(".map") ? compactSourceMap(text, join(directory, home)) : toCommonJs(text);
   return { files: new Map(files.entries().map(([name, text]) => [name, convert(name, text)])), chunkOf };
 }
