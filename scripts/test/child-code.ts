@@ -29,7 +29,9 @@ const INTERNAL_MODULES = [
   "src/runtime/modules/hot-reload.ts",
   "src/native/backend.ts",
   "src/native/segment.ts",
+  "src/store/access.ts",
   "src/store/admin/directory.ts",
+  "src/tasks/protocol/failure.ts",
 ];
 
 /** Builds the bundle in `directory`, for the Bun that runs this function. */
