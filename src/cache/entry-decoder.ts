@@ -10,7 +10,7 @@ import { type Entry, unpackEntry } from "./entry.ts";
 import { EntryBytes } from "./entry-bytes.ts";
 
 /**
- * An entry's times follow its value, and finding them adds about a fifth to a small read. So they are checked before
+ * An entry's times follow its value, so finding them takes a second pass over its bytes. They are checked before
  * the first class is looked up, and in a message of this size before anything is decoded.
  */
 const CHECK_FIRST_BYTES = 1 << 14;
